@@ -1,6 +1,6 @@
 /** The certificates, settings and users that `quoratectl init` makes for the day's hosts. */
 import { execFile } from "node:child_process";
-import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { promisify } from "node:util";
 import type { Client } from "@quorate/client";
 import { currentRelease } from "./prepare.ts";
@@ -19,11 +19,12 @@ const clients = {
       "/quorate/catalog/nodes/",
     ],
   },
+  guest: { read: ["_kv/"], write: ["guest/", "/quorate/consul/kv/guest/"] },
   "earlier-agent": { write: ["/quorate/"] },
 };
 
 /** The users whose certificates the rig presents, with their folders. */
-const folders = { root: "admin", witness: "clients/witness" };
+const folders = { root: "admin", witness: "clients/witness", guest: "clients/guest" };
 
 type User = keyof typeof folders;
 
@@ -39,14 +40,21 @@ export class Credentials {
     mkdirSync(this.#folder);
     writeFileSync(this.file("cluster.yaml"), JSON.stringify({ ...list, clients }));
     await this.#init();
-    // The witnesses get copies, which a renewal does not change while they read them.
-    cpSync(this.file("cluster/admin/ca.crt"), this.file("client-ca.crt"));
-    for (const [user, folder] of Object.entries(folders)) {
-      for (const end of ["crt", "key"])
-        cpSync(this.file(`cluster/${folder}/tls.${end}`), this.file(`${user}.${end}`));
-    }
+    this.handOut();
     writeFileSync(this.file("password"), password);
     writeFileSync(this.file("default-token"), this.loginOf("web"));
+  }
+
+  /** Gives the witnesses copies of their files, which a renewal does not change while they read them. */
+  handOut(): void {
+    const copy = (from: string, to: string): void => {
+      cpSync(this.file(`cluster/${from}`), this.file("copy"));
+      renameSync(this.file("copy"), this.file(to));
+    };
+    copy("admin/ca.crt", "client-ca.crt");
+    copy("prometheus/token", "sender-token");
+    for (const [user, folder] of Object.entries(folders))
+      for (const end of ["crt", "key"]) copy(`${folder}/tls.${end}`, `${user}.${end}`);
   }
 
   /** The path of a file such as `witness.crt`, `client-ca.crt` or `cluster/hosts/m1/member/tls.key`. */
@@ -56,7 +64,7 @@ export class Credentials {
 
   /** The token that aggregators and routers want from senders. */
   get senderToken(): string {
-    return readFileSync(this.file("cluster/prometheus/token"), "utf8").trim();
+    return readFileSync(this.file("sender-token"), "utf8").trim();
   }
 
   /** Replaces the certificates of all programs. */
@@ -80,10 +88,15 @@ export class Credentials {
     return `${client}-login:${password}`;
   }
 
-  async enableUsers({ auth }: Client): Promise<void> {
+  async enableUsers(root: Client): Promise<void> {
+    await this.addLogins(root);
     await this.#init("--users", "--command-timeout=60s");
-    // The users of `init` have no passwords.
+  }
+
+  /** Adds a user with a password for each client, since those of `init` have none. `init --users` then fills the roles. */
+  async addLogins({ auth }: Client): Promise<void> {
     for (const role of Object.keys(clients)) {
+      await auth.roleAdd({ name: role });
       await auth.userAdd({ name: `${role}-login`, password });
       await auth.userGrantRole({ user: `${role}-login`, role });
     }

@@ -10,6 +10,7 @@ import { Tmpfs } from "../support/tmpfs.ts";
 import { startBalancer } from "./balancer.ts";
 import { Credentials } from "./credentials.ts";
 import { aggregatorUrlOf, clientUrlOf, type Hosts, instanceOf, operator } from "./hosts.ts";
+import { install } from "./installer.ts";
 import { type Journal, now } from "./journal.ts";
 import { type Network, on } from "./network.ts";
 import { commandOf, listOf, type Role } from "./platform.ts";
@@ -29,6 +30,8 @@ export interface DayOptions {
   readonly logFolder: string;
   /** The directory of the commands that all hosts begin with. */
   readonly release: string;
+  /** Whether hosts install their folders, members save backups often, and `backup.db` is saved before there are users. */
+  readonly facesDisasters: boolean;
 }
 
 export class Day {
@@ -38,6 +41,7 @@ export class Day {
   readonly credentials: Credentials;
   /** The client URLs of all members. */
   readonly endpoints: readonly string[];
+  readonly facesDisasters: boolean;
   readonly #options: DayOptions;
   readonly #programs = new Map<string, Program>();
   readonly #disks = new Map<string, Tmpfs>();
@@ -46,6 +50,7 @@ export class Day {
   constructor(options: DayOptions) {
     ({ hosts: this.hosts, network: this.network, journal: this.journal } = options);
     this.#options = options;
+    this.facesDisasters = options.facesDisasters;
     this.credentials = new Credentials(`${tmpdir()}/credentials`);
     this.endpoints = this.hosts.members.map(clientUrlOf);
   }
@@ -55,6 +60,8 @@ export class Day {
     const { members, clients, aggregators, routers, balanced } = this.hosts;
     await this.credentials.create(listOf(this));
     await Promise.all(members.map((host) => this.#install(host, "member")));
+    if (this.facesDisasters)
+      await this.quoratectl(["snapshot", "save", this.credentials.file("backup.db")]);
     await using root = this.connect();
     await this.credentials.enableUsers(root);
     await Promise.all(
@@ -156,11 +163,16 @@ export class Day {
     const own = name === "member" ? clientUrlOf(host) : aggregatorUrlOf(host);
     const url = `${name === "agent" ? "http://127.0.0.1:8500" : own}${route}`;
     const retries = ["--retry", "999", "--retry-delay", "1", "--retry-all-errors"];
-    const curl = ["curl", "--silent", "--fail", "--max-time", "10", ...retries, url];
-    const files = this.credentials.flagsOf("root").flatMap((flag) => flag.split("="));
-    await this.execute(host, [...curl, ...files]).catch(() => {
+    await this.fetch(host, url, retries).catch(() => {
       throw new Error(`Waited ${patienceMillis / 1_000} s for ${route} of the ${name} on ${host}`);
     });
+  }
+
+  /** Gets a URL from a host, with root's certificate. */
+  fetch(host: string, url: string, flags: readonly string[] = []): Promise<string> {
+    const curl = ["curl", "--silent", "--fail", "--max-time", "10", ...flags, url];
+    const files = this.credentials.flagsOf("root").flatMap((flag) => flag.split("="));
+    return this.execute(host, [...curl, ...files]);
   }
 
   /** Tries until an attempt does not throw. */
@@ -189,6 +201,7 @@ export class Day {
   }
 
   async #install(host: string, name: Role): Promise<void> {
+    if (this.facesDisasters) await install(this, host, name);
     this.setClock(host, 0);
     const environment = {
       LD_PRELOAD: "/usr/$LIB/faketime/libfaketimeMT.so.1",

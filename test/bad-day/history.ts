@@ -12,6 +12,12 @@ export interface Span {
 export interface Restore extends Span {
   readonly backupRevision: number;
   readonly bumpedTo: number;
+  /** A survivor has also kept so many entries of its log, of which each may be one more revision. */
+  readonly tailCount?: number;
+  /** The time that `recover` has given for the backup. */
+  readonly savedAt?: number;
+  /** Whether the store had been away for so long that all holders of locks had given up. */
+  readonly isAfterOutage?: boolean;
 }
 
 /** What is wrong with a host at some moment. */
@@ -41,6 +47,13 @@ export class History {
   /** Whether a restore was under way at some time in a span. */
   hasRestore({ begin, end }: Span): boolean {
     return this.restores.some((restore) => restore.begin <= end && restore.end >= begin);
+  }
+
+  /** Whether a restore in a span may have taken a lock from a holder that could not know. */
+  hasSuddenRestore({ begin, end }: Span): boolean {
+    return this.restores.some((restore) => {
+      return restore.isAfterOutage !== true && restore.begin <= end && restore.end >= begin;
+    });
   }
 
   /** The longest spans of the day in which a condition holds. */

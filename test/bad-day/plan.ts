@@ -10,6 +10,7 @@ import {
   storage,
 } from "./hosts.ts";
 import { between } from "./network.ts";
+import { lostBackups, lostFolder, lostMajority, lostVolumes } from "./troubles/disasters.ts";
 import { distance } from "./troubles/distance.ts";
 import { explosion, incidentInExplosion } from "./troubles/explosion.ts";
 import { harmless, troubles } from "./troubles/index.ts";
@@ -35,7 +36,9 @@ import { doctor } from "./witnesses/doctor.ts";
 import { explosion as contained } from "./witnesses/explosion.ts";
 import { freshness } from "./witnesses/freshness.ts";
 import { incident } from "./witnesses/incident.ts";
+import { witnesses as usualWitnesses } from "./witnesses/index.ts";
 import { passThrough } from "./witnesses/pass-through.ts";
+import { rights } from "./witnesses/rights.ts";
 import type { Sender } from "./witnesses/sender.ts";
 import { busySender, totals } from "./witnesses/totals.ts";
 import type { Witness } from "./witnesses/witness.ts";
@@ -56,6 +59,8 @@ interface Scenario {
   readonly beginsWithRelease?: string | undefined;
   /** A state of the network that lasts from before the first start to the end. */
   readonly setting?: ReturnType<typeof distance>;
+  /** Whether the platform is set up for disasters; see `DayOptions`. */
+  readonly facesDisasters?: boolean;
   readonly steps: readonly Step[];
   /** @default those of `witnesses/index.ts` */
   readonly witnesses?: Readonly<Record<string, Witness>>;
@@ -96,6 +101,19 @@ export const scenarios: Readonly<Record<string, (random: SeededRandom) => Scenar
       return { [name]: draw(random.split(name), hosts) };
     });
     return { hosts, steps, witnesses: { doctor } };
+  },
+  /** Data and backups are lost, then the majority, then all data, and then the folder of `init`. */
+  disasters: (random) => {
+    const hosts = hostsOf(3);
+    const tables = [
+      // Without any evidence, revisions are certain to rise only if no recovery was made shortly before.
+      { "lost-backups": lostBackups },
+      { "lost-majority": lostMajority },
+      { "lost-volumes": lostVolumes },
+      { "lost-folder": lostFolder },
+    ];
+    const witnesses = { ...usualWitnesses, rights };
+    return { hosts, facesDisasters: true, steps: drawSteps(tables, random, hosts), witnesses };
   },
   /** Each trouble of metrics once, while two Prometheus servers evaluate the same alerts. */
   metrics: (random) => {

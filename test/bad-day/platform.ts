@@ -12,6 +12,7 @@ import {
   scraper,
   storage,
 } from "./hosts.ts";
+import { settingsDirectoryOf } from "./installer.ts";
 import { currentRelease } from "./prepare.ts";
 
 /** The shipped quota of 2 GiB would take minutes to fill. */
@@ -37,11 +38,12 @@ export function listOf(day: Day): object {
     if (routers.includes(host)) return as("router", {});
     const data = dataOf(day, host);
     if (members.includes(host))
-      return as("member", { "data-dir": data, "backup-dir": `${tmpdir()}/backups/${host}` });
+      return as("member", { "data-dir": data, "backup-dir": backupsOf(day, host) });
     if (clients.includes(host))
       return as("agent", { "data-dir": host === clients.at(-1) ? null : data });
     return as("aggregator", { "data-dir": data });
   };
+  const backups = day.facesDisasters ? { "backup-interval": "10s" } : {};
   const explosions = routers.length > 0 ? { explosions: "apply" } : {};
   return {
     receiver: receiverOf(day.hosts).url,
@@ -51,17 +53,19 @@ export function listOf(day: Day): object {
         .map((host) => [host, describe(host)]),
     ),
     settings: {
-      member: { "quota-backend-bytes": quotaBytes },
+      member: { "quota-backend-bytes": quotaBytes, ...backups },
       aggregator: explosions,
       router: explosions,
     },
   };
 }
 
-/** The command of a host's program. The folder that `init` has made stands for /etc/quorate. */
+/** The command of a host's program. Unless it is installed, the folder that `init` has made stands for /etc/quorate. */
 export function commandOf(day: Day, host: string, role: Role): string[] {
   const name = role === "member" ? "" : role === "agent" ? "-agent" : "-aggregator";
   const program = `${day.releaseOf(host)}/quorate${name}`;
+  if (day.facesDisasters)
+    return [program, `--config-file=${settingsDirectoryOf(host)}/${role}/settings.yaml`];
   const folder = day.credentials.file(`cluster/hosts/${host}`);
   if (day.releaseOf(host) !== currentRelease)
     return [program, ...earlierFlags(day, host, role, `${folder}/${role}`)];
@@ -76,7 +80,11 @@ export function initialCluster({ hosts }: Day): string {
   return `--initial-cluster=${hosts.members.map((host) => `${host}=${peerUrlOf(host)}`).join()}`;
 }
 
-function dataOf(day: Day, host: string): string {
+export function backupsOf(_day: Day, host: string): string {
+  return `${tmpdir()}/backups/${host}`;
+}
+
+export function dataOf(day: Day, host: string): string {
   return `${day.diskOf(host).path}/data`;
 }
 

@@ -28,13 +28,13 @@ process.stdin.resume().once("end", () => {
   process.exit(1);
 });
 
-const { hosts, beginsWithRelease, witnesses = usualWitnesses } = plan;
+const { hosts, beginsWithRelease, facesDisasters = false, witnesses = usualWitnesses } = plan;
 const network = await Network.create(hosts.all);
 // Certificates, disks and backups go where they vanish with the mount namespace.
 mkdirSync((process.env["TMPDIR"] = "/run/day"));
 execFileSync("mount", ["-t", "tmpfs", "tmpfs", "/dev/shm"]);
 const release = beginsWithRelease ? await buildRelease(beginsWithRelease) : currentRelease;
-const day = new Day({ hosts, network, journal, logFolder, release });
+const day = new Day({ hosts, network, journal, logFolder, release, facesDisasters });
 
 const waitedBefore = waitedMillis();
 const findings: Finding[] = [];

@@ -18,6 +18,8 @@ import { receiverOf } from "../platform.ts";
 import type { Witness } from "./witness.ts";
 
 const rules = { rules: [{ match: "connections_open", without: ["pod"], interval: "5s" }] };
+/** A rule applies after its propagation delay, from the next window on. Until then its inputs pass through. */
+const cutOverMillis = 6_000;
 const pods = { "cart-0": 3, "cart-1": 4 };
 const sum = 7;
 /** A window, the lateness of 15 s, and twice the leader's TTL of 10 s, with some slack. */
@@ -25,9 +27,7 @@ const silenceMaxMillis = 50_000;
 
 export const aggregation: Witness = {
   async start(day, source) {
-    const file = `${tmpdir()}/rules.json`;
-    writeFileSync(file, JSON.stringify(rules));
-    await day.quoratectl(["rules", "apply", "-f", file, "--propagation-delay=1s"]);
+    await applyRules(day);
     createServer(async (incoming, response) => {
       const body = await buffer(incoming).catch(() => undefined);
       const samples = body ? decodeSamples(uncompressSync(body) as Buffer) : [];
@@ -38,7 +38,7 @@ export const aggregation: Witness = {
       }
       response.writeHead(204).end();
     }).listen(receiverOf(day.hosts).port, addressOf(operator));
-    for (const host of day.hosts.aggregators) void send(day, host);
+    for (const host of day.hosts.aggregators) void pause(cutOverMillis).then(() => send(day, host));
   },
   check(history, name) {
     const results = history.journal.of<{ value: number | "stale" }>(name, "result");
@@ -50,14 +50,15 @@ export const aggregation: Witness = {
   },
 };
 
+export async function applyRules(day: Day): Promise<void> {
+  const file = `${tmpdir()}/rules.json`;
+  writeFileSync(file, JSON.stringify(rules));
+  await day.quoratectl(["rules", "apply", "-f", file, "--propagation-delay=1s"]);
+}
+
 /** Sends in order, and repeats a request until it is accepted, as Prometheus does. */
 async function send(day: Day, host: string): Promise<never> {
-  const agent = new Agent({ keepAlive: true, ...day.credentials.tlsOf("witness") });
-  const headers = {
-    "content-encoding": "snappy",
-    "content-type": "application/x-protobuf",
-    authorization: `Bearer ${day.credentials.senderToken}`,
-  };
+  const agent = new Agent({ keepAlive: true });
   for (let next = Math.floor(Date.now() / 1_000); ; await pause(1_000)) {
     const count = Math.floor(Date.now() / 1_000) - next;
     const samples = Array.from({ length: count }, (_, index) => {
@@ -66,7 +67,13 @@ async function send(day: Day, host: string): Promise<never> {
         return { labels, atMillis: (next + index) * 1_000, value };
       });
     });
-    const options = { method: "POST", agent, headers, signal: AbortSignal.timeout(30_000) };
+    const headers = {
+      "content-encoding": "snappy",
+      "content-type": "application/x-protobuf",
+      authorization: `Bearer ${day.credentials.senderToken}`,
+    };
+    const signal = AbortSignal.timeout(30_000);
+    const options = { method: "POST", agent, headers, signal, ...day.credentials.tlsOf("witness") };
     const status = await new Promise<number | undefined>((resolve) => {
       request(`${aggregatorUrlOf(host)}/api/v1/write`, options)
         .on("response", (response) => resolve(response.resume().statusCode))

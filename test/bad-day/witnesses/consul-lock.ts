@@ -33,7 +33,7 @@ function findOverlaps(history: History, name: string): Finding[] {
     // A paused agent can tell its holder nothing, and a restore takes the lock back to its backup.
     const pauses = history.spans((state) => state(entry.host).includes("paused"));
     const wasPaused = pauses.some(({ begin, end }) => begin <= lately.end && end >= lately.begin);
-    if (wasPaused || history.hasRestore(lately)) return [];
+    if (wasPaused || history.hasSuddenRestore(lately)) return [];
     reported.add(entry.began);
     const says = `the job on ${entry.host} still runs after one has begun on ${later.host} (K6)`;
     return { at: entry.at, says, evidence: [later, entry] };

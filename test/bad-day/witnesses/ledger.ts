@@ -1,8 +1,9 @@
 /**
  * etcd's Go client writes numbered keys through all members, and lists them every few seconds. No
  * acknowledged one is ever missing (P4), except those that a restore is meant to discard (N2).
+ * After `quoratectl recover`, those are the ones that it has said.
  */
-import { silences } from "../history.ts";
+import { type Restore, silences } from "../history.ts";
 import { goProgram } from "../prepare.ts";
 import { runClient, type Witness } from "./witness.ts";
 
@@ -21,12 +22,11 @@ export const ledger: Witness = {
     const wrong = entries.flatMap((entry) => {
       if (entry.error !== undefined) return [];
       const audit = audits.find(({ call, revision, absent }) => {
-        const isDiscarded = restores.some(({ backupRevision, bumpedTo }) => {
-          return (
-            backupRevision < entry.revision && entry.revision < bumpedTo && bumpedTo <= revision
-          );
-        });
-        return call > entry.at && absent.includes(entry.number) !== isDiscarded;
+        const past = restores.filter(({ bumpedTo }) => bumpedTo <= revision);
+        return (
+          call > entry.at &&
+          fateOf(entry, past) === (absent.includes(entry.number) ? "kept" : "discarded")
+        );
       });
       if (audit === undefined) return [];
       const fate = audit.absent.includes(entry.number) ? "is lost (P4)" : "outlived a restore (N2)";
@@ -36,3 +36,18 @@ export const ledger: Witness = {
     return [...wrong, ...silences(audits, spans, silenceMaxMillis, "the keys were not listed")];
   },
 };
+
+/** What these restores have promised for a write. */
+function fateOf(
+  { at, revision }: { readonly at: number; readonly revision: number },
+  restores: readonly Restore[],
+): "kept" | "discarded" | "either" {
+  const own = restores.filter(({ backupRevision, bumpedTo, savedAt = 0 }) => {
+    return at >= savedAt && backupRevision < revision && revision < bumpedTo;
+  });
+  if (own.length === 0) return "kept";
+  const isBeyond = own.some(
+    ({ backupRevision, tailCount = 0 }) => revision > backupRevision + tailCount,
+  );
+  return isBeyond ? "discarded" : "either";
+}

@@ -45,7 +45,7 @@ function check(history: History, name: string): Finding[] {
     // An owner whose key was discarded learns that only with its next renewal.
     const ttlBefore = { begin: entry.at - ttlSeconds * 1_000, end: entry.at };
     const isDiscarded = history.isDiscarded(entry.token) || history.isDiscarded(previous.token);
-    if (isDiscarded && history.hasRestore(ttlBefore)) return [];
+    if (isDiscarded && history.hasSuddenRestore(ttlBefore)) return [];
     const says = `${entry.host} owns with token ${entry.token} after ${previous.host} with ${previous.token} (K1)`;
     return { at: entry.at, says, evidence: [previous, entry] };
   });

@@ -6,7 +6,7 @@ import { silences } from "../history.ts";
 import { runClient, script, type Witness } from "./witness.ts";
 
 const host = "h3";
-const ttlsSeconds = [4, 10, 30];
+export const ttlsSeconds = [4, 10, 30];
 /** The 5 s of R2, after the 5 s in which a connected majority serves again (V1). */
 const slackMillis = 10_000;
 

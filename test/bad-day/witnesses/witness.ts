@@ -11,6 +11,13 @@ export interface Witness {
   check(history: History, name: string): Finding[] | Promise<Finding[]>;
 }
 
+interface ClientOptions {
+  readonly name: string;
+  readonly host: string;
+  readonly repeats?: boolean;
+  readonly user?: "witness" | "guest";
+}
+
 /** The command that runs a TypeScript program of this folder. */
 export function script(file: string): string[] {
   return [process.execPath, ...sourceArguments, join(import.meta.dirname, file)];
@@ -22,16 +29,16 @@ export function script(file: string): string[] {
  */
 export function runClient(
   day: Day,
-  { name, host, repeats = false }: { name: string; host: string; repeats?: boolean },
+  { name, host, repeats = false, user = "witness" }: ClientOptions,
   command: readonly string[],
 ): void {
   const { credentials, hosts, endpoints } = day;
   const environment = {
     ETCDCTL_ENDPOINTS: endpoints.join(),
     ETCDCTL_CACERT: credentials.file("client-ca.crt"),
-    ETCDCTL_CERT: credentials.file("witness.crt"),
-    ETCDCTL_KEY: credentials.file("witness.key"),
-    ...(host === hosts.clients[0] ? { ETCDCTL_USER: credentials.loginOf("witness") } : {}),
+    ETCDCTL_CERT: credentials.file(`${user}.crt`),
+    ETCDCTL_KEY: credentials.file(`${user}.key`),
+    ...(host === hosts.clients[0] ? { ETCDCTL_USER: credentials.loginOf(user) } : {}),
     CONSUL_HTTP_TOKEN: credentials.loginOf("web"),
     // More threads would only cost processor time.
     GOMAXPROCS: "1",

@@ -1,0 +1,62 @@
+/** The checkers of the scenario `disasters` accept right records, and reject made-up wrong ones. */
+import assert from "node:assert/strict";
+import { devNull } from "node:os";
+import { test } from "node:test";
+import { History } from "./history.ts";
+import { hostsOf } from "./hosts.ts";
+import { Journal } from "./journal.ts";
+import { consulLock } from "./witnesses/consul-lock.ts";
+import { ledger } from "./witnesses/ledger.ts";
+import { lock } from "./witnesses/owners.ts";
+import { rights } from "./witnesses/rights.ts";
+import type { Witness } from "./witnesses/witness.ts";
+
+const hosts = { ...hostsOf(3), all: ["h1"] };
+const recovery = { at: 10_000, begin: 10_000, source: "rig", kind: "restored", bumpedTo: 1e9 };
+
+async function judge(witness: Witness, records: readonly object[], end = 20_000): Promise<string> {
+  const journal = new Journal(devNull);
+  for (const each of records) journal.add({ at: 0, host: "h1", source: "it", kind: "", ...each });
+  const findings = await witness.check(new History(hosts, journal, { begin: 0, end }), "it");
+  return findings.map(({ says }) => says).join("\n");
+}
+
+test("rights rejects a forbidden request that is granted, and requests that do not arrive", async () => {
+  const attempts = (isAllowed: boolean, ...kinds: string[]): Promise<string> => {
+    const attempt = { caller: "guest", what: "PUT /k", isAllowed };
+    const records = kinds.map((kind, index) => ({ ...attempt, kind, at: (index + 1) * 10_000 }));
+    return judge(rights, records, 30_000);
+  };
+  assert.equal(await attempts(false, "denied", "failed", "denied"), "");
+  assert.equal(await attempts(true, "granted", "failed"), "");
+  assert.match(await attempts(false, "denied", "granted"), /PUT \/k of guest at h1 was granted/);
+  assert.match(await attempts(false, "failed", "failed"), /was not denied for 30/);
+  assert.match(await attempts(true, "denied", "denied"), /was not granted for 30/);
+  assert.match(await attempts(true), /nobody tried h1/);
+});
+
+test("ledger rejects any other loss than the one that recover has said", async () => {
+  const writes = [1, 2, 3].map((number) => {
+    return { kind: "entry", at: number * 1_000, number, revision: number };
+  });
+  const lose = (said: object, ...absent: number[]): Promise<string> => {
+    const audit = { kind: "audit", call: 11_000, at: 11_001, revision: 1e9, absent };
+    return judge(ledger, [...writes, { ...recovery, backupRevision: 1, ...said }, audit]);
+  };
+  assert.equal(await lose({}, 2, 3), "");
+  assert.equal(await lose({ tailCount: 1 }, 3), "");
+  assert.match(await lose({ tailCount: 1 }, 1, 2, 3), /^write 1 is lost/);
+  assert.match(await lose({ tailCount: 1 }), /^write 3 outlived/);
+  assert.match(await lose({ savedAt: 2_500 }, 2, 3), /^write 2 is lost/);
+});
+
+test("a recovery after an outage excuses neither two jobs at once nor a token that falls", async () => {
+  const restore = { ...recovery, backupRevision: 1, isAfterOutage: true };
+  const jobs = [
+    { kind: "runs", at: 11_000, began: 11_000, host: "h2" },
+    { kind: "runs", at: 12_000, began: 1_000 },
+  ];
+  const owners = [1e9 + 1, 2].map((token, at) => ({ kind: "owns", at: 11_000 + at, token }));
+  assert.match(await judge(consulLock, [restore, ...jobs]), /still runs after one has begun/);
+  assert.match(await judge(lock, [restore, ...owners]), /owns with token 2 after/);
+});
