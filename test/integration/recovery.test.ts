@@ -1,6 +1,6 @@
 /** Real members with `--join` meet one disaster after the other, and `quoratectl recover` brings them back. */
 import assert from "node:assert/strict";
-import { readdir, rename, rm, writeFile } from "node:fs/promises";
+import { readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { connect } from "@quorate/client";
@@ -52,8 +52,23 @@ test("quoratectl recover", async (t) => {
       ...header,
     };
   };
+  /** Each member saves a backup as soon as it is in a new cluster. */
+  const awaitBackups = async (): Promise<void> => {
+    await using client = connect({
+      endpoints: cluster.endpoints,
+      defaultDeadlineMillis: waitMillis,
+    });
+    const id = (await client.cluster.memberList({})).header?.clusterId.toString(16);
+    for (const { name } of members) {
+      await until(waitMillis, `a backup of ${name}`, async () => {
+        const last = await readFile(join(backups, `.${name}.last`), "utf8").catch(() => "");
+        return last.startsWith(`${id} `) || undefined;
+      });
+    }
+  };
   members.forEach(launch);
   for (const member of members) await write(member, "a");
+  await awaitBackups();
 
   await step(
     "changes nothing in a cluster that works, and takes no orders from clients",
@@ -87,12 +102,7 @@ test("quoratectl recover", async (t) => {
   );
 
   await step("founds no cluster beside backups, and restores the newest sound one", async () => {
-    // Each member saves one as soon as it is in the recovered cluster.
-    await until(waitMillis, "backups", async () => {
-      const aside = (await readdir(backups)).filter((name) => name.startsWith("before-"));
-      const moved = await Promise.all(aside.map((name) => readdir(join(backups, name))));
-      return moved.flat().length === 3 || undefined;
-    });
+    await awaitBackups();
     const before = await write(first, "d");
     for (const member of members) await lose(member);
     members.forEach(launch);
@@ -130,5 +140,33 @@ test("quoratectl recover", async (t) => {
 
     assert.equal((await recover(first, "--backup", file, "--yes")).code, 0);
     assert.match((await write(third, "h")).keys, /eh$/);
+  });
+
+  await step("is not needed after the same restore on every host", async () => {
+    const file = join(directory, "copy.db");
+    const place = [
+      "--name",
+      "m0",
+      "--initial-advertise-peer-urls",
+      `http://${first.host}:${first.peerPort}`,
+    ];
+    for (const member of members) {
+      await lose(member);
+      const log = member === second ? ["--wal-dir", join(directory, "log")] : [];
+      await quoratectl([
+        "snapshot",
+        "restore",
+        file,
+        "--data-dir",
+        member.dataDirectory,
+        ...place,
+        ...log,
+      ]);
+    }
+    members.forEach(launch);
+    await until(waitMillis, "one cluster", async () => {
+      const { stdout } = await quoratectl(["status", "--endpoints", cluster.endpoints.join()]);
+      return /3 of 3 voters/.test(stdout) || undefined;
+    });
   });
 });

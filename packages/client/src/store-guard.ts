@@ -92,6 +92,7 @@ export class StoreGuard implements StoreJudge {
     if (isOther && isRecoveryOf(known, found) && !(await this.#isEmpty(probe, Infinity)))
       return this.#advise(
         `The store is cluster ${other}, which is older than the recovered cluster ${own}`,
+        '; if it finds nothing to do, give it a snapshot of this store with "--backup FILE"',
       );
     const mayBeNew = isOther
       ? !isRecoveryOf(found, known)

@@ -48,6 +48,9 @@ const plans: readonly (readonly [string, readonly Report[], RegExp, Wish?])[] = 
   ["two majorities with one cluster id", [holder("x", { ...led, voters: 1, knownIds: ["x"], revision: 5 }), holder("y", led), holder("z", led)], /^prevail Keep the cluster of "y", "z".*only on "x"/],
   ["a member that its cluster does not know", [holder("w", { knownIds: ["w"] }), holder("y", led), holder("z", led)], /^prevail .*only on "w"/],
   ["a member that lags behind the list of members", [holder("x", { knownIds: ["x"], voters: 0, isVoter: false }), holder("y", led), holder("z", led)], /^well/],
+  ["the same restore on each host", ["x", "y"].map((name) => holder(name, { ...led, memberId: "x", voters: 1 })), /^prevail Keep the cluster of "x".*--from y/],
+  ["no majority in copies of one member", ["x", "y"].map((name) => holder(name, { memberId: "x" })), /^continue/],
+  ["that a restore brings back deleted users", [empty("x", {})], /deleted since then work again/],
   ["no second recovery beside one", [holder("x", {}, "recovering"), empty("y", {})], /^stuck "x" is recovering/],
 ];
 for (const [name, reports, expected, wish = { source: "best" } as const] of plans) {

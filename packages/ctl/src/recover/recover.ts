@@ -1,3 +1,4 @@
+import { stat } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
 import { counted } from "@quorate/operations/text";
 import { messageOf } from "@quorate/platform";
@@ -44,6 +45,7 @@ export async function recover(context: Context, flags: RecoverFlags): Promise<vo
     needsYes: true,
     describe: () => "The other members move their data aside, and join by themselves.",
   });
+  output.note("Recovering. The members go on with it even if this command is interrupted.");
   const ordered = await output.withProgress(
     () => "Sending the order",
     () => requestPlan(way, { ...wish, plan: plan.id }, signal, flags.backup),
@@ -60,7 +62,9 @@ function wishOf({ from, backup, empty }: RecoverFlags): Readonly<Record<string, 
 
 async function describeFile(context: Context, path: string): Promise<string> {
   const { revision, keys, hasChecksum } = await inspectFile(context, path);
-  if (hasChecksum) return `"${path}" has ${counted(keys, "key")} at revision ${revision}.`;
+  const time = (await stat(path)).mtime.toISOString().slice(0, 19).replace("T", " ");
+  if (hasChecksum)
+    return `"${path}" was written at ${time} UTC, and has ${counted(keys, "key")} at revision ${revision}. It does not say of which cluster.`;
   throw new Failure(
     "invalidInput",
     `Cannot use "${path}": it has no checksum; expected a file of quoratectl snapshot save, or a scheduled backup`,
@@ -84,7 +88,10 @@ async function findMember(
     const reasons = error instanceof AggregateError ? error.errors.map(messageOf) : [];
     const advice = "Start a member, even with an empty disk, and run this again.";
     const isDown = reasons.every((reason) => reason.startsWith("Cannot reach"));
-    throw new Failure("badConnection", [...reasons, ...(isDown ? [advice] : [])].join("\n"));
+    throw new Failure(
+      isDown ? "badConnection" : "serverError",
+      [...reasons, ...(isDown ? [advice] : [])].join("\n"),
+    );
   } finally {
     done.abort();
   }
@@ -115,14 +122,17 @@ async function awaitCluster(
           );
         }
         const isServing = progress.servingGeneration >= generation;
-        if (isServing && progress.voters === progress.responding) {
+        if (
+          isServing &&
+          progress.voters >= Math.max(progress.responding, ordered.progress.responding)
+        ) {
           return output.note(
             `The cluster serves, with ${counted(progress.voters, "voting member")}.`,
           );
         }
         if (progress.isBusy) endMillis = now() + patienceMillis;
         if (isServing)
-          state = `The cluster serves; ${progress.voters} of ${progress.responding} members vote`;
+          state = `The cluster serves; ${counted(progress.voters, "member")} vote so far`;
         if (now() <= endMillis) continue;
         const lines = members.map((line) => `  - ${line}`).join("\n");
         if (isServing) return output.note(`${state}. The others go on joining:\n${lines}`);

@@ -51,6 +51,9 @@ type Choice = Pick<Plan, "kind" | "action" | "losses" | "targets"> & {
   readonly advice?: readonly string[];
 };
 
+const revivalWarning =
+  "Changes of users, passwords and tokens too: those that were deleted since then work again.";
+
 /** Plans a recovery. Does no I/O. */
 export function planRecovery(survey: Survey, wish: Wish): Plan {
   const { reports, silent, nowMillis } = survey;
@@ -109,7 +112,9 @@ function choose(survey: Survey, sides: readonly Side[], wish: Wish): Choice {
       targets: reports.slice(0, 1).map(({ name }) => name),
       action: isEmpty ? "Start an empty cluster." : "Restore the file.",
       losses: [
-        isEmpty ? "All keys, leases and users." : "All writes since the file was saved.",
+        ...(isEmpty
+          ? ["All keys, leases and users."]
+          : ["All writes since the file was saved.", revivalWarning]),
         ...sides.map(
           (side) => `The data on ${namesOf(side)} reach revision ${count(side.revision)}.`,
         ),
@@ -130,7 +135,7 @@ function choose(survey: Survey, sides: readonly Side[], wish: Wish): Choice {
   return without(
     "stuck",
     name === undefined
-      ? "No member that responds has data or a backup. Bring back their disks, give a backup with --backup FILE, or begin anew with --empty."
+      ? "No member that responds has data or a current backup. Bring back their disks, or give a backup with --backup FILE; older ones may be in the folders before-TIME of --backup-dir. To begin anew, give --empty."
       : `No member ${JSON.stringify(name)} with data responds.`,
   );
 }
@@ -176,7 +181,7 @@ function restore({ name, backup }: Saved, sides: readonly Side[], survey: Survey
     data: backup.file,
     targets: [name],
     action: `Restore the backup of ${timeOf(backup)}, which ${JSON.stringify(name)} has.`,
-    losses: [`All writes since then: up to ${age}.`, ...sides.map(lossOf)],
+    losses: [`All writes since then: up to ${age}.`, revivalWarning, ...sides.map(lossOf)],
     advice: [...hopesOf(survey), ...sides.map(alternativeOf)],
   };
 }
@@ -199,7 +204,7 @@ function hasLog({ members }: Side): boolean {
 }
 
 function lossOf(side: Side): string {
-  return `The writes that are only on ${namesOf(side)}, up to revision ${count(side.revision)} there.`;
+  return `The writes and changes of users that are only on ${namesOf(side)}, up to revision ${count(side.revision)} there.`;
 }
 
 function alternativeOf(side: Side): string {

@@ -50,7 +50,7 @@ export function sidesOf(reports: readonly Report[]): readonly Side[] {
       isUnstarted: all.every((each) => each.isUnstarted),
       isLastCopy: members[0]?.standby?.reason === "last-copy",
       hasLeader,
-      hasMajority: hasLeader || sound.filter(({ data }) => data.isVoter).length > voters / 2,
+      hasMajority: hasLeader || countVoters(sound) > voters / 2,
       revision: Math.max(...all.map((each) => each.revision)),
     };
   });
@@ -61,12 +61,17 @@ export function sidesOf(reports: readonly Report[]): readonly Side[] {
  * So each majority whose members know each other is a side, with all whom it knows. The rest are one more.
  */
 function splitByMajority(members: readonly Holder[]): readonly (readonly Holder[])[] {
-  const knows = ({ data: one }: Holder, { data: other }: Holder): boolean =>
-    one.memberId === "" || other.memberId === "" || one.knownIds.includes(other.memberId);
+  const knows = ({ data: one, name }: Holder, { data: other, name: second }: Holder): boolean => {
+    if (one.memberId === "" || other.memberId === "") return true;
+    // The same restore on several hosts gives them all one id.
+    return one.memberId === other.memberId
+      ? name === second
+      : one.knownIds.includes(other.memberId);
+  };
   const majorities: (readonly Holder[])[] = [];
   for (const member of members.toSorted((one, other) => (one.name < other.name ? -1 : 1))) {
     const circle = members.filter((each) => knows(member, each) && knows(each, member));
-    const isMajority = circle.filter(({ data }) => data.isVoter).length > member.data.voters / 2;
+    const isMajority = countVoters(circle) > member.data.voters / 2;
     if (isMajority && !majorities.flat().some((each) => circle.includes(each)))
       majorities.push(circle);
   }
@@ -77,6 +82,10 @@ function splitByMajority(members: readonly Holder[]): readonly (readonly Holder[
     members.filter((each) => majorityOf(each) === circle),
   );
   return sides.filter((side) => side.length > 0);
+}
+
+function countVoters(members: readonly Holder[]): number {
+  return new Set(members.flatMap(({ data }) => (data.isVoter ? data.memberId : []))).size;
 }
 
 /** The names of a side's members, as in `"one", "two"`. */

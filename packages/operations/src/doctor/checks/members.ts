@@ -48,6 +48,10 @@ function unreachable(details: readonly string[]): Finding {
         "Give --profile, or name all members with --endpoints; for TLS, give --cacert, --cert and --key.",
       ),
       start("Start the members."),
+      step(
+        "If they run, this shows what they have, and changes nothing:",
+        `${recoverCommand} --dry-run`,
+      ),
     ],
   };
 }
@@ -259,7 +263,7 @@ function checkEndpoints({ cluster }: Facts): readonly Finding[] {
       steps: [
         step("If they are gone for good, remove them from the endpoints of all clients."),
         step(
-          "Otherwise add each again, and start it:",
+          "Otherwise start each. After a recovery it joins by itself; one that was removed must be added first:",
           "quoratectl member add NAME --peer-urls URL",
         ),
       ],
