@@ -97,8 +97,8 @@ export const lastingTroubles: Readonly<Record<string, Trouble>> = {
     "aggregators",
     "reaches no member",
     cutOff,
-    "aggregator-misconfigured",
-    (host) => `"${host}": it takes no samples`,
+    "aggregator-old-rules",
+    (host) => `"${host}": it has not heard from the store`,
   ),
   "denied-aggregator": lasting(
     "aggregators",
