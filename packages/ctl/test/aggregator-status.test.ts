@@ -6,6 +6,9 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
+import { connect } from "@quorate/client";
+import { findInstances } from "@quorate/operations/aggregators";
+import { until } from "../../../test/support/deadline.ts";
 import { fileURLToPath } from "node:url";
 import { HttpListener } from "@quorate/http";
 import { ChildProgram } from "../../../test/support/child-program.ts";
@@ -124,6 +127,15 @@ test("status lists all instances, and resign hands the leadership to another rep
   await untilShown(/^a2 +0 +leader +a2,a1 .*\na1 +0 +follower +a2,a1 /m);
   assert.equal((await aggregator("resign", "--url", a2.url)).code, 0);
   await untilShown(/^a1 +0 +leader +a1,a2 .*\na2 +0 +follower +a1,a2 /m);
+  // The new leader deletes the older key of a2, which must live to write it again.
+  await using client = connect({
+    endpoints: store.endpoints,
+    defaultDeadlineMillis: timeoutMillis,
+  });
+  await until(timeoutMillis, "a new key of a2", async () => {
+    const { instances } = await findInstances(client);
+    return instances.map(({ id }) => id).join() === "a1,a2" || undefined;
+  });
   a2.program.signal("SIGKILL");
   await a2.program.end();
   const silent = await aggregator("status");
