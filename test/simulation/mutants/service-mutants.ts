@@ -369,8 +369,8 @@ export const serviceMutants: readonly Mutant[] = [
     row: "R3",
     fault: "resumes watches in a store that is behind what they have seen",
     file: "packages/client/src/watch-hub.ts",
-    find: "if (!isOther && header.revision >= known.revision) return;",
-    replace: "if (!isOther) return;",
+    find: "if (header === undefined || header.revision >= known.revision) return;",
+    replace: "if (header === undefined || header.revision >= 0) return;",
   },
   {
     name: "silent-connection-kept",
