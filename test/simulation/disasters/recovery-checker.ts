@@ -21,12 +21,12 @@ export interface Confirmed {
 
 interface Past {
   readonly writes: readonly Acknowledged[];
-  readonly earlier: readonly Confirmed[];
+  /** Whether a restore by hand may have put revisions ahead of the clock. */
+  readonly isBumped: boolean;
   /** Whether one cluster id may stand for several histories. */
   readonly isRolledBack: boolean;
 }
 
-const revisionBump = 1_000_000_000;
 /** The wall clock at the start of a run. */
 const beginMillis = 1_800_000_000_000;
 
@@ -52,16 +52,10 @@ export async function checkRecovery(
   );
   coverage.checked("X4");
   if (result === undefined) return;
-  const reported = [...holders.values()];
-  // From the second recovery on, the revisions of a cluster may be ahead of the clock.
-  const ahead = past.earlier.filter((each) => each.result !== undefined).length > 0;
-  const firstId = past.earlier.find((each) => each.result !== undefined)?.clusterId;
-  const above = writes.filter(({ key, clusterId, revision }) => {
-    if (reported.some(({ keys }) => keys.has(key)) && kept.has(key))
-      return revision + revisionBump > result.revision;
-    const isReported = reported.some((each) => each.clusterId === clusterId);
-    const mayBeAhead = ahead && clusterId !== firstId && revision > 1_000 * revisionBump;
-    return revision >= result.revision && (isReported || !mayBeAhead);
+  const reported = new Set([...holders.values()].map(({ clusterId }) => clusterId));
+  const above = writes.filter(({ clusterId, revision }) => {
+    const mayBeAhead = past.isBumped && revision > 1e12 && !reported.has(clusterId);
+    return revision >= result.revision && !mayBeAhead;
   });
   check(
     above.length === 0,
