@@ -106,10 +106,9 @@ export const scenarios: Readonly<Record<string, (random: SeededRandom) => Scenar
   disasters: (random) => {
     const hosts = hostsOf(3);
     const tables = [
-      // Without any evidence, revisions are certain to rise only if no recovery was made shortly before.
-      { "lost-backups": lostBackups },
       { "lost-majority": lostMajority },
       { "lost-volumes": lostVolumes },
+      { "lost-backups": lostBackups },
       { "lost-folder": lostFolder },
     ];
     const witnesses = { ...usualWitnesses, rights };

@@ -44,11 +44,14 @@ export function isOtherCluster(one: StoreState, other: StoreState): boolean {
 }
 
 /**
- * Whether a cluster may be a recovery of another. A recovery raises the revision by 10^9 above that of its
- * backup, which the lost cluster may have passed since.
+ * Whether a cluster may be a recovery of another. `quoratectl recover` takes the revision from the clock, which gives
+ * more than 10^12. A restore by hand raises it by 10^9 above that of its backup, which the lost cluster may have passed since.
  */
-export function isRecoveryOf(later: StoreState, earlier: StoreState): boolean {
-  return later.revision - earlier.revision >= 500_000_000;
+export function isRecoveryOf(
+  { revision: later }: StoreState,
+  { revision: earlier }: StoreState,
+): boolean {
+  return later - earlier >= 500_000_000 || (later > earlier && later > 1e12);
 }
 
 /** The header of a response, if it has one. */

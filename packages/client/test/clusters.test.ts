@@ -128,6 +128,12 @@ test("A guard remembers its store, and refuses one without the users or the data
   assert.equal(await run({ clusterId: 2n, revision: 40 }), "trusted", "restored without a bump");
   assert.equal(await run({ clusterId: 3n, revision: 1e9, count: 0 }), "trusted", "recovered");
   assert.match(await run({ clusterId: 2n }), /older than the recovered cluster 3/);
+  assert.equal(await run({ clusterId: 4n, revision: 3e13, count: 0 }), "trusted");
+  assert.equal(
+    await run({ clusterId: 5n, revision: 3e13 + 1e6, count: 0 }),
+    "trusted",
+    "soon after",
+  );
   await rm(join(directory, "known-store.json"));
   assert.equal(await run({ hasUsers: false, count: 0 }), "trusted");
 });

@@ -25,8 +25,8 @@ import { authBuckets } from "./etcd-database.ts";
 export interface ImportOptions {
   /** How far the revision jumps ahead; 0: it goes on. @default 0 */
   readonly revisionBump?: number;
-  /** The revision that it jumps from, if the snapshot's is lower. @default 0 */
-  readonly minRevision?: number;
+  /** Takes the place of a fixed bump, and gives a higher revision for that of the snapshot. */
+  readonly raise?: (revision: number) => number;
   readonly signal?: AbortSignal;
   /** Called now and then with the number of versions that were copied. */
   readonly onProgress?: (versions: number) => void;
@@ -54,7 +54,7 @@ export async function importEtcdDatabase(
   source: BoltReader,
   backend: Backend,
   timers: Timers,
-  { revisionBump = 0, minRevision = 0, signal, onProgress }: ImportOptions,
+  { revisionBump = 0, raise, signal, onProgress }: ImportOptions,
 ): Promise<Restored> {
   const compacted = readMeta(source);
   copyAuth(source, backend);
@@ -75,10 +75,11 @@ export async function importEtcdDatabase(
     await nextTurn(timers);
     signal?.throwIfAborted();
   }
-  const revision = Math.max(check.end(), minRevision) + revisionBump;
+  const saved = check.end();
+  const revision = raise?.(saved) ?? saved + revisionBump;
   if (revision >= Number.MAX_SAFE_INTEGER)
     throw new BoltError(`its revision would be ${revision}, expected less than 2^53`);
-  const compactRevision = revisionBump > 0 ? revision : compacted;
+  const compactRevision = revision > saved ? revision : compacted;
   if (compactRevision > 0)
     backend.put("meta", metaKeys.scheduledCompactRevision, Buffer.from(String(compactRevision)));
   backend.endUnit();

@@ -29,12 +29,17 @@ export interface RecoverTarget extends Directories {
   readonly peerUrls: readonly string[];
 }
 
-const revisionBump = 1_000_000_000;
 /**
- * A lost cluster may have reached a revision that nobody reports. So the new one is also at least the number of
- * microseconds since this time, which outruns the writes of a cluster that was recovered earlier.
+ * The first revision of a recovered cluster. A lost cluster may have reached one that nobody reports, so it is the number
+ * of microseconds since 2026, which outruns any writes. A fixed jump would put it ahead of the clock, and a later
+ * recovery below it. That is only for a clock that is behind.
+ *
+ * @param known - The highest revision that is reported.
  */
-const epochMillis = Date.UTC(2026, 0);
+function firstRevision(known: number, wallMillis: number): number {
+  const micros = Math.floor(wallMillis - Date.UTC(2026, 0)) * 1_000;
+  return micros > Math.max(known, 1e12) ? micros : known + 1e9;
+}
 
 /**
  * Builds the new data beside the old ones. {@link completeRecovery} puts them in place.
@@ -66,12 +71,10 @@ export async function prepareRecovery(
       await saveWholeLog(await open(source), snapshotPath, dependencies);
       await fileSystem.removeDirectory(source);
     }
-    const minRevision = Math.max(
-      order.revision,
-      Math.floor(clock.wallMillis() - epochMillis) * 1_000,
-    );
+    const raise = (saved: number): number =>
+      firstRevision(Math.max(saved, order.revision), clock.wallMillis());
     await restoreDirectory(
-      { snapshotPath, revisionBump, minRevision },
+      { snapshotPath, raise },
       { dataDirectory: join(staging, "new"), walDirectory: undefined },
       { ...dependencies, openStorage: ({ dataDirectory }) => open(dataDirectory) },
     );

@@ -85,8 +85,8 @@ const bugs: readonly Omit<Mutant, "focus" | "needsSeeds">[] = [
     row: "X5",
     fault: "recovers at a revision that an earlier recovery has passed",
     file: directory,
-    find: "{ snapshotPath, revisionBump, minRevision },",
-    replace: "{ snapshotPath, revisionBump },",
+    find: "{ snapshotPath, raise },",
+    replace: "{ snapshotPath, revisionBump: 1e9 },",
   },
   {
     name: "users-not-required",

@@ -204,7 +204,7 @@ function hasLog({ members }: Side): boolean {
 }
 
 function lossOf(side: Side): string {
-  return `The writes and changes of users that are only on ${namesOf(side)}, up to revision ${count(side.revision)} there.`;
+  return `The writes that are only on ${namesOf(side)}, up to revision ${count(side.revision)} there. That includes changes of users.`;
 }
 
 function alternativeOf(side: Side): string {
