@@ -90,7 +90,7 @@ export const lostBackups: Trouble = (random, { clients, aggregators }) => {
       await wait(empty);
       await awaitDiagnosis(day, "users-missing", `${recover} --backup FILE`);
       await recoverWith(day, `${recover} --backup backup.db --yes`, (said) => {
-        return { backupRevision: numberOf(/"backup.db" has .* at revision (\d+)/.exec(said)?.[1]) };
+        return { backupRevision: numberOf(/"backup.db" .* at revision (\d+)/.exec(said)?.[1]) };
       });
       await applyRules(day);
       await wait(closed);
