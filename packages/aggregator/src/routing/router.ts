@@ -160,7 +160,13 @@ export class Router {
     if (canRepeat && batch.sampleCount > 0) this.#clock.observe(newestMillis, batch.sampleCount);
     const counts = countsOf(batch);
     const isPlain = batch.compressed !== undefined;
-    const waiting = { source, oldestMillis, sinceMillis: this.#clock.monotonicMillis() };
+    // A request that has only metadata holds back its sender's samples too.
+    const heldMillis = oldestMillis < Infinity ? oldestMillis : receivedMillis;
+    const waiting = {
+      source,
+      oldestMillis: heldMillis,
+      sinceMillis: this.#clock.monotonicMillis(),
+    };
     // Senders write to the workers of every machine.
     const isSingle = this.#options.fixedPlacement === undefined;
     // A leader without the store must not accept parts that were split by a placement which it lacks.
@@ -168,7 +174,7 @@ export class Router {
     try {
       const splits = this.#split(batch, canRepeat, receivedMillis);
       this.#dependencies.taps?.offer(tenant, batch, this.#types);
-      if (canRepeat && oldestMillis < Infinity) this.#waiting.add(waiting);
+      if (canRepeat) this.#waiting.add(waiting);
       const sent = splits.map((split) => {
         const { shardSet, isEarly: _, compressed, samples: count, ...share } = split;
         const samples = { ...share, tenant, source, canRepeat, isPlain };
