@@ -143,6 +143,14 @@ test("pass-through samples arrive complete and in order, however a sender reorde
   );
 });
 
+test("a late sample halfway through two uneven steps is not taken for a copy", async () => {
+  const { rounds, pass, add } = await createSetting(true);
+  for (const time of [100, 110, 122, 111]) add([sample("a", time)]);
+  await pass(latenessMillis + 500);
+  const times = rounds.flatMap(({ requests }) => rowsOf(requests).map(([, time]) => time));
+  assert.deepEqual(times, [100, 110, 111, 122]);
+});
+
 test("pass-through samples are held for the lateness only for a while after a late request", async () => {
   const { rounds, pass, add } = await createSetting();
   const times = () =>

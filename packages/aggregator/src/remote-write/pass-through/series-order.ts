@@ -55,7 +55,7 @@ const word = {
   second: 3,
   /** The newest timestamp, which takes two words. */
   newest: 4,
-  /** The time from the run's first sample to the newest. */
+  /** The time from the run's first sample to the newest; negative if its steps are uneven. */
   span: 6,
   /** The run's steps in the upper half, and a checksum of the newest value in the lower. */
   steps: 7,
@@ -199,12 +199,14 @@ export class SeriesOrder {
   /** Adds a step of `millis` to a series' run, or begins another run with it. */
   #extendRun(at: number, millis: number, checksum: number): void {
     const words = this.#words;
-    const span = words[at + word.span] ?? 0;
+    const signed = words[at + word.span] ?? 0;
+    const span = Math.abs(signed);
     const steps = (words[at + word.steps] ?? 0) >>> 16;
     const fits = 4 * Math.abs(millis * steps - span) < span && steps < 0xffff;
     const next = fits ? span + millis : millis;
     const isKept = next < 2 ** 31;
-    words[at + word.span] = isKept ? next : 0;
+    const isUneven = fits && (signed < 0 || 50 * Math.abs(millis * steps - span) >= span);
+    words[at + word.span] = isKept ? (isUneven ? -next : next) : 0;
     words[at + word.steps] = ((isKept ? (fits ? steps + 1 : 1) : 0) << 16) | checksum;
   }
 
@@ -214,10 +216,13 @@ export class SeriesOrder {
     const both = words[at + word.steps] ?? 0;
     if (millis === 0) return (both & 0xffff) === checksum ? verdicts.repeated : verdicts.old;
     const steps = both >>> 16;
-    const stepMillis = steps === 0 ? 0 : (words[at + word.span] ?? 0) / steps;
+    const span = words[at + word.span] ?? 0;
+    const stepMillis = steps === 0 ? 0 : Math.abs(span) / steps;
     const back = Math.round(millis / stepMillis);
     const toleranceMillis = stepMillis / (steps < sureSteps ? 50 : 4);
-    if (back >= 1 && back <= steps && Math.abs(millis - back * stepMillis) <= toleranceMillis)
+    // In a short run of uneven steps, only the first sample is known to lie on their average.
+    const isOnRun = span < 0 && steps < sureSteps ? back === steps : back >= 1 && back <= steps;
+    if (isOnRun && Math.abs(millis - back * stepMillis) <= toleranceMillis)
       return verdicts.repeated;
     const waitedMillis = 1_000 * (((secondOf(nowMillis) - (words[at + word.second] ?? 0)) | 0) - 1);
     // While a sender catches up, samples that lie far apart arrive together.
