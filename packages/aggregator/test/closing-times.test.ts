@@ -155,7 +155,8 @@ test("windows wait while all routers are silent, and then for the senders", () =
   const { run, times } = createTimes();
   run(20, sound);
   times.heardFrom("router");
-  assert.deepEqual(run(8, {}), [10, Infinity]);
+  assert.deepEqual(run(4, {}), [11, 14]);
+  assert.deepEqual(run(4, {}), [15, Infinity]);
   times.heardFrom("router");
   assert.deepEqual(run(3, sound), [Infinity, Infinity]);
   times.heardFrom("sender");

@@ -203,8 +203,8 @@ export class ClosingTimes {
     const now = this.#clock.monotonicMillis();
     if (this.#isInterrupted(now)) this.#wake(now, this.#seenMillis);
     this.#seenMillis = now;
-    const dueMillis = this.nowMillis - this.#latenessMillis;
-    let closableMillis = dueMillis;
+    // A router reports what it holds back in its messages, so nothing is known of the time since the last one.
+    let closableMillis = this.nowMillis - this.#routersQuietMillis(now) - this.#latenessMillis;
     this.reason = undefined;
     const limit = (millis: number, reason: string): void => {
       if (millis < closableMillis) [closableMillis, this.reason] = [millis, reason];
@@ -279,9 +279,14 @@ export class ClosingTimes {
     return now - this.#seenMillis > this.#latenessMillis / 2;
   }
 
-  #areRoutersSilent(now: number): boolean {
+  /** The time since the last message of a router; 0 without routers, or once they are given up. */
+  #routersQuietMillis(now: number): number {
     const millis = now - this.#routedMillis;
-    return millis > silenceMillis && millis < observedLatenesses * this.#latenessMillis;
+    return millis < observedLatenesses * this.#latenessMillis ? millis : 0;
+  }
+
+  #areRoutersSilent(now: number): boolean {
+    return this.#routersQuietMillis(now) > silenceMillis;
   }
 
   #isWaking(now: number): boolean {

@@ -353,6 +353,18 @@ export class Router {
     } while (!client.closed.aborted && (await sleep(client.runtime.timers, retryMillis, signal)));
   }
 
+  /** Reports the oldest slow request of each sender, the oldest of all first. */
+  #reportSlow(): void {
+    const reported = new Set<string>();
+    const waiting = [...this.#waiting].sort((one, other) => one.oldestMillis - other.oldestMillis);
+    for (const { source, oldestMillis, sinceMillis } of waiting) {
+      if (reported.has(source) || this.#clock.monotonicMillis() - sinceMillis <= slowMillis)
+        continue;
+      reported.add(source);
+      this.#notifyAll({ held: { source, oldestMillis, isWaiting: true } });
+    }
+  }
+
   async #tick(): Promise<void> {
     const { client, expectsDisorder } = this.#dependencies;
     for (
@@ -364,6 +376,8 @@ export class Router {
       this.watch.tick();
       if (ticks % heartbeatTicks !== 0) continue;
       this.#findGone();
+      // An instance that was down gets only the first message, and each one lets its windows go on.
+      this.#reportSlow();
       const windowsMillis = [...(this.#splitter?.windowsMillis ?? [])];
       const newestMillis =
         this.#newestMillis && Math.min(this.#newestMillis, this.#clock.wallMillis());
@@ -372,13 +386,6 @@ export class Router {
       const news = { windowsMillis, newestMillis, expectsDisorder: expectsDisorder?.() };
       // A load balancer keeps senders away from a router that is not ready, so windows must not count on it.
       this.#notifyAll(this.problem === undefined ? { ...news, revisions } : { revisions });
-      const slow = [...this.#waiting]
-        .filter(({ sinceMillis }) => this.#clock.monotonicMillis() - sinceMillis > slowMillis)
-        .sort((one, other) => other.oldestMillis - one.oldestMillis);
-      for (const [source, oldestMillis] of new Map(
-        slow.map((each) => [each.source, each.oldestMillis]),
-      ))
-        this.#notifyAll({ held: { source, oldestMillis, isWaiting: true } });
     }
   }
 }
