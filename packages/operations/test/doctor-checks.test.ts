@@ -6,6 +6,7 @@ import type { AggregatorStatus, RouteStatus } from "@quorate/placement/internal"
 import type { AgentReport } from "@quorate/registry/internal";
 import { checkFacts } from "../src/doctor/diagnose.ts";
 import type { Facts } from "../src/doctor/facts/gather.ts";
+import { commandsFor } from "../src/doctor/place.ts";
 import type { MemberFacts } from "../src/members/member-facts.ts";
 import { type MemberMetrics, toMemberMetrics } from "../src/members/member-metrics.ts";
 import { MetricsPage } from "../src/members/metrics-page.ts";
@@ -316,6 +317,24 @@ for (const [name, facts, codes, said = /./] of cases) {
     assert.match(JSON.stringify(diagnosis), said);
   });
 }
+
+test("the commands for a cluster of the chart run where kubectl does, with the files of a pod", () => {
+  const exec = "kubectl -n ns exec -it q-1 -- quoratectl";
+  const facts = { ...healthy, ...standing("joining", "q-1.q-members.ns.svc"), isRoot: true };
+  // prettier-ignore
+  const expected = {
+    "recover": [`${exec} recover`],
+    "recover --backup FILE": ["kubectl -n ns cp FILE q-1:/tmp/backup.db", `${exec} recover --backup /tmp/backup.db`],
+    "snapshot save backup.db": [`${exec} snapshot save /tmp/backup.db`, "kubectl -n ns cp q-1:/tmp/backup.db backup.db"],
+    "export a/ --rev 4 -f deleted.jsonl": [`${exec} export a/ --rev 4 -f /tmp/deleted.jsonl`],
+    "import deleted.jsonl --keep-existing": [`${exec} import /tmp/deleted.jsonl --keep-existing`],
+    "init FILE --users": [`${exec} init /etc/quorate/admin/cluster.yaml --users --out /etc/quorate`],
+    "init FILE --renew": ["helm upgrade q deploy/helm -n ns --reuse-values"],
+    "del deleted.jsonl": [`${exec} del deleted.jsonl`],
+  };
+  for (const [words, commands] of Object.entries(expected))
+    assert.deepEqual(commandsFor(facts, `quoratectl ${words}`), commands);
+});
 
 test("untrusted text cannot add a line or a command to a finding", () => {
   const { findings } = checkFacts({ ...healthy, ...aggregator({ warnings: ["a\n    $ echo b"] }) });

@@ -16,7 +16,7 @@ import { checkRuleChanges } from "./checks/rule-changes.ts";
 import { checkSettings } from "./checks/settings.ts";
 import { type DoctorOptions, type Facts, gatherFacts } from "./facts/gather.ts";
 import type { Diagnosis, Finding } from "./finding.ts";
-import { commandFor } from "./place.ts";
+import { commandsFor } from "./place.ts";
 
 const checks: readonly ((facts: Facts) => readonly Finding[])[] = [
   checkMembers,
@@ -61,7 +61,7 @@ export function checkFacts(facts: Facts): Diagnosis {
       details: details.map(oneLine),
       steps: steps.map(({ text, commands }) => ({
         text: oneLine(text),
-        commands: commands.flatMap((command) => commandFor(facts, command) ?? []),
+        commands: commands.flatMap((command) => commandsFor(facts, command)),
       })),
     }))
     .sort((one, other) => severities.indexOf(one.severity) - severities.indexOf(other.severity));

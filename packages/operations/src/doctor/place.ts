@@ -5,33 +5,60 @@ import type { Facts } from "./facts/gather.ts";
 /** The command that recovers a cluster, for whoever has root's certificate. */
 export const recoverCommand = "quoratectl recover";
 
-/** The address of a member of the chart: the pod, the release and the namespace. */
-const podPattern = /\/\/([a-z\d-]+)\.([a-z\d-]+)-members\.([a-z\d-]+)\.svc\b/;
+/** The address of a member of the chart: the scheme, the pod, the release and the namespace. */
+const podPattern = /(https?):\/\/([a-z\d-]+)\.([a-z\d-]+)-members\.([a-z\d-]+)\.svc\b/;
 
-/** The form of a command that works for this cluster and this caller; undefined if there is none. */
-export function commandFor(
+/** The commands, if any, that do the work of `command` for this cluster and this caller. */
+export function commandsFor(
   { cluster, isRoot, localDisk }: Facts,
   command: string,
-): string | undefined {
+): readonly string[] {
   const urls = [
     ...(cluster.standbys ?? []).map(({ url }) => url),
     ...cluster.members.flatMap(({ isReachable, clientUrls }) => (isReachable ? clientUrls : [])),
     ...cluster.unreachableEndpoints.map(({ url }) => url),
   ];
-  const [, pod, release, namespace] = podPattern.exec(urls.join(" ")) ?? [];
+  const address = podPattern.exec(urls.join(" "));
+  if (address !== null) return kubernetesCommands(address, command);
+  if (!command.startsWith(recoverCommand) || isRoot === true) return [command];
+  const path = localDisk !== undefined && "path" in localDisk ? localDisk.path : "/var/lib/quorate";
+  return [`sudo ${command} --data-dir ${shellWord(path, "DIR")}    # on a member's host`];
+}
+
+/** Commands for the shell that has kubectl. A pod has none of its files, and can write only to /tmp. */
+function kubernetesCommands(
+  [, scheme, pod, release, namespace]: RegExpExecArray,
+  command: string,
+): readonly string[] {
   const kubectl = `kubectl -n ${namespace}`;
-  if (command.startsWith(recoverCommand) && isRoot !== true) {
-    if (pod !== undefined) return `${kubectl} exec -it ${pod} -- ${command}`;
-    const path =
-      localDisk !== undefined && "path" in localDisk ? localDisk.path : "/var/lib/quorate";
-    return `sudo ${command} --data-dir ${shellWord(path, "DIR")}    # on a member's host`;
+  const inPod = (line: string): string => `${kubectl} exec -it ${pod} -- ${line}`;
+  const withFile = (path: string): readonly string[] => [
+    `${kubectl} cp FILE ${pod}:${path}`,
+    inPod(command.replace("FILE", path)),
+  ];
+  // Without TLS, the chart has neither users nor certificates.
+  if (command.startsWith("quoratectl init ") && scheme === "http") return [command];
+  switch (command) {
+    case `${recoverCommand} --backup FILE`:
+      return withFile("/tmp/backup.db");
+    case "quoratectl rules apply -f FILE":
+      return withFile("/tmp/rules.yaml");
+    case "quoratectl snapshot save backup.db":
+      return [
+        inPod("quoratectl snapshot save /tmp/backup.db"),
+        `${kubectl} cp ${pod}:/tmp/backup.db backup.db`,
+      ];
+    case "quoratectl init FILE --users":
+      return [inPod("quoratectl init /etc/quorate/admin/cluster.yaml --users --out /etc/quorate")];
+    case "quoratectl init FILE --renew":
+      return [`helm upgrade ${release} deploy/helm -n ${namespace} --reuse-values`];
   }
-  if (pod === undefined) return command;
+  if (command.startsWith("quoratectl "))
+    return [inPod(command.replace(/ -f (?=deleted\.jsonl$)|^quoratectl import /, "$&/tmp/"))];
   const [, tool, suffix = ""] =
-    /^(systemctl|journalctl|df) .*quorate(-agent)?\b/.exec(command) ?? [];
+    /^(systemctl|journalctl|df|sudo) .*quorate(-agent)?\b/.exec(command) ?? [];
   const pods = `-l app.kubernetes.io/name=${release}${suffix}`;
-  if (tool === "journalctl") return `${kubectl} logs ${pods} --prefix --tail 50`;
-  if (tool === "systemctl" && suffix !== "") return `${kubectl} rollout restart daemonset ${pods}`;
-  if (tool === "systemctl") return `${kubectl} describe pods ${pods}`;
-  return tool === "df" ? undefined : command;
+  if (tool === "journalctl") return [`${kubectl} logs ${pods} --prefix --tail 50`];
+  if (tool !== "systemctl") return tool === undefined ? [command] : [];
+  return [`${kubectl} ${suffix === "" ? "describe pods" : "rollout restart daemonset"} ${pods}`];
 }
