@@ -64,7 +64,7 @@ async function describeFile(context: Context, path: string): Promise<string> {
   const { revision, keys, hasChecksum } = await inspectFile(context, path);
   const time = (await stat(path)).mtime.toISOString().slice(0, 19).replace("T", " ");
   if (hasChecksum)
-    return `"${path}" was written at ${time} UTC, and has ${counted(keys, "key")} at revision ${revision}. It does not say of which cluster.`;
+    return `"${path}" was written or copied at ${time} UTC, and has ${counted(keys, "key")} at revision ${revision}. It does not say of which cluster.`;
   throw new Failure(
     "invalidInput",
     `Cannot use "${path}": it has no checksum; expected a file of quoratectl snapshot save, or a scheduled backup`,
@@ -132,7 +132,7 @@ async function awaitCluster(
         }
         if (progress.isBusy) endMillis = now() + patienceMillis;
         if (isServing)
-          state = `The cluster serves; ${counted(progress.voters, "member")} vote so far`;
+          state = `The cluster serves, so far with ${counted(progress.voters, "voting member")}`;
         if (now() <= endMillis) continue;
         const lines = members.map((line) => `  - ${line}`).join("\n");
         if (isServing) return output.note(`${state}. The others go on joining:\n${lines}`);
@@ -145,6 +145,6 @@ async function awaitCluster(
   );
   if (ordered.kind === "restore" || ordered.kind === "empty")
     output.note(
-      "Users that are newer than these data are gone. If init has made the cluster, run it with --users.",
+      "Users that are newer than these data are gone. To create those of init or the chart again, run init with --users, or helm upgrade.",
     );
 }
