@@ -1,4 +1,4 @@
-# The output of deploy/helm (10ab7287f0ff); test/README.md says how to renew it.
+# The output of deploy/helm (d0923c3bafd9); test/README.md says how to renew it.
 ---
 # Source: quorate/templates/members.yaml
 apiVersion: policy/v1

@@ -256,7 +256,8 @@ async function checkRecord(): Promise<void> {
   assert.equal(await state(), "existing");
   assert.equal(await field("statefulset/quorate", ".spec.template"), pods);
   await output("helm", "uninstall", "quorate");
-  await output("helm", "install", "quorate", chart, values);
+  const notes = await output("helm", "install", "quorate", chart, values);
+  assert.match(notes, /helm upgrade quorate deploy\/helm -n quorate --reuse-values/);
   assert.equal(await state(), "existing");
 }
 
