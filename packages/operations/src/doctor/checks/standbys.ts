@@ -36,9 +36,9 @@ export function checkStandbys({ cluster: { standbys = [], members } }: Facts): F
       "If the cluster is new, start all its members. If volumes are not mounted, mount them, and restart the members.",
     ),
     step(
-      "If the data are lost, restore the newest backup that a member has, or else a copy of your own; both first show what would be lost:",
+      "If the data are lost, restore the newest backup that a member has; this first shows what would be lost:",
       recoverCommand,
-      `${recoverCommand} --backup FILE`,
     ),
+    step("If none has a backup, restore a copy of your own:", `${recoverCommand} --backup FILE`),
   );
 }
