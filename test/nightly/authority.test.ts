@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { cpSync, readdirSync, readFileSync, renameSync } from "node:fs";
+import { cpSync, readdirSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { createServer } from "node:http";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
@@ -117,6 +117,9 @@ async function walk(first: string, former: string): Promise<void> {
     /Step 2/,
   );
   assert.deepEqual(await install(["three"]), []);
+  const asRoot = `${/^ +export (.*)/m.exec(first)?.[1]} quoratectl user list`;
+  // Members read their certificates every two seconds.
+  await until(waitMillis, "root", async () => (await hosts.shell(asRoot)).code === 0 || undefined);
 
   const second = await followUp(first);
   handOut();
@@ -201,7 +204,9 @@ test("a cluster whose folder is lost gets a new one, without an outage", async (
   await fail(`${installing("two")} --force`, /would shut each other out/);
   await succeed("mv host two/etc/quorate && mv quorate.active two");
   assert.equal(read("two/etc/quorate/member/tls.key"), read("lost/hosts/two/member/tls.key"));
-  await walk(await succeed(`${replace} --former-ca one/etc/quorate/member/ca.crt`), "lost");
+  rmSync(path("cluster"), { recursive: true });
+  const { stderr } = await hosts.shell("quoratectl doctor --profile cluster/admin/profile.yaml");
+  await walk(await followUp(stderr.replace("ssh HOST", "ssh one")), "lost");
   context.diagnostic(`${writes.count} writes`);
 });
 

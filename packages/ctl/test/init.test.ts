@@ -242,10 +242,12 @@ hosts: { one: { address: 127.0.0.1, roles: [member], ports: { client: ${client},
     return startMemberInProcess([`--config-file=${file}`]);
   };
   const createUsers = () => run(list, ["--users", "--command-timeout=2m"]);
+  const tryAsRoot = (...words: readonly string[]) =>
+    quoratectl([...words, `--profile=${path("admin/profile.yaml")}`, "--command-timeout=2m"]);
   const asRoot = async (...words: readonly string[]): Promise<void> => {
-    const flags = [`--profile=${path("admin/profile.yaml")}`, "--command-timeout=2m"];
-    const { code, stderr } = await quoratectl([...words, ...flags]);
+    const { code, stderr } = await tryAsRoot(...words);
     assert.equal(code, 0, stderr);
+    assert.doesNotMatch(stderr, /another one/);
   };
   const backup = join(directory, "early.db");
   {
@@ -254,6 +256,7 @@ hosts: { one: { address: 127.0.0.1, roles: [member], ports: { client: ${client},
     assert.equal(JSON.parse((await createUsers()).stdout).isPasswordRight, true);
     writeFileSync(path("admin/root-password"), "another");
     assert.equal(JSON.parse((await createUsers()).stdout).isPasswordRight, false);
+    await asRoot("get", "a");
   }
   assert.deepEqual(await init(list), ["hosts/one"]);
   const [present, wanted] = [first, `${first}initial-cluster-state: existing\n`].map((text) => ({
@@ -263,7 +266,12 @@ hosts: { one: { address: 127.0.0.1, roles: [member], ports: { client: ${client},
   assert.ok(present && wanted && !needsRestart({ present, wanted }));
   {
     await using _member = await start("empty");
-    assert.match((await createUsers()).stderr, /are now another one.*"quoratectl recover"/);
+    assert.match((await createUsers()).stderr, /are now another one.*"quoratectl recover /);
+    const before = readFileSync(backup);
+    const refused = await tryAsRoot("snapshot", "save", backup);
+    assert.match(refused.stderr, /^Cannot save a snapshot: .* are now another one/);
+    assert.ok(readFileSync(backup).equals(before));
+    assert.match((await tryAsRoot("doctor")).stderr, /^Warning: .* are now another one/);
   }
   const url = `https://127.0.0.1:${peer}`;
   await asRoot(
@@ -277,7 +285,27 @@ hosts: { one: { address: 127.0.0.1, roles: [member], ports: { client: ${client},
     ...["--name=one", `--initial-advertise-peer-urls=${url}`, `--initial-cluster=one=${url}`],
   );
   await using _member = await start("recovered");
+  await asRoot("get", "a");
   assert.equal((await createUsers()).code, 0);
+});
+
+test("a command whose profile is lost names the loss, and the command that mends it", async () => {
+  const { directory, init, path } = workplace();
+  await init(one);
+  const adviceWithout = async (name: string): Promise<string> => {
+    rmSync(path(name), { recursive: true });
+    const { code, stderr } = await quoratectl(["doctor", "--profile", path("admin/profile.yaml")]);
+    assert.equal(code, 128);
+    return stderr.replaceAll(`${directory}/`, "");
+  };
+  assert.match(await adviceWithout("admin"), /again:\n {2}quoratectl init cluster\.yaml\n$/);
+  assert.match(
+    await adviceWithout(""),
+    /the folder "cluster"[^]*init cluster\.yaml --replace-authority --former-ca/,
+  );
+  await init(one);
+  rmSync(join(directory, "cluster.yaml"));
+  assert.match(await adviceWithout(""), /init FILE --out cluster --replace-authority/);
 });
 
 test("a profile's paths are relative to it, and variables override it", async () => {

@@ -7,6 +7,7 @@ import { connectTo } from "../program/connection.ts";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { readGlobals } from "../program/global-flags.ts";
+import { storeRecord, whyOtherStore } from "../program/init-folder.ts";
 import { readText } from "../program/text-file.ts";
 import { type Cluster, hostsWith, parseCluster } from "./cluster-file.ts";
 import { createSecret, Folder } from "./folder.ts";
@@ -30,9 +31,6 @@ export interface InitFlags {
   readonly force: boolean;
   readonly users: boolean;
 }
-
-/** A cluster that `quoratectl recover` has made begins at this revision or above. */
-const recoveredRevision = 1_000_000_000;
 
 /** Writes the folder of a cluster, or creates its users. */
 export async function init(
@@ -152,27 +150,30 @@ function adviceOnStep(
     ...copyCommands(folder),
   ];
   const handOut = "Give Prometheus and each client its folder, and have them load it.";
-  const next = ["Then:", `  ${command} --replace-authority`];
   return {
     trust: [
       "",
       "Step 1 of 3: hosts trust the new authority beside the old one.",
       ...install,
-      ...next,
+      "The cluster serves throughout. Once the members are installed, this folder is root's:",
+      `  export QUORATECTL_PROFILE=${resolve(folder.path, "admin/profile.yaml")}`,
+      "The old authority works, and the hosts keep its certificates, until you go on:",
+      `  ${command} --replace-authority`,
     ],
     switch: [
       "",
       "Step 2 of 3: everybody changes to the new authority.",
       `First: ${handOut} Other senders need "${join(folder.path, "prometheus")}/ca.crt" and "token".`,
       ...install,
-      ...next,
+      "Then:",
+      `  ${command} --replace-authority`,
     ],
     distrust: [
       "",
       "Step 3 of 3: the old authority and the old token stop working. Each program restarts.",
       ...install,
       handOut,
-      "Then give root a new password:",
+      "Then, when the old authority can no longer change it, give root a new password:",
       `  ${command} --users`,
     ],
   }[step];
@@ -227,22 +228,15 @@ async function createUsers(
   const connection = { ...globals, endpoints, cacert, cert, key };
   await using client = await connectTo(connection, () => Promise.resolve(undefined));
   const present = await awaitUsers(context, client);
-  const recorded = (await folder.read(records.store))?.trim();
-  const { enabled, header } = await client.auth.authStatus({});
+  const recorded = (await folder.read(storeRecord))?.trim();
+  const { header } = await client.auth.authStatus({});
   const storeId = (header?.clusterId ?? 0n).toString(16);
-  const isRecovered = (header?.revision ?? 0) >= recoveredRevision;
-  if (recorded !== undefined && recorded !== storeId && !enabled && !isRecovered) {
-    throw new Failure(
-      "error",
-      `Cannot create the users: this folder has set up the cluster ${recorded}, but the members are now ` +
-        `another one, ${storeId}, without users. If their data were lost, see "quoratectl recover". ` +
-        `If this cluster is the right one, delete "${join(folder.path, records.store)}".`,
-    );
-  }
+  const other = await whyOtherStore(folder.path, client, header);
+  if (other !== undefined) throw new Failure("error", `Cannot create the users: ${other}`);
   const { added, unlisted } = await applyUsers(client, cluster, present, password);
   // The Helm chart's folder has no authority, and cannot be written.
   const isRecordable = (await folder.read(records.id)) !== undefined;
-  if (isRecordable) await folder.write(records.store, `${storeId}\n`);
+  if (isRecordable) await folder.write(storeRecord, `${storeId}\n`);
   const replacement = await readReplacement(folder);
   if (replacement.step === "distrust") {
     // The file comes first, so that the store never has a password that nobody knows.

@@ -18,6 +18,7 @@ import { readBytes } from "@quorate/operations/io";
 import { z } from "zod";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
+import { storeRecord } from "../program/init-folder.ts";
 import type { Cluster } from "./cluster-file.ts";
 import { createSecret, type Folder, parseRecord } from "./folder.ts";
 import { findObstacle } from "./handshake.ts";
@@ -42,8 +43,6 @@ export const replacementSchema: z.ZodType<Replacement> = z.object({
 /** The files of a folder that say which cluster it is for. */
 export const records = {
   id: "authority/cluster-id",
-  /** Exists once the cluster does, and holds the id of its store if that is known. */
-  store: "authority/store-id",
   replacement: "authority/replacement.json",
   tokens: "authority/sender-tokens",
 } as const;
@@ -93,7 +92,7 @@ export async function advance(
     for (const name of ["ca.crt", "ca.key", "peer-ca.crt", "peer-ca.key"])
       await folder.move(`authority/${name}`, `authority/replaced/${now()}/${name}`);
     await folder.write("authority/ca-trusted.crt", former.map(([, each]) => each).join(""));
-    if (formerFile !== undefined) await folder.keep(records.store, () => "unknown");
+    if (formerFile !== undefined) await folder.keep(storeRecord, () => "unknown");
     const fingerprints = former.map(([fingerprint]) => fingerprint);
     return take("trust", [...tokens, createSecret()], fingerprints);
   }

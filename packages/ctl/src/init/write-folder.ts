@@ -4,6 +4,7 @@ import { isIP } from "node:net";
 import { stringify } from "yaml";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
+import { storeRecord } from "../program/init-folder.ts";
 import { type Authority, openAuthority } from "./authority.ts";
 import type { Subject } from "./certificates.ts";
 import type { Cluster, ProgramSettings } from "./cluster-file.ts";
@@ -43,7 +44,7 @@ export async function writeFolder(
   const latest = await readReplacement(folder);
   // What follows the last step does not concern the hosts.
   const replacement = latest.step === "distrust" ? { ...latest, step: "done" as const } : latest;
-  const isFounded = (await folder.read(records.store)) !== undefined;
+  const isFounded = (await folder.read(storeRecord)) !== undefined;
   const members = { client: listenersOf(cluster, "client"), peer: listenersOf(cluster, "peer") };
 
   let expiresMillis = Infinity;

@@ -10,6 +10,8 @@ export interface Context {
   /** Aborts on Ctrl-C. */
   readonly signal: AbortSignal;
   readonly globals: GlobalValues;
+  /** The folder of `quoratectl init`, if the profile is root's in it. */
+  readonly initFolder: string | undefined;
   /** The environment variables, which child programs inherit. */
   readonly environment: Environment;
   /** Unix time in milliseconds. */

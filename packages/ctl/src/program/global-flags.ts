@@ -101,6 +101,11 @@ export function withEnvironment(given: Source, environment: Environment): Source
   ]);
 }
 
+/** The path of the profile; empty if none is named. */
+export function profileOf(flags: Source, environment: Environment): string {
+  return withEnvironment(flags, environment).get("profile")?.texts.at(-1) ?? "";
+}
+
 /**
  * Reads the global flags. Flags override variables, those the configuration file, and that the profile.
  *
@@ -111,7 +116,7 @@ export async function readGlobals(flags: Source, environment: Environment): Prom
   const problems: string[] = [];
   const read = async (path: string | undefined): Promise<Source> =>
     path ? (await import("@quorate/program/file")).readFile(path, settings, problems) : new Map();
-  const profilePath = given.get("profile")?.texts.at(-1) ?? "";
+  const profilePath = profileOf(flags, environment);
   const profile = [...(await read(profilePath))].map(([flag, entry]) => {
     if (!pathFlags.includes(flag)) return [flag, entry] as const;
     const texts = entry.texts.map((path) => resolve(dirname(profilePath), path));

@@ -14,8 +14,9 @@ import {
 import { connectTo, credentialsOf } from "./connection.ts";
 import type { Context, Host } from "./context.ts";
 import { describeError } from "./describe-error.ts";
-import { exitCodes } from "./failure.ts";
-import { globalFlags, readGlobals } from "./global-flags.ts";
+import { exitCodes, Failure } from "./failure.ts";
+import { globalFlags, profileOf, readGlobals } from "./global-flags.ts";
+import { adviceOnLoss, folderOf, whyOtherStore } from "./init-folder.ts";
 import { isColored, Output } from "./output.ts";
 
 /**
@@ -66,7 +67,11 @@ async function runCommand(
 ): Promise<void> {
   // The variable may name the very profile that init is about to write, and install needs none.
   const unset = /^quoratectl (init|install)$/.test(given.path) && { QUORATECTL_PROFILE: undefined };
-  const globals = await readGlobals(given.flags, { ...host.environment, ...unset });
+  const environment = { ...host.environment, ...unset };
+  const profile = profileOf(given.flags, environment);
+  const [advice, initFolder] = [adviceOnLoss(profile), folderOf(profile)];
+  if (advice.length > 0) throw new Failure("badArguments", advice.join("\n"));
+  const globals = await readGlobals(given.flags, environment);
   if (globals.output === "fields" && !withFields.includes(given.path)) {
     throw new CommandLineError(['--output is "fields": expected table, json, yaml']);
   }
@@ -91,6 +96,7 @@ async function runCommand(
         input: host.stdin,
         signal: host.signal,
         globals,
+        initFolder,
         environment: host.environment,
         now: host.now,
         client: () => clientOf(),
@@ -103,6 +109,12 @@ async function runCommand(
       given,
     );
   } finally {
+    // The shared client's responses have named their cluster, so the right one costs no call.
+    const warning = await clients
+      .get(undefined)
+      ?.then((client) => whyOtherStore(initFolder, client, client.clusterChoice.known.state))
+      .catch(() => undefined);
+    if (warning !== undefined) output.note(`Warning: ${warning}`);
     for (const client of await Promise.allSettled(clients.values())) {
       if (client.status === "fulfilled") client.value.close();
     }

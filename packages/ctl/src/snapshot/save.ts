@@ -2,6 +2,8 @@ import type { StatusResponse } from "@quorate/api";
 import { sizeText } from "@quorate/operations/text";
 import { askStatus } from "../member/members.ts";
 import type { Context } from "../program/context.ts";
+import { Failure } from "../program/failure.ts";
+import { whyOtherStore } from "../program/init-folder.ts";
 import { replaceFile } from "../program/replace-file.ts";
 
 /** Saves a snapshot of the member that has the newest data. */
@@ -15,6 +17,9 @@ export async function save(
   if (status.leader === 0n)
     output.note(`${endpoint} has no leader, so other members may have newer data.`);
   const client = await context.memberClient(endpoint);
+  // The snapshot of an empty successor could overwrite the last copy of the lost data.
+  const other = await whyOtherStore(context.initFolder, client, status.header);
+  if (other !== undefined) throw new Failure("error", `Cannot save a snapshot: ${other}`);
   const deadlineMillis = globals["command-timeout"];
   let bytes = 0;
   async function* chunks(): AsyncGenerator<Uint8Array> {
