@@ -7,6 +7,7 @@ import { connect } from "@quorate/client";
 import { quoratectl } from "../../packages/ctl/test/host.ts";
 import { ClusterProcesses } from "../support/cluster-processes.ts";
 import { until } from "../support/deadline.ts";
+import { freePorts } from "../support/free-port.ts";
 import type { MemberProcess } from "../support/member-process.ts";
 import { stepsOf } from "../support/steps.ts";
 
@@ -144,12 +145,9 @@ test("quoratectl recover", async (t) => {
 
   await step("is not needed after the same restore on every host", async () => {
     const file = join(directory, "copy.db");
-    const place = [
-      "--name",
-      "m0",
-      "--initial-advertise-peer-urls",
-      `http://${first.host}:${first.peerPort}`,
-    ];
+    // Whichever host wins, the URL in its data is not its own.
+    const url = `http://${first.host}:${(await freePorts(1))[0]}`;
+    const place = ["--name", "m0", "--initial-advertise-peer-urls", url];
     for (const member of members) {
       await lose(member);
       const log = member === second ? ["--wal-dir", join(directory, "log")] : [];

@@ -238,6 +238,12 @@ async function startOn(
   void address.hasMoved.then((hasMoved) => {
     if (hasMoved) publisher.publishPeerUrls(advertisePeerUrls);
   });
+  void ready.then(() => {
+    // A restore by hand may name another host's URL, at which newcomers would ask this leader in vain.
+    const [sole, other] = member.state.members.members;
+    const isElsewhere = sole?.peerUrls.some((url) => advertisePeerUrls.includes(url)) === false;
+    if (joining && isElsewhere && other === undefined) publisher.publishPeerUrls(advertisePeerUrls);
+  });
   let closing: Promise<void> | undefined;
   const close = async (): Promise<void> => {
     admission?.close();
