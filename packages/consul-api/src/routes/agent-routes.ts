@@ -211,9 +211,7 @@ export function agentReadRoutes(context: Context): readonly Route[] {
     ),
     ownServiceRoute(context),
     get("/agent/checks", (call) => {
-      const node = call.caller.can("read", "node", local.name) ? local.own.node() : undefined;
-      // The first check of a node is the life of its agent, which an agent does not list.
-      const own = node?.checks.slice(1).map((check) => localCheck(context, check, node)) ?? [];
+      const own = call.caller.can("read", "node", local.name) ? nodeChecks(context) : [];
       const others = readable(context, call).flatMap((each) =>
         each.checks.map((check) => localCheck(context, check, each.node, each)),
       );
@@ -334,20 +332,29 @@ function localCheck(
   return { ...shapes.check(check, node, instance), Output: local.outputOf(check) };
 }
 
+/** The first check of a node is the life of its agent, which an agent does not list. */
+function nodeChecks(context: Context): readonly Shape[] {
+  const node = context.local.own.node();
+  return node?.checks.slice(1).map((check) => localCheck(context, check, node)) ?? [];
+}
+
 const httpStatuses = { passing: 200, warning: 429, critical: 503 } as const;
 
 function respondWithHealth(
   context: Context,
-  { request, response, query, rest }: ApiCall,
+  { request, response, query, rest, caller }: ApiCall,
   instances: readonly Instance[],
   isList: boolean,
 ): void {
   if (instances.length === 0) throw new HttpError(404, `Service "${rest}" not found`);
   const status = worstOf(instances);
+  // As in Consul, a token needs no right to the node.
+  const isNodeShown = caller.kind === "token" || caller.can("read", "node", context.local.name);
+  const ofNode = isNodeShown ? nodeChecks(context) : [];
   const shapes = instances.map((each) => ({
     AggregatedStatus: isInMaintenance(each) ? "maintenance" : each.status,
     Service: context.shapes.service(each),
-    Checks: each.checks.map((check) => localCheck(context, check, each.node, each)),
+    Checks: [...each.checks.map((check) => localCheck(context, check, each.node, each)), ...ofNode],
   }));
   const isText = query.get("format") === "text" || request.headers.accept === "text/plain";
   if (isText)
