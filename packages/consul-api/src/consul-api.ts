@@ -1,5 +1,7 @@
+import type { IncomingMessage } from "node:http";
 import { EtcdError } from "@quorate/client";
 import { type Access, HttpError, respondWithText, type RouteTable } from "@quorate/http";
+import { targetOf } from "@quorate/http/internal";
 import { FileSystemError } from "@quorate/platform";
 import { CatalogError, type CheckDefinition, type LocalNode } from "@quorate/registry";
 import { defaultAclRoot } from "./acl/acl-rows.ts";
@@ -7,6 +9,7 @@ import { AclWriter } from "./acl/acl-writer.ts";
 import { KeySpace } from "./kv/key-space.ts";
 import { defaultKvRoot } from "./kv/kv-rows.ts";
 import { Queries } from "./queries.ts";
+import { maxSilenceMillis } from "./reads/patience.ts";
 import { StoreQueries } from "./reads/store-queries.ts";
 import { WaitingRoom } from "./reads/waiting.ts";
 import { aclReadRoutes, aclWriteRoutes } from "./routes/acl-routes.ts";
@@ -46,12 +49,14 @@ export class ConsulApi {
   readonly #context: Context;
   readonly #room: WaitingRoom;
   readonly #closed = new AbortController();
+  readonly #beginMillis: number;
   #isReady = false;
 
   constructor(local: LocalNode, options: ConsulApiOptions = {}) {
     const { datacenter = "dc1", root = defaultKvRoot, refusalOf = () => undefined } = options;
     const { catalog } = local;
     const { aclRoot = defaultAclRoot } = options;
+    this.#beginMillis = catalog.client.runtime.clock.monotonicMillis();
     const tokens = new Tokens(catalog.client, { catalog: catalog.keys, root, aclRoot }, options);
     this.#room = new WaitingRoom(catalog.client.runtime.random);
     const queries = new Queries(tokens, catalog.client.runtime.timers, this.#room);
@@ -90,9 +95,11 @@ export class ConsulApi {
       ].flatMap((routesOf) => routesOf(context)),
       describe,
       respondWithError: (response, { status, message }) => {
+        if (status !== 503) return respondWithText(response, status, message);
         // A store that the agent does not trust looks like one that is away.
-        const why = status === 503 ? catalog.client.clusterChoice.problem : undefined;
-        respondWithText(response, status, why === undefined ? message : `${message}. ${why}`);
+        const why = catalog.client.clusterChoice.problem;
+        const text = why === undefined ? message : `${message}. ${why}`;
+        respondWithText(response, this.#statusWhenUnavailable(response.req), text);
       },
     };
   }
@@ -117,7 +124,7 @@ export class ConsulApi {
     return this.#room.size;
   }
 
-  /** Call it when the catalog and the node have started. Until it resolves, requests get 503. */
+  /** Call it when the catalog and the node have started. Until it resolves, requests fail. */
   async start(): Promise<void> {
     const { tokens, keySpace, queries } = this.#context;
     const { signal } = this.#closed;
@@ -131,6 +138,27 @@ export class ConsulApi {
     this.#context.queries.close();
     this.#context.storeQueries.close();
     this.#context.keySpace.close();
+  }
+
+  /**
+   * What a client gets for an `HttpError` of 503. Consul responds with 500 when it has no leader, and Patroni
+   * and Go's client retry no other status. 503 is left for the requests on which 500 does harm.
+   */
+  #statusWhenUnavailable(request: IncomingMessage): 500 | 503 {
+    const { path, query } = targetOf(request);
+    // Consul serves these without its servers, so clients take a 500 for a lost registration.
+    if (path.startsWith("/v1/agent/")) return 503;
+    // After a 500, the holder of a lock or semaphore would keep it for as many retries as its program has set.
+    const mayBeHolder =
+      request.method === "GET" &&
+      path.startsWith("/v1/kv/") &&
+      query.has("consistent") &&
+      (query.has("index") || !query.has("recurse"));
+    const ageMillis =
+      this.#context.catalog.client.runtime.clock.monotonicMillis() - this.#beginMillis;
+    const isRestarting =
+      this.#closed.signal.aborted || (!this.#isReady && ageMillis < maxSilenceMillis);
+    return mayBeHolder && !isRestarting ? 503 : 500;
   }
 }
 
@@ -156,7 +184,6 @@ function describe(error: unknown): HttpError | undefined {
       `The change is too large for one transaction of the store: ${error.code}`,
     );
   const outcome = error.isOutcomeUnknown ? "; the change may still take effect" : "";
-  // Not 500: on that, clients take their registration for lost.
   return new HttpError(
     503,
     `No cluster leader: the store does not respond as it should (${error.code})${outcome}`,

@@ -164,7 +164,9 @@ export class Queries {
       const { status, message } =
         error instanceof HttpError ? error : { status: 500, message: "Cannot evaluate the query" };
       const type = "text/plain; charset=utf-8";
-      result = toResult({ index: group.known.index, status }, type, Buffer.from(message));
+      // No holder of a lock waits here, so an unavailable agent responds as Consul does.
+      const head = { index: group.known.index, status: status === 503 ? 500 : status };
+      result = toResult(head, type, Buffer.from(message));
     }
     if (late === undefined && isSame(result, group.known, group.query)) return;
     this.#release(group, late ?? [...group.waiters.keys()], result);

@@ -72,6 +72,32 @@ test("a query for an empty folder wakes for a write beside it, which Spring reli
   assert.equal((await waiting).status, 404);
 });
 
+test("an agent that starts fails with the status that clients retry, also to a lock's holder", async () => {
+  const { table } = new ConsulApi(node);
+  const guard = guardOf({ listenHost: "127.0.0.1" });
+  const starting = new HttpListener(createRouter([table], { guard }));
+  const address = await starting.listen("127.0.0.1", 0);
+  const statuses = [];
+
+  for (const path of ["kv/lock?consistent&index=1", "health/service/web", "agent/services"])
+    statuses.push((await fetch(`http://127.0.0.1:${address.port}/v1/${path}`)).status);
+
+  await starting.close();
+  assert.deepEqual(statuses, [500, 500, 503]);
+});
+
+test("the health of an agent's service has the checks of its node", async () => {
+  await put("agent/service/register", { Name: "db", Check: { TTL: "1h", Status: "passing" } });
+  await put("agent/check/register", { Name: "disk", TTL: "1h", Status: "warning" });
+
+  const { status, text } = await get("agent/health/service/id/db");
+
+  await put("agent/check/deregister/disk");
+  await put("agent/service/deregister/db");
+  const ids = JSON.parse(text).Checks.map(({ CheckID }: { CheckID: string }) => CheckID);
+  assert.deepEqual([status, ids], [429, ["service:db", "disk"]]);
+});
+
 test("keys can be listed without a final slash", async () => {
   await put("kv/listed", "1");
   assert.ok(JSON.parse((await get("kv?keys")).text).includes("listed"));

@@ -19,7 +19,8 @@ export interface Patience {
   readonly renew: (millis?: number) => void;
 }
 
-const maxSilenceMillis = 9_000;
+/** How long an agent lets a holder keep its lock without news from a quorum. */
+export const maxSilenceMillis = 9_000;
 /** Even after a long outage, a request gets the time to find that the store is back. */
 const leastMillis = 3_000;
 
@@ -27,8 +28,7 @@ const leastMillis = 3_000;
  * Runs work that needs the store.
  *
  * @param left - Ends the work early.
- * @throws HttpError 503 when the time is over. Go's client would try again after a 500, for as long
- *   as its program likes, and hold on to its lock meanwhile.
+ * @throws HttpError 503 when the time is over.
  */
 export async function withPatience<Result>(
   { ageMillis, client }: Pick<Catalog, "ageMillis" | "client">,
