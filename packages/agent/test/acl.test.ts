@@ -229,7 +229,7 @@ test("an agent whose login fails refuses everybody, until its password file is r
   assert.doesNotMatch(text, /private/);
 
   await root.auth.userChangePassword({ name: "agent", password: "new" });
-  await reader.reaches(503, "GET health/service/web");
+  await reader.reaches(500, "GET health/service/web");
   assert.match(await (await fetch(`${agent.url}/readyz`)).text(), /refuses all callers/);
   await agent.child.errorOutput(/cannot check tokens/);
   await root.auth.userDelete({ name: "reader" });
@@ -253,7 +253,7 @@ test("a token can be revoked while the store is over its quota", async () => {
   const token = await admin.json("PUT acl/token", {});
   const { header } = await store.maintenance.status({});
   await store.maintenance.alarm({ action: 1, memberId: header?.memberId ?? 0n, alarm: 1 });
-  assert.equal(await admin.status("PUT acl/token", {}), 503);
+  assert.equal(await admin.status("PUT acl/token", {}), 500);
   await admin.json(`DELETE acl/token/${token.AccessorID}`);
   assert.equal(await clientOf(agent, token.SecretID).status("GET acl/token/self"), 403);
 });

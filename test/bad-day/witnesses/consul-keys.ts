@@ -30,7 +30,8 @@ export const consulKeys: Witness = {
     const effective = judged.filter(({ kind, error }) => {
       if (error === undefined) return true;
       const isRefusal =
-        /code: 503|connection refused/.test(error) && !/may still|quota/.test(error);
+        /code: 50[03]|connection refused/.test(error) &&
+        !/may still|quota|Internal Server/.test(error);
       return kind === "write" && !isRefusal;
     });
     const { restores } = history;

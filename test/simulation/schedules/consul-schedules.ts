@@ -87,6 +87,38 @@ export const consulSchedules: readonly Schedule[] = [
     },
   },
   {
+    name: "an agent that is cut off fails with the status that clients retry, except to a holder",
+    rows: ["K6"],
+    plan,
+    script: async (stage) => {
+      const agent = await startConsulAgent(stage, { name: "host" }, stage.world.present);
+      const session = await createSession(agent, { Checks: [] });
+      const { index } = await agent.call("GET", "catalog/nodes");
+      agent.cutOff();
+      const requests: readonly (readonly [number, string, string, object?])[] = [
+        [500, "GET", "kv/pg/?recurse"],
+        [500, "GET", "kv/pg/?recurse&consistent"],
+        [500, "GET", `kv/pg/leader?index=${index}`],
+        [500, "PUT", `kv/pg/leader?acquire=${session}`],
+        [500, "DELETE", "kv/pg/leader"],
+        [500, "PUT", "session/create"],
+        [500, "PUT", `session/renew/${session}`],
+        [500, "GET", "session/list"],
+        [500, "GET", `catalog/nodes?consistent&index=${index}`],
+        [500, "PUT", "catalog/register", { Node: "far", Address: "10.0.0.9" }],
+        [503, "GET", "kv/lock?consistent"],
+        [503, "GET", `kv/semaphore/?recurse&consistent&index=${index}`],
+        [503, "PUT", "agent/service/register", { Name: "web" }],
+      ];
+      await Promise.all(
+        requests.map(async ([status, method, path, body]) => {
+          const reply = await agent.call(method, path, body);
+          stage.expect(isRefusal(reply, status), `K6: ${path} gets ${reply.status} ${reply.text}`);
+        }),
+      );
+    },
+  },
+  {
     name: "a new leader does not begin the lock delay anew",
     rows: ["K7"],
     plan,
@@ -132,7 +164,11 @@ async function createSession({ call }: ConsulAgent, body: object): Promise<strin
   return JSON.parse((await call("PUT", "session/create", body)).text).ID;
 }
 
-/** Takes a lock, and watches it as Go's client does. */
+function isRefusal({ status, text }: Reply, expected: number): boolean {
+  return status === expected && text.startsWith("No cluster leader");
+}
+
+/** Takes a lock, and watches it as Go's client does with any number of `MonitorRetries`. */
 async function hold(
   stage: Stage,
   { call }: ConsulAgent,
@@ -145,6 +181,7 @@ async function hold(
   const watch = async (index: number): Promise<void> => {
     const reply = await call("GET", `kv/${key}?consistent&index=${index}`);
     if (pairOf(reply)?.session === session) void watch(reply.index);
+    else if (reply.status === 500) void watch(0);
     else holder.lostMillis = stage.nowMillis;
   };
   void watch(0);
@@ -208,7 +245,7 @@ class Clients {
         this.#history.push({ ...operation, output, returnTime: (this.#ticks += 1) });
       else if (reply.text.includes("may still take effect"))
         this.#history.push({ ...operation, output, returnTime: undefined });
-      else this.#stage.expect(reply.status === 503, `K5: ${verb} fails with ${reply.text}`);
+      else this.#stage.expect(isRefusal(reply, 500), `K5: ${verb} fails with ${reply.text}`);
       const pair = verb === "get" ? pairOf(reply) : undefined;
       if (pair !== undefined) this.#seen.set(key, { index: reply.index, value: pair.value });
       if (
