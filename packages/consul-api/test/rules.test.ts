@@ -21,6 +21,12 @@ test("rules are the same in all spellings of HCL and JSON", () => {
     assert.deepEqual(parseRules(source), expected, source);
 });
 
+test("of a rule without a name that a policy repeats, the last counts", () => {
+  assert.deepEqual(parseRules('acl = "write" mesh = "read" ACL = "read" mesh = ""'), [
+    { resource: "acl", name: "", isPrefix: true, level: "read" },
+  ]);
+});
+
 test("rules that would not be obeyed are refused", () => {
   for (const [source, message] of [
     ['servce "a" { policy = "deny" }', /"servce" is not known/],

@@ -30,12 +30,17 @@ export function parseRules(
   source: string,
   onUnknown: (word: string) => void = refuse,
 ): readonly Rule[] {
-  return parseHcl(source).flatMap(([word, value]): readonly Rule[] => {
+  const entries = parseHcl(source);
+  const last = new Map(entries.map(([word], at) => [word.toLowerCase(), at]));
+  return entries.flatMap(([word, value], at): readonly Rule[] => {
     const lower = word.toLowerCase();
-    if (unnamed.includes(lower))
-      return value === ""
+    if (unnamed.includes(lower)) {
+      const level = value === "" ? undefined : toLevel(value, lower, word);
+      // To Consul these words are attributes, so the last one in a policy replaces the others.
+      return level === undefined || last.get(lower) !== at
         ? []
-        : [{ resource: lower, name: "", isPrefix: true, level: toLevel(value, lower, word) }];
+        : [{ resource: lower, name: "", isPrefix: true, level }];
+    }
     const resource = lower.replace(/_prefix$/, "");
     if (!named.includes(resource)) {
       onUnknown(word);
