@@ -4,8 +4,10 @@ export { policyBody, roleBody, tokenBody, type LinksBody } from "./acl/acl-bodie
 export { planNewToken, planPolicy, planTokenUpdate } from "./acl/acl-plans.ts";
 export { AclRows } from "./acl/acl-rows.ts";
 export { AclWriter, type Change as AclChange } from "./acl/acl-writer.ts";
-export { anonymousId, builtinPolicies, managementId } from "./acl/records.ts";
+export { parseHcl } from "./acl/hcl.ts";
+export { anonymousId, builtinPolicies, hashOfSecret, managementId } from "./acl/records.ts";
 export { parseRules } from "./acl/rules.ts";
 export { userNameOf } from "./acl/token-users.ts";
 export { parseWith } from "./consul-json.ts";
-export { decodeEntry, encodeEntry } from "./kv/kv-rows.ts";
+export { decodeEntry, encodeEntry, maxValueBytes } from "./kv/kv-rows.ts";
+export { locality } from "./registration.ts";

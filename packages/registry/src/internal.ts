@@ -12,7 +12,7 @@ export {
 } from "./program-rows.ts";
 export { isProgram } from "./programs.ts";
 export { updateRegistryCopies } from "./registry-copies.ts";
-export { unescape } from "./rows.ts";
+export { findProblem, unescape } from "./rows.ts";
 export { zoneOf } from "./views.ts";
 export { runScript } from "./probes/script-probe.ts";
 export { hasResult, nodeItself, ownerIdOf } from "./states.ts";

@@ -38,6 +38,9 @@ export interface StoredEntry extends Entry {
 /** The default prefix of the rows. */
 export const defaultKvRoot = "/quorate/consul/";
 
+/** The largest value that an agent accepts, which is Consul's default. */
+export const maxValueBytes: number = 512 * 1024;
+
 const magic = Buffer.from("\0quorate-kv");
 const header = z.object({
   flags: z.string().regex(/^\d{1,20}$/),

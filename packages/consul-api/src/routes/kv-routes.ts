@@ -5,13 +5,13 @@ import { type Caller, requireAccess, requireTree } from "../acl/caller.ts";
 import { bodyLimits, fields, parseJson, parseWith, text } from "../consul-json.ts";
 import { isRead, type KvOperation, verbs } from "../kv/draft.ts";
 import { encodePair } from "../kv/kv-rows.ts";
+import { maxValueBytes } from "../kv/kv-rows.ts";
 import type { KvOutcome } from "../kv/kv-transaction.ts";
 import { noQuorum, withPatience } from "../reads/patience.ts";
 import { sendParts } from "../reads/send-parts.ts";
 import { ageHeaders, clientLeft } from "../reads/waiting.ts";
 import { api, type ApiCall, type Context } from "./context.ts";
 
-const maxValueBytes = 512 * 1024;
 const maxOperations = 128;
 /** A transaction with more may read many megabytes, and waits for its turn. */
 const fewOperations = 8;

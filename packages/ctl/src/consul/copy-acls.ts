@@ -9,7 +9,9 @@ import {
   AclWriter,
   anonymousId,
   builtinPolicies,
+  hashOfSecret,
   type LinksBody,
+  parseHcl,
   parseRules,
   parseWith,
   policyBody,
@@ -22,8 +24,21 @@ import { messageOf } from "@quorate/platform";
 import { z } from "zod";
 import { Failure } from "../program/failure.ts";
 import type { Job } from "./job.ts";
+import { Templates } from "./templates.ts";
 
 type Kind = AclChange["kind"];
+
+/** What a role or a token links to. */
+type Holder = Partial<Record<"policies" | "roles", readonly string[]>>;
+
+/** A policy, role or token of Consul. */
+interface Item {
+  readonly id: string;
+  readonly name: string | undefined;
+  readonly body: unknown;
+  /** The links that replace its templated policies. */
+  readonly templated: LinksBody;
+}
 
 const singular = { policies: "policy", roles: "role", tokens: "token" } as const;
 const listing = z
@@ -36,17 +51,26 @@ const listing = z
   )
   .default([]);
 
-/** Makes the ACLs of the store equal to those of Consul. */
+/** Plans to make the ACLs of the store equal to those of Consul. */
 export async function copyAcls(job: Job): Promise<void> {
-  const { client, source } = job;
+  const { client } = job;
+  const items = await readItems(job);
   const rows = new AclRows(client, `${job.prefix}acl/`, job.datacenter);
-  using _following = rows.mirror;
+  job.keep(rows.mirror);
   const users = new Set((await client.auth.userList({})).users);
   rows.start();
   await rows.sync();
   const writer = new AclWriter(rows, `${job.prefix}consul/`);
-  const apply = async (change: AclChange): Promise<void> => {
-    if (!job.isDryRun) await writer.change({ store: client, user: "" }, () => change);
+  const write = (change: () => AclChange): void =>
+    job.plan(() => writer.change({ store: client, user: "" }, change));
+  /** The roles and tokens as they will be after the planned writes. */
+  const holders = {
+    roles: new Map<string, Holder | undefined>(rows.all("roles")),
+    tokens: new Map<string, Holder | undefined>(rows.all("tokens")),
+  };
+  const plan = (change: AclChange): void => {
+    if (change.kind !== "policies") holders[change.kind].set(change.id, change.record);
+    write(() => change);
   };
   const copied = {
     policies: new Set(builtinPolicies.map(({ id }) => id)),
@@ -59,30 +83,29 @@ export async function copyAcls(job: Job): Promise<void> {
    */
   const unwanted: { readonly kind: "policies" | "roles"; readonly id: string }[] = [];
   for (const kind of ["policies", "roles", "tokens"] as const) {
-    const listed = parseWith(listing, await source.get(`acl/${kind}`))
-      .map(({ ID, AccessorID, Name }) => ({ id: AccessorID ?? ID ?? "", name: Name }))
-      .filter(({ id }) => kind !== "policies" || !copied.policies.has(id));
-    const counts = job.countsOf(kind, listed.length);
-    const ids = new Set(listed.map(({ id }) => id));
+    const counts = job.countsOf(kind, items[kind].length);
+    const ids = new Set(items[kind].map(({ id }) => id));
     const gone = [...rows.all(kind).keys()].filter((id) => !ids.has(id) && !copied[kind].has(id));
     counts.extra += gone.length;
-    for (const id of job.isPruning ? gone : []) {
-      if (kind === "tokens") await apply({ kind, id });
+    const pruned = new Set(job.isPruning ? gone : []);
+    for (const id of pruned) {
+      if (kind === "tokens") plan({ kind, id });
       else unwanted.unshift({ kind, id });
     }
-    // A policy or role that will be pruned may have the name of a new one, so it is renamed first.
-    for (const { name = "" } of listed) {
-      const id = kind === "tokens" ? undefined : rows.idOf(kind, name);
-      if (job.isPruning && id !== undefined && !ids.has(id)) await apply(renamed(rows, kind, id));
-    }
-    for (const { id, name } of listed) {
+    const changes: AclChange[] = [];
+    for (const item of items[kind]) {
+      const { id, name } = item;
       const what = `${singular[kind]} ${name === undefined ? id : `"${name}"`}`;
-      const body = await source.get(`acl/${singular[kind]}/${encodeURIComponent(id)}`);
-      if (body === undefined) continue;
       try {
-        const change = toChange(kind, body, copied, (part) => job.leaveOut(`of ${what}: ${part}`));
-        const problem = writer.problemOf(change);
+        const change = toChange(kind, item, copied, (part) => job.leaveOut(`of ${what}: ${part}`));
+        // Another record here may have the name or secret. It gives way if it is pruned or gets a new name.
+        const unique = change.kind === "tokens" ? hashOfSecret(change.secret ?? "") : name;
+        const other = rows.idOf(kind, unique ?? "") ?? id;
+        const givesWay =
+          other !== id && (pruned.has(other) || (kind !== "tokens" && ids.has(other)));
+        const problem = givesWay ? undefined : writer.problemOf(change);
         if (problem !== undefined) throw new HttpError(400, problem);
+        if (givesWay && kind !== "tokens") write(() => renamed(rows, kind, other));
         const present = rows.all(kind).get(id);
         const isSame =
           Object.entries(change.record ?? {}).every(([field, value]) =>
@@ -90,7 +113,7 @@ export async function copyAcls(job: Job): Promise<void> {
           ) &&
           !rows.pending.has(`${kind}/${id}`) &&
           (kind !== "tokens" || users.has(userNameOf(rows, id)));
-        if (!isSame) await apply(change);
+        if (!isSame) changes.push(change);
         counts[isSame ? "same" : present === undefined ? "added" : "changed"] += 1;
         copied[kind].add(id);
       } catch (error) {
@@ -101,15 +124,48 @@ export async function copyAcls(job: Job): Promise<void> {
         );
       }
     }
+    for (const change of changes) plan(change);
   }
-  for (const { kind, id } of job.isDryRun ? [] : unwanted) {
-    const isLinked =
-      [...rows.all("tokens").values()].some((token) => token[kind].includes(id)) ||
-      [...rows.all("roles").values()].some(({ policies }) => policies.includes(id));
-    if (isLinked)
+  for (const { kind, id } of unwanted) {
+    const all = [...holders.tokens.values(), ...holders.roles.values()];
+    if (all.some((holder) => holder?.[kind]?.includes(id)))
       job.leaveOut(`the removal of ${singular[kind]} ${id}: something here still has it`);
-    else await apply({ kind, id });
+    else plan({ kind, id });
   }
+}
+
+/** Reads all but the builtin policies. Tokens come first, so that whatever they link to is read too. */
+async function readItems(job: Job): Promise<Record<Kind, Item[]>> {
+  const items: Record<Kind, Item[]> = { policies: [], roles: [], tokens: [] };
+  const templates = new Templates(job);
+  const add = async (kind: Kind, id: string, name: string | undefined, body: unknown) =>
+    items[kind].push({ id, name, body, templated: await templates.linksOf(body) });
+  for (const kind of ["tokens", "roles", "policies"] as const) {
+    const listed = parseWith(listing, await job.source.get(`acl/${kind}`));
+    for (const { ID, AccessorID, Name } of listed) {
+      const id = AccessorID ?? ID ?? "";
+      if (kind === "policies" && builtinPolicies.some((each) => each.id === id)) continue;
+      const body = await job.source.get(`acl/${singular[kind]}/${encodeURIComponent(id)}`);
+      if (body !== undefined) await add(kind, id, Name, body);
+    }
+  }
+  for (const [id, { Name, body }] of templates.policies) await add("policies", id, Name, body);
+  return items;
+}
+
+/**
+ * Finds a rule of Consul Enterprise that applies to what is copied. Without it, the policy could permit
+ * more than it does in Consul.
+ */
+function enterpriseRuleOf(rules: string): string | undefined {
+  for (const [word, block] of parseHcl(rules))
+    for (const [name, fields] of typeof block === "string" ? [] : block) {
+      const isDefault = /_prefix$/i.test(word) ? "default".startsWith(name) : name === "default";
+      if (/^(namespace|partition)(_prefix)?$/i.test(word) && isDefault) return `${word} "${name}"`;
+      if (typeof fields !== "string" && fields.some(([field]) => /^sentinel$/i.test(field)))
+        return "sentinel";
+    }
+  return undefined;
 }
 
 function renamed(rows: AclRows, kind: Kind, id: string): AclChange {
@@ -130,7 +186,7 @@ function renamed(rows: AclRows, kind: Kind, id: string): AclChange {
  */
 function toChange(
   kind: Kind,
-  given: unknown,
+  { body: given, templated }: Item,
   copied: Record<Kind, ReadonlySet<string>>,
   leaveOut: (part: string) => void,
 ): AclChange {
@@ -139,13 +195,22 @@ function toChange(
     if (missing === undefined) return references.map(({ id }) => id);
     throw new HttpError(400, `its ${singular[linked]} "${missing.name}" was left out`);
   };
-  const linksOf = ({ policies, services, nodes, templates }: LinksBody) => {
-    for (const name of templates) leaveOut(`the templated policy "${name}"`);
-    return { policies: idsOf("policies", policies), services, nodes };
+  const linksOf = ({ policies, services, nodes }: LinksBody) => {
+    const [unknown] = templated.templates;
+    if (unknown !== undefined)
+      throw new HttpError(400, `its templated policy "${unknown}" cannot be converted`);
+    return {
+      policies: idsOf("policies", [...policies, ...templated.policies]),
+      services: [...services, ...templated.services],
+      nodes: [...nodes, ...templated.nodes],
+    };
   };
   if (kind === "policies") {
     const record = parseWith(policyBody, given);
-    parseRules(record.rules, (word) => leaveOut(`"${word}", which means nothing`));
+    const rule = enterpriseRuleOf(record.rules);
+    if (rule !== undefined)
+      throw new HttpError(400, `it has ${rule} of Consul Enterprise; write its rules without that`);
+    parseRules(record.rules, (word) => leaveOut(`"${word}", which has no effect here`));
     return { kind, id: record.id, record };
   }
   if (kind === "roles") {
@@ -162,6 +227,8 @@ function toChange(
     );
   if (body.legacyRules !== "")
     throw new HttpError(400, "it has the rules of Consul 1.3; give it policies there first");
+  if (body.authMethod !== "" && expiresMillis === undefined)
+    throw new HttpError(400, "it comes from a login, and here nothing would ever end it");
   const record = {
     id,
     description,

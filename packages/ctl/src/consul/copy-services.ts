@@ -1,7 +1,7 @@
 /** Copies the nodes that have no agent, with their services and checks. */
 import { isDeepStrictEqual } from "node:util";
 import { type CheckRegistration, parseCheck, parseService } from "@quorate/consul-api";
-import { parseWith } from "@quorate/consul-api/internal";
+import { locality, parseWith } from "@quorate/consul-api/internal";
 import { HttpError } from "@quorate/http";
 import { openCatalog } from "@quorate/operations/services";
 import { counted } from "@quorate/operations/text";
@@ -13,6 +13,7 @@ import {
   type NodeDefinition,
   type ServiceDefinition,
 } from "@quorate/registry";
+import { findProblem } from "@quorate/registry/internal";
 import { z } from "zod";
 import type { Counts, Job } from "./job.ts";
 
@@ -24,10 +25,19 @@ const nodes = z.array(
     Address: z.string(),
     TaggedAddresses: pairs,
     Meta: pairs,
+    Locality: z.preprocess((given) => given ?? undefined, locality),
   }),
 );
 const checks = z.array(z.looseObject({ Node: z.string(), CheckID: z.string() }));
 const services = z.object({ Services: z.record(z.string(), z.unknown()).nullish() }).optional();
+
+/** The fields of a check's `Definition` that say what to probe. */
+const probeFields = /^(HTTP|TCP|UDP|GRPC|H2PING|TTL|ScriptArgs|OSService|Alias\w+|SessionName)$/;
+/** The programs that mirror another registry into Consul, by the `external-source` that they set. */
+const mirrors = new Map([
+  ["kubernetes", "consul-k8s"],
+  ["aws", "consul-aws"],
+]);
 
 /** A node or one of its instances, with the checks that Consul has for it. */
 interface Part<Definition> {
@@ -35,7 +45,7 @@ interface Part<Definition> {
   readonly checks: readonly CheckRegistration[];
 }
 
-/** Makes the external nodes of the store equal to those of Consul. */
+/** Plans to make the external nodes of the store equal to those of Consul. */
 export async function copyServices(job: Job): Promise<void> {
   const all = parseWith(nodes, await job.source.get("catalog/nodes"));
   const checksByNode = new Map<string, z.output<typeof checks>>();
@@ -48,60 +58,113 @@ export async function copyServices(job: Job): Promise<void> {
     job.leaveOut(
       `${counted(all.length - external.length, "node")} with an agent, and their services: these register with the new agents`,
     );
-  using catalog = (await openCatalog(job.client, job.prefix, { signal: job.signal })).catalog;
+  const { catalog } = await openCatalog(job.client, job.prefix, { signal: job.signal });
+  job.keep(catalog);
   const writer = new CatalogWriter(catalog);
   const instanceCounts = job.countsOf("external instances", 0);
   const counts = job.countsOf("external nodes", external.length);
+  /** Whether a part is left out as unchecked. An earlier copy of it is as stale, and so is pruned. */
+  const isUnchecked = (what: string, part: Part<NodeDefinition | ServiceDefinition>): boolean => {
+    const keeper = job.isCopyingUnchecked ? undefined : keeperOf(part);
+    if (keeper !== undefined)
+      job.leaveOut(
+        `${what}: ${keeper}, and here nothing would; register it with an agent, or give --unchecked`,
+      );
+    return keeper !== undefined;
+  };
+  const wanted = new Set(all.map(({ Node }) => Node));
   for (const node of external) {
+    const name = node.Node;
     try {
-      if (catalog.node(node.Node)?.definition.isExternal === false)
-        throw new CatalogError("conflict", "an agent here has its name");
-      const given = (checksByNode.get(node.Node) ?? []).map((each) => parseCheck(each, true));
+      requireNoAgent(catalog, name);
+      const given = (checksByNode.get(name) ?? []).map((each) => parseCheck(each, true));
       const definition = {
         id: node.ID || undefined,
         address: node.Address,
         taggedAddresses: node.TaggedAddresses ?? {},
         meta: node.Meta ?? {},
+        locality: node.Locality,
         isExternal: true,
       };
       const own = partOf({ ...definition, checks: [] }, given, "");
-      await copyPart(job, catalog, counts, { name: node.Node, node: own });
+      if (isUnchecked(`node "${name}" with its instances`, own)) {
+        wanted.delete(name);
+        continue;
+      }
+      copyPart(job, catalog, counts, { name, node: own });
       const { Services } =
-        parseWith(
-          services,
-          await job.source.get(`catalog/node/${encodeURIComponent(node.Node)}`),
-        ) ?? {};
+        parseWith(services, await job.source.get(`catalog/node/${encodeURIComponent(name)}`)) ?? {};
+      const extra = new Set(catalog.instancesOf(name).keys());
       for (const [id, service] of Object.entries(Services ?? {})) {
         try {
           const instance = partOf(parseService(service, {}, true).definition, given, id);
-          await copyPart(job, catalog, instanceCounts, { name: node.Node, node: own, instance });
+          if (isUnchecked(describe(name, id), instance)) continue;
+          copyPart(job, catalog, instanceCounts, { name, node: own, instance });
         } catch (error) {
-          job.leaveOut(`instance "${id}" of node "${node.Node}": ${reasonOf(error)}`);
+          job.leaveOut(`${describe(name, id)}: ${reasonOf(error)}`);
         }
+        extra.delete(id);
       }
-      for (const id of [...catalog.instancesOf(node.Node).keys()].filter(
-        (each) => Services?.[each] === undefined,
-      )) {
-        instanceCounts.extra += 1;
-        if (job.isPruning && !job.isDryRun) await writer.deregister(node.Node, id);
-      }
+      instanceCounts.extra += extra.size;
+      for (const id of job.isPruning ? extra : [])
+        planChange(job, catalog, name, id, () => writer.deregister(name, id));
     } catch (error) {
-      job.leaveOut(`node "${node.Node}": ${reasonOf(error)}`);
+      job.leaveOut(`${describe(name)}: ${reasonOf(error)}`);
     }
   }
-  const known = new Set(all.map(({ Node }) => Node));
   for (const { name, definition } of catalog.nodes()) {
     // The catalog also lists nodes that it derives from other programs' registrations. Those have no
     // node key, and are not pruned.
     if (
       !definition.isExternal ||
-      known.has(name) ||
+      wanted.has(name) ||
       (await job.client.get(catalog.keys.node(name))) === undefined
     )
       continue;
     counts.extra += 1;
-    if (job.isPruning && !job.isDryRun) await writer.deregisterNode(name);
+    if (job.isPruning) planChange(job, catalog, name, undefined, () => writer.deregisterNode(name));
   }
+}
+
+/** Says who keeps a node or instance current in Consul; undefined if it shows no sign of that. */
+function keeperOf({ definition }: Part<NodeDefinition | ServiceDefinition>): string | undefined {
+  const { "external-source": source = "", "synthetic-node": isSynthetic } = definition.meta;
+  const mirror = isSynthetic === "true" ? "consul-k8s or consul-ecs" : mirrors.get(source);
+  if (mirror !== undefined) return `${mirror} keeps it current`;
+  const probed = definition.checks.find(
+    ({ id, probe }) =>
+      id === "externalNodeHealth" ||
+      (probe.kind === "external" &&
+        Object.keys(probe.details ?? {}).some((field) => probeFields.test(field))),
+  );
+  return probed && `a program such as consul-esm runs its check "${probed.id}"`;
+}
+
+function describe(node: string, id?: string): string {
+  return id === undefined ? `node "${node}"` : `instance "${id}" of node "${node}"`;
+}
+
+function requireNoAgent(catalog: Catalog, node: string): void {
+  if (catalog.node(node)?.definition.isExternal === false)
+    throw new CatalogError("conflict", "an agent here has its name");
+}
+
+/** Plans a change of a node or of its instance `id`, which is left out if it meets a conflict. */
+function planChange(
+  job: Job,
+  catalog: Catalog,
+  node: string,
+  id: string | undefined,
+  change: () => Promise<void>,
+): void {
+  job.plan(async () => {
+    try {
+      requireNoAgent(catalog, node);
+      await change();
+    } catch (error) {
+      job.leaveOut(`${describe(node, id)}: ${reasonOf(error)}`);
+    }
+  });
 }
 
 function partOf<Definition extends NodeDefinition | ServiceDefinition>(
@@ -119,8 +182,8 @@ function partOf<Definition extends NodeDefinition | ServiceDefinition>(
   };
 }
 
-/** Copies `instance` if it is given, and otherwise the node. */
-async function copyPart(
+/** Plans to copy `instance` if it is given, and otherwise the node. */
+function copyPart(
   job: Job,
   catalog: Catalog,
   counts: Counts,
@@ -133,11 +196,13 @@ async function copyPart(
     readonly node: Part<NodeDefinition>;
     readonly instance?: Part<ServiceDefinition>;
   },
-): Promise<void> {
+): void {
   const present = instance
     ? catalog.instancesOf(name).get(instance.definition.id)
     : catalog.node(name);
   const part = instance ?? node;
+  const problem = findProblem(instance ? "instance" : "node", part.definition);
+  if (problem !== undefined) throw new CatalogError("conflict", problem);
   const sinceMillis = job.client.runtime.clock.wallMillis();
   const states = part.checks.flatMap(({ definition: { id }, status, output: whole }) => {
     const [known, output] = [catalog.check(name, id)?.check, whole.slice(0, 4_096)];
@@ -152,12 +217,12 @@ async function copyPart(
   const isSame =
     states.length === 0 &&
     isDeepStrictEqual(JSON.parse(JSON.stringify(part.definition)), present?.definition);
-  if (!isSame && !job.isDryRun)
-    await new CatalogWriter(catalog).changeNode(name, () => ({
-      node: node.definition,
-      instances: instance ? [instance.definition] : [],
-      states: new Map(states),
-    }));
+  const instances = instance ? [instance.definition] : [];
+  const change = { node: node.definition, instances, states: new Map(states) };
+  if (!isSame)
+    planChange(job, catalog, name, instance?.definition.id, () =>
+      new CatalogWriter(catalog).changeNode(name, () => change),
+    );
   counts[isSame ? "same" : present === undefined ? "added" : "changed"] += 1;
 }
 

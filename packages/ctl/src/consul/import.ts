@@ -10,6 +10,7 @@ import { copyAcls } from "./copy-acls.ts";
 import { copyKeys } from "./copy-keys.ts";
 import { copyServices } from "./copy-services.ts";
 import type { Counts, Job } from "./job.ts";
+import { noteUnsupported } from "./unsupported.ts";
 import { jsonOf, openSource, refusal, type Source } from "./source.ts";
 
 /** Flags of `quoratectl consul import`. */
@@ -17,6 +18,7 @@ export interface ImportFlags {
   readonly tokenFile: string | undefined;
   readonly only: readonly string[];
   readonly prune: boolean;
+  readonly unchecked: boolean;
   readonly dryRun: boolean;
   readonly prefix: string;
 }
@@ -26,11 +28,6 @@ export interface ImportFlags {
  * them.
  */
 const steps = { acls: copyAcls, services: copyServices, keys: copyKeys };
-const notCopied = {
-  "acl/auth-methods": "auth methods, with their binding rules",
-  query: "prepared queries",
-  "connect/intentions": "intentions",
-};
 const agentSelf = z.object({
   Config: z.object({ Datacenter: z.string() }),
   DebugConfig: z
@@ -56,6 +53,16 @@ export async function importConsul(
   const source = await openSource(context, address, flags.tokenFile);
   const counts: Record<string, Counts> = {};
   const leftOut: string[] = [];
+  const writes: (() => Promise<unknown>)[] = [];
+  const kept: Disposable[] = [];
+  using _kept = { [Symbol.dispose]: () => kept.forEach((each) => each[Symbol.dispose]()) };
+  let told = 0;
+  const tell = (): void => {
+    for (const what of leftOut.slice(told))
+      if (output.format === "table") output.write(`Left out: ${what}\n`);
+      else output.note(`Left out: ${what}`);
+    told = leftOut.length;
+  };
   let progress = (): string => `Reading ${source.origin}`;
   const copy = async (): Promise<readonly string[]> => {
     const hasAcls = await checkToken(source);
@@ -66,11 +73,13 @@ export async function importConsul(
       signal,
       prefix: flags.prefix,
       datacenter: Config.Datacenter,
-      isDryRun: flags.dryRun,
       isPruning: flags.prune,
+      isCopyingUnchecked: flags.unchecked,
+      plan: (write) => void writes.push(write),
+      keep: (resource) => void kept.push(resource),
       countsOf: (kind, total) => {
         const own = (counts[kind] = { added: 0, changed: 0, same: 0, extra: 0 });
-        progress = () => `${own.added + own.changed + own.same} of ${total} ${kind}`;
+        progress = () => `Compared ${own.added + own.changed + own.same} of ${total} ${kind}`;
         return own;
       },
       leaveOut: (what) => void leftOut.push(what),
@@ -78,11 +87,12 @@ export async function importConsul(
     for (const [name, step] of Object.entries(steps))
       if ((flags.only.length === 0 || flags.only.includes(name)) && (name !== "acls" || hasAcls))
         await step(job);
-    for (const [path, what] of Object.entries(notCopied)) {
-      const reply = await source.send(path);
-      const found = reply.status === 200 ? jsonOf(reply) : undefined;
-      if (Array.isArray(found) && found.length > 0)
-        leftOut.push(`${what} (${found.length}): Quorate has none`);
+    await noteUnsupported(job);
+    tell();
+    for (const [at, write] of flags.dryRun ? [] : writes.entries()) {
+      signal.throwIfAborted();
+      progress = () => `Writing part ${at + 1} of ${writes.length}`;
+      await write().finally(tell);
     }
     const policy =
       DebugConfig.ACLResolverSettings?.ACLDefaultPolicy ?? DebugConfig.ACLDefaultPolicy ?? "deny";
@@ -108,7 +118,6 @@ export async function importConsul(
           ...[added, changed, same, extra].map(String),
         ]),
       ),
-      ...leftOut.map((what) => `Left out: ${what}\n`),
       `Start the agents with ${agentFlags.join(" ")}\n`,
       flags.dryRun ? "This was a dry run: nothing has changed.\n" : "",
     ].join(""),

@@ -66,7 +66,8 @@ export async function openSource(
         signal: withTimeLimit(signal, requestMillis),
         tls: base.protocol === "https:" ? tls : undefined,
       });
-      if (![429, 500, 503].includes(reply.status) || attempt === attempts) return reply;
+      if (![429, 500, 503].includes(reply.status) || isOff(reply) || attempt === attempts)
+        return reply;
       await sleep(new NodeTimers(), 100 * 2 ** attempt, signal);
     }
   };
@@ -82,6 +83,12 @@ export async function openSource(
     return jsonOf(reply) ?? undefined;
   };
   return { origin: base.origin, send, get };
+}
+
+/** Whether a response says that this Consul lacks a feature, or has it disabled. */
+export function isOff({ status, body }: Reply): boolean {
+  const words = /ACL support disabled|must be enabled|invalid config entry kind/;
+  return status === 404 || (status !== 200 && words.test(body));
 }
 
 /** Parses a JSON body. `Flags` fields become strings, because they are 64-bit integers. */
