@@ -520,6 +520,24 @@ export {
   type EventInit,
 } from "./gen/mvccpb.ts";
 export {
+  decodeFollowRequest,
+  encodeFollowRequest,
+  decodeWantedPart,
+  encodeWantedPart,
+  decodeFollowResponse,
+  encodeFollowResponse,
+  decodePartChange,
+  encodePartChange,
+  type FollowRequest,
+  type FollowRequestInit,
+  type WantedPart,
+  type WantedPartInit,
+  type FollowResponse,
+  type FollowResponseInit,
+  type PartChange,
+  type PartChangeInit,
+} from "./gen/quoratepb.ts";
+export {
   decodeCampaignRequest,
   encodeCampaignRequest,
   decodeCampaignResponse,

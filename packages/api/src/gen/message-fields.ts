@@ -448,6 +448,31 @@ export const messageFields: Readonly<Record<string, readonly MessageField[]>> = 
     { number: 2, name: "kv", type: { message: "KeyValue" } },
     { number: 3, name: "prev_kv", type: { message: "KeyValue" } },
   ],
+  FollowRequest: [
+    { number: 1, name: "prefix", type: "bytes" },
+    { number: 2, name: "add", type: { message: "WantedPart" }, cardinality: "repeated" },
+    { number: 3, name: "remove", type: "string", cardinality: "repeated" },
+    { number: 4, name: "probe", type: "int64" },
+    { number: 5, name: "is_routine", type: "bool" },
+  ],
+  WantedPart: [
+    { number: 1, name: "name", type: "string" },
+    { number: 2, name: "digest", type: "int64" },
+  ],
+  FollowResponse: [
+    { number: 1, name: "header", type: { message: "ResponseHeader" } },
+    { number: 2, name: "changes", type: { message: "PartChange" }, cardinality: "repeated" },
+    { number: 3, name: "probe", type: "int64" },
+  ],
+  PartChange: [
+    { number: 1, name: "name", type: "string" },
+    { number: 2, name: "is_reset", type: "bool" },
+    { number: 3, name: "puts", type: "bytes", cardinality: "repeated" },
+    { number: 4, name: "removals", type: "bytes", cardinality: "repeated" },
+    { number: 5, name: "is_complete", type: "bool" },
+    { number: 6, name: "digest", type: "int64" },
+    { number: 7, name: "is_first", type: "bool" },
+  ],
   CampaignRequest: [
     { number: 1, name: "name", type: "bytes" },
     { number: 2, name: "lease", type: "int64" },

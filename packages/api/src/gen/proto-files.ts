@@ -221,6 +221,20 @@ export const protoFiles: readonly ProtoFile[] = [
       "CgxtdmNjcGIucHJvdG8SBm12Y2NwYiKSAQoIS2V5VmFsdWUSCwoDa2V5GAEgASgMEicKD2NyZWF0ZV9yZXZpc2lvbhgCIAEoA1IOY3JlYXRlUmV2aXNpb24SIQoMbW9kX3JldmlzaW9uGAMgASgDUgttb2RSZXZpc2lvbhIPCgd2ZXJzaW9uGAQgASgDEg0KBXZhbHVlGAUgASgMEg0KBWxlYXNlGAYgASgDInsKBUV2ZW50EhcKBHR5cGUYASABKA4yCUV2ZW50VHlwZRIUCgJrdhgCIAEoCzIIS2V5VmFsdWUSIQoHcHJldl9rdhgDIAEoCzIIS2V5VmFsdWVSBnByZXZLdiIgCglFdmVudFR5cGUSBwoDUFVUEAASCgoGREVMRVRFEAFiBnByb3RvMw==",
   },
   {
+    name: "quoratepb.proto",
+    dependencies: ["etcdserverpb.proto"],
+    symbols: [
+      "quoratepb.Catalog",
+      "quoratepb.Catalog.Follow",
+      "quoratepb.FollowRequest",
+      "quoratepb.WantedPart",
+      "quoratepb.FollowResponse",
+      "quoratepb.PartChange",
+    ],
+    base64:
+      "Cg9xdW9yYXRlcGIucHJvdG8SCXF1b3JhdGVwYhoSZXRjZHNlcnZlcnBiLnByb3RvInYKDUZvbGxvd1JlcXVlc3QSDgoGcHJlZml4GAEgASgMEhcKA2FkZBgCIAMoCzIKV2FudGVkUGFydBIOCgZyZW1vdmUYAyADKAkSDQoFcHJvYmUYBCABKAMSHQoKaXNfcm91dGluZRgFIAEoCFIJaXNSb3V0aW5lIioKCldhbnRlZFBhcnQSDAoEbmFtZRgBIAEoCRIOCgZkaWdlc3QYAiABKAMiaQoORm9sbG93UmVzcG9uc2USKwoGaGVhZGVyGAEgASgLMhtldGNkc2VydmVycGIuUmVzcG9uc2VIZWFkZXISGwoHY2hhbmdlcxgCIAMoCzIKUGFydENoYW5nZRINCgVwcm9iZRgDIAEoAyKhAQoKUGFydENoYW5nZRIMCgRuYW1lGAEgASgJEhkKCGlzX3Jlc2V0GAIgASgIUgdpc1Jlc2V0EgwKBHB1dHMYAyADKAwSEAoIcmVtb3ZhbHMYBCADKAwSHwoLaXNfY29tcGxldGUYBSABKAhSCmlzQ29tcGxldGUSDgoGZGlnZXN0GAYgASgDEhkKCGlzX2ZpcnN0GAcgASgIUgdpc0ZpcnN0MkwKB0NhdGFsb2cSQQoGRm9sbG93EhgucXVvcmF0ZXBiLkZvbGxvd1JlcXVlc3QaGS5xdW9yYXRlcGIuRm9sbG93UmVzcG9uc2UoATABYgZwcm90bzM=",
+  },
+  {
     name: "v3electionpb.proto",
     dependencies: ["etcdserverpb.proto", "mvccpb.proto"],
     symbols: [

@@ -363,6 +363,16 @@ import {
   type ServerReflectionResponseInit,
 } from "./grpc-reflection-v1.ts";
 import {
+  decodeFollowRequest,
+  encodeFollowRequest,
+  type FollowRequest,
+  type FollowRequestInit,
+  decodeFollowResponse,
+  encodeFollowResponse,
+  type FollowResponse,
+  type FollowResponseInit,
+} from "./quoratepb.ts";
+import {
   decodeCampaignRequest,
   encodeCampaignRequest,
   type CampaignRequest,
@@ -743,6 +753,16 @@ export const services: {
       ServerReflectionRequestInit,
       ServerReflectionResponse,
       ServerReflectionResponseInit
+    >;
+  };
+  /** Parts of the catalog of services. `quoratepb.Catalog`. */
+  readonly catalog: {
+    readonly follow: Method<
+      "bidi-stream",
+      FollowRequest,
+      FollowRequestInit,
+      FollowResponse,
+      FollowResponseInit
     >;
   };
   /** Elections run by the server on behalf of a client. `v3electionpb.Election`. */
@@ -1269,6 +1289,18 @@ export const services: {
       encodeRequest: encodeServerReflectionRequest,
       decodeResponse: decodeServerReflectionResponse,
       encodeResponse: encodeServerReflectionResponse,
+    },
+  },
+  catalog: {
+    follow: {
+      path: "/quoratepb.Catalog/Follow",
+      kind: "bidi-stream",
+      requestType: "FollowRequest",
+      responseType: "FollowResponse",
+      decodeRequest: decodeFollowRequest,
+      encodeRequest: encodeFollowRequest,
+      decodeResponse: decodeFollowResponse,
+      encodeResponse: encodeFollowResponse,
     },
   },
   election: {

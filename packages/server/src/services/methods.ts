@@ -1,6 +1,7 @@
 import type { RpcMethod } from "@quorate/grpc";
 import { guard } from "./auth/access-rules.ts";
 import { authMethods } from "./auth/auth-service.ts";
+import { catalogMethod } from "./catalog/catalog-service.ts";
 import { clusterMethods } from "./cluster/cluster-service.ts";
 import { electionMethods } from "./concurrency/election-service.ts";
 import { EmbeddedClient } from "./embedded/embedded-client.ts";
@@ -23,6 +24,7 @@ export function createMethods(context: ServiceContext, streams: OpenStreams): re
   const methods = guard(context.access, [
     ...kvMethods(context),
     ...watchMethods(context, streams),
+    catalogMethod(context, streams),
     ...leaseMethods(context, streams),
     ...clusterMethods(context),
     ...maintenanceMethods(context),

@@ -19,12 +19,13 @@ import { ServiceError, toStatus } from "../status.ts";
  */
 type Rule = "anyone" | "user" | "root" | "own";
 
-const { kv, watch, lease, cluster, maintenance, auth, health } = services;
+const { kv, watch, catalog, lease, cluster, maintenance, auth, health } = services;
 
 const rules: ReadonlyMap<string, Rule> = new Map([
   ...listed("user", [kv.range, kv.rangeStream, kv.put, kv.deleteRange, kv.txn]),
   ...listed("root", [kv.compact]),
   ...listed("own", [watch.watch]),
+  ...listed("user", [catalog.follow]),
   ...listed("user", [lease.leaseGrant, lease.leaseRevoke, lease.leaseKeepAlive]),
   ...listed("user", [lease.leaseTimeToLive, lease.leaseLeases]),
   ...listed("root", [cluster.memberAdd, cluster.memberRemove, cluster.memberUpdate]),

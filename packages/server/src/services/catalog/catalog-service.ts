@@ -1,0 +1,112 @@
+/**
+ * `quoratepb.Catalog`: parts of the catalog of services, so that an agent need not mirror all of it. A member holds
+ * a catalog in memory while agents follow it. Whoever may read `catalog/` and `registry/` may follow.
+ */
+import { type FollowRequest, services, unknownMethod } from "@quorate/api";
+import type { BidiStream, RpcMethod } from "@quorate/grpc";
+import { type Key, keyFromBytes, prefixRangeEnd } from "@quorate/mvcc";
+import { checkRangeAccess } from "@quorate/state-machine";
+import { failCall } from "../calls.ts";
+import type { OpenStreams } from "../open-streams.ts";
+import type { ServiceContext } from "../service-context.ts";
+import { ServiceError } from "../status.ts";
+import { CatalogFeed } from "./catalog-feed.ts";
+import { FollowStream } from "./follow-stream.ts";
+import type { Roots } from "./indexed-row.ts";
+
+/** The agents of further prefixes mirror their whole catalogs, as they do on etcd. */
+const maxFeeds = 16;
+
+/** The method. */
+export function catalogMethod(context: ServiceContext, streams: OpenStreams): RpcMethod {
+  const service = new CatalogService(context, streams);
+  const { path } = services.catalog.follow;
+  return { kind: "bidi-stream", path, handle: (stream) => service.open(stream) };
+}
+
+class CatalogService {
+  readonly #context: ServiceContext;
+  readonly #streams: OpenStreams;
+  readonly #feeds = new Map<Key, CatalogFeed>();
+  /** For each stream, a function that ends it if its user has lost the permission. */
+  readonly #checks = new Set<() => void>();
+
+  constructor(context: ServiceContext, streams: OpenStreams) {
+    [this.#context, this.#streams] = [context, streams];
+    context.access.onChange(() => {
+      // Not while the change is being applied.
+      context.timers.setTimer(0, () => this.#checks.forEach((check) => check()));
+    });
+  }
+
+  open(stream: BidiStream): void {
+    if (!this.#streams.admitOrFail(stream)) return;
+    const context = this.#context;
+    let release = (): void => undefined;
+    let follower: FollowStream | undefined;
+    const fail = (error: unknown): void => {
+      release();
+      this.#streams.delete(stream);
+      failCall(context, stream, error);
+    };
+    const attempt = (work: () => void): void => {
+      try {
+        if (follower?.isCancelled !== true) work();
+      } catch (error) {
+        fail(error);
+      }
+    };
+    const begin = (request: FollowRequest): void => {
+      const prefix = keyFromBytes(request.prefix);
+      const roots = { catalog: `${prefix}catalog/`, registry: `${prefix}registry/` };
+      const user = context.access.identityOf(stream)?.user;
+      this.#checkPermission(user, roots);
+      const feed = this.#feedOf(prefix, roots);
+      if (feed === undefined) {
+        this.#streams.delete(stream);
+        return stream.fail(unknownMethod("Follow", "quoratepb.Catalog"));
+      }
+      const own = (follower = new FollowStream(context, stream, feed, fail));
+      const check = (): void => attempt(() => this.#checkPermission(user, roots));
+      this.#checks.add(check);
+      release = () => {
+        this.#checks.delete(check);
+        own.close();
+      };
+      // This member may be behind the one that the client has come from.
+      stream.pause();
+      feed.whenCurrent(() => {
+        attempt(() => own.handle(request));
+        if (!own.isCancelled) stream.resume();
+      });
+    };
+    this.#streams.add(stream, () => release());
+    stream.onMessage((bytes) =>
+      attempt(() => {
+        const request = services.catalog.follow.decodeRequest(bytes);
+        if (follower === undefined) begin(request);
+        else follower.handle(request);
+      }),
+    );
+    stream.onHalfClose(() => undefined);
+  }
+
+  #feedOf(prefix: Key, roots: Roots): CatalogFeed | undefined {
+    if (!this.#feeds.has(prefix) && this.#feeds.size === maxFeeds)
+      [...this.#feeds.values()].find(({ followers }) => followers.size === 0)?.close(undefined);
+    if (!this.#feeds.has(prefix) && this.#feeds.size < maxFeeds) {
+      if (this.#context.member.isRestoring) throw new ServiceError("timeout-applied-index");
+      const onClose = (): void => void this.#feeds.delete(prefix);
+      this.#feeds.set(prefix, new CatalogFeed(this.#context, roots, onClose));
+    }
+    return this.#feeds.get(prefix);
+  }
+
+  #checkPermission(user: string | undefined, roots: Roots): void {
+    const { access, member } = this.#context;
+    if (!access.isEnabled) return;
+    if (user === undefined) throw new ServiceError("user-empty");
+    for (const key of [roots.catalog, roots.registry])
+      checkRangeAccess(member.state, user, "read", { key, rangeEnd: prefixRangeEnd(key) });
+  }
+}

@@ -1,0 +1,189 @@
+/** The rows of a catalog in memory, by the parts that they belong to. It does no I/O. */
+import { catalogParts, deputyCount } from "@quorate/api/internal";
+import type { Key } from "@quorate/mvcc";
+import type { IndexedRow, Roots } from "./indexed-row.ts";
+
+/** A key that was written or deleted. */
+export interface RowChange {
+  readonly key: Key;
+  readonly row: IndexedRow | undefined;
+}
+
+/** What a part has gained and lost in one group. */
+export interface PartDelta {
+  readonly part: string;
+  readonly group: string;
+  readonly puts: readonly IndexedRow[];
+  readonly removals: readonly Key[];
+  /** The change of the sum of the part's checksums. */
+  readonly digestChange: number;
+}
+
+type Rows = ReadonlyMap<Key, IndexedRow>;
+type Move = readonly [key: Key, before: IndexedRow | undefined, after: IndexedRow | undefined];
+
+const noRows: Rows = new Map();
+
+/**
+ * A part is a union of pieces, one from each *group*: the rows of one node. A piece depends on its group alone, so
+ * the work for a change does not grow with the catalog.
+ */
+export class PartIndex {
+  readonly #alivePrefix: Key;
+  readonly #rows = new Map<Key, IndexedRow>();
+  /** The rows of each group, and for each part those that name it. */
+  readonly #groups = new Map<
+    string,
+    { readonly rows: Map<Key, IndexedRow>; readonly named: Map<string, Set<IndexedRow>> }
+  >();
+  readonly #groupsOfPart = new Map<string, Set<string>>();
+  readonly #alive = new Set<Key>();
+  #deputies: Rows = noRows;
+
+  constructor(roots: Roots) {
+    this.#alivePrefix = `${roots.catalog}alive/`;
+  }
+
+  /** The groups in which a part may have rows. */
+  groupsOf(part: string): Iterable<string> {
+    if (part === catalogParts.whole) return this.#groups.keys();
+    if (part === catalogParts.deputies || isNodePart(part)) return [part];
+    return this.#groupsOfPart.get(part) ?? [];
+  }
+
+  /** The rows that a part has in a group. The result is valid until the next change. */
+  pieceOf(part: string, groupName: string): Rows {
+    if (part === catalogParts.deputies) return this.#deputies;
+    const group = this.#groups.get(groupName);
+    if (part === catalogParts.whole || isNodePart(part)) return group?.rows ?? noRows;
+    const named = group?.named.get(part);
+    if (group === undefined || named === undefined) return noRows;
+    const piece = new Map<Key, IndexedRow>();
+    const identities = new Set<string | undefined>();
+    for (const row of named) {
+      piece.set(row.key, row);
+      identities.add(row.identity);
+    }
+    for (const row of group.rows.values())
+      if (row.identity !== undefined && identities.has(row.identity)) piece.set(row.key, row);
+    // The iteration also visits the rows that it adds.
+    for (const { companions } of piece.values())
+      for (const key of companions) {
+        const row = group.rows.get(key);
+        if (row !== undefined) piece.set(key, row);
+      }
+    return piece;
+  }
+
+  /**
+   * Applies changes, at most one for each key.
+   *
+   * @param followed - The parts whose deltas are wanted.
+   */
+  apply(changes: Iterable<RowChange>, followed: { has(part: string): boolean }): PartDelta[] {
+    const movesByGroup = new Map<string, Move[]>();
+    const note = (group: string, move: Move): void => {
+      if (movesByGroup.get(group)?.push(move) === undefined) movesByGroup.set(group, [move]);
+    };
+    let mayChangeDeputies = false;
+    for (const { key, row } of changes) {
+      const before = this.#rows.get(key);
+      const isStaying = before?.group === row?.group;
+      if (before !== undefined) note(before.group, [key, before, isStaying ? row : undefined]);
+      if (row !== undefined && !isStaying) note(row.group, [key, undefined, row]);
+      if (row === undefined) this.#rows.delete(key);
+      else this.#rows.set(key, row);
+      if (!key.startsWith(this.#alivePrefix)) continue;
+      mayChangeDeputies ||= this.#mayBeDeputy(key);
+      if (row === undefined) this.#alive.delete(key);
+      else this.#alive.add(key);
+    }
+    const deltas = [...movesByGroup].flatMap(([group, moves]) =>
+      this.#applyToGroup(group, moves, followed),
+    );
+    if (mayChangeDeputies) deltas.push(...this.#chooseDeputies());
+    return deltas;
+  }
+
+  #applyToGroup(
+    name: string,
+    moves: readonly Move[],
+    followed: { has(part: string): boolean },
+  ): readonly PartDelta[] {
+    const present = this.#groups.get(name)?.named.keys() ?? [];
+    const parts = new Set([...present].filter((part) => followed.has(part)));
+    for (const [, , after] of moves)
+      for (const part of after?.parts ?? []) if (followed.has(part)) parts.add(part);
+    const pieces = [...parts].map((part) => [part, this.pieceOf(part, name)] as const);
+    for (const move of moves) this.#move(name, move);
+    const containers = isNodePart(name) ? [catalogParts.whole, name] : [catalogParts.whole];
+    return [
+      ...containers.flatMap((part) => (followed.has(part) ? toDelta(part, name, moves) : [])),
+      ...pieces.flatMap(([part, before]) =>
+        toDelta(part, name, differences(before, this.pieceOf(part, name))),
+      ),
+    ];
+  }
+
+  #move(name: string, [key, before, after]: Move): void {
+    const group = this.#groups.get(name) ?? { rows: new Map(), named: new Map() };
+    for (const part of before?.parts ?? []) {
+      removeFrom(group.named, part, before);
+      if (!group.named.has(part)) removeFrom(this.#groupsOfPart, part, name);
+    }
+    for (const part of after?.parts ?? []) {
+      addTo(group.named, part, after);
+      addTo(this.#groupsOfPart, part, name);
+    }
+    if (after === undefined) group.rows.delete(key);
+    else group.rows.set(key, after);
+    if (group.rows.size === 0) this.#groups.delete(name);
+    else this.#groups.set(name, group);
+  }
+
+  #mayBeDeputy(key: Key): boolean {
+    const keys = [...this.#deputies.keys()];
+    return keys.length < deputyCount || keys.some((each) => key <= each);
+  }
+
+  #chooseDeputies(): readonly PartDelta[] {
+    const before = this.#deputies;
+    const first = [...this.#alive].sort().slice(0, deputyCount);
+    const rows = first.flatMap((key) => this.#rows.get(key) ?? []);
+    this.#deputies = new Map(rows.map((row) => [row.key, row]));
+    const part = catalogParts.deputies;
+    return toDelta(part, part, differences(before, this.#deputies));
+  }
+}
+
+/** Whether a part is that of a node, and so is a group. */
+export function isNodePart(part: string): boolean {
+  return part.startsWith("node:");
+}
+
+function differences(before: Rows, after: Rows): readonly Move[] {
+  const moves: Move[] = [];
+  for (const [key, row] of before)
+    if (after.get(key) !== row) moves.push([key, row, after.get(key)]);
+  for (const [key, row] of after) if (!before.has(key)) moves.push([key, undefined, row]);
+  return moves;
+}
+
+function toDelta(part: string, group: string, moves: readonly Move[]): readonly PartDelta[] {
+  if (moves.length === 0) return [];
+  const puts = moves.flatMap(([, , after]) => after ?? []);
+  const removals = moves.flatMap(([key, , after]) => (after === undefined ? key : []));
+  let digestChange = 0;
+  for (const [, before, after] of moves)
+    digestChange += (after?.checksum ?? 0) - (before?.checksum ?? 0);
+  return [{ part, group, puts, removals, digestChange }];
+}
+
+function addTo<Value>(sets: Map<string, Set<Value>>, name: string, value: Value): void {
+  sets.set(name, (sets.get(name) ?? new Set<Value>()).add(value));
+}
+
+function removeFrom<Value>(sets: Map<string, Set<Value>>, name: string, value: Value): void {
+  const set = sets.get(name);
+  if (set?.delete(value) === true && set.size === 0) sets.delete(name);
+}
