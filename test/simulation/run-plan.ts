@@ -43,6 +43,8 @@ export interface RunFailure {
 export interface RunOptions extends WorldOptions {
   /** Plays beside the faults of the plan; the safety phase ends with it. @default its time passes */
   readonly script?: ((stage: Stage) => Promise<void>) | undefined;
+  /** How long the script may take. @default five minutes */
+  readonly withinMillis?: number | undefined;
 }
 
 /** Time to converge after everything is healed and clients have ended (D9). */
@@ -119,7 +121,7 @@ async function runAtSite(
   };
 }
 
-async function play(world: World, { script }: RunOptions): Promise<void> {
+async function play(world: World, { script, withinMillis }: RunOptions): Promise<void> {
   const { plan } = world;
   for (const machine of world.machines) machine.start();
   const ending = new AbortController();
@@ -130,7 +132,7 @@ async function play(world: World, { script }: RunOptions): Promise<void> {
   const isSpaceKept = plan.machine.quotaBytes > 0;
   if (isSpaceKept) keepSpace(world).catch((error: unknown) => world.fail(error));
   if (script === undefined) await world.advance(plan.faultyMillis);
-  else await follow(world, act(new Stage(world), script));
+  else await follow(world, act(new Stage(world), script), withinMillis);
   if (world.hasFailed()) return;
 
   world.trace("heals");

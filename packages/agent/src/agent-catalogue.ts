@@ -30,7 +30,7 @@ export const instanceCatalogue = {
 export const agentCatalogue = {
   quorate_agent_instances: {
     type: "gauge",
-    help: "Instances in the whole catalog, by service and state.",
+    help: "Instances of the services that the agent follows, by service and state. Deputies follow all.",
     labels: { service: "text", state: ["passing", "warning", "critical", "maintenance"] },
     // More than a catalog can hold: a service without series would have no alerts.
     maxSeries: 4_000_000,
@@ -44,6 +44,10 @@ export const agentCatalogue = {
   quorate_agent_catalog_age_seconds: {
     type: "gauge",
     help: "Time since the store last confirmed the agent's copy of the catalog.",
+  },
+  quorate_agent_catalog_whole: {
+    type: "gauge",
+    help: "1 if the agent holds the whole catalog: as a deputy, because it was asked about all of it, or on etcd.",
   },
   quorate_agent_store_conflict: {
     type: "gauge",

@@ -22,7 +22,7 @@ import {
   LocalNode,
   type NodeDirectory,
 } from "@quorate/registry";
-import { followHistory } from "@quorate/registry/internal";
+import { catalogParts, followHistory, withParts } from "@quorate/registry/internal";
 import {
   collectProcessMetrics,
   createMetricsHandler,
@@ -52,7 +52,7 @@ export interface AgentHost {
   readonly environment?: Environment;
 }
 
-/** One node's checks, and the whole catalog over HTTP and DNS. */
+/** One node's checks, and the catalog over HTTP and DNS. */
 export class Agent {
   /** All that it serves over HTTP. */
   readonly routes: readonly Route[];
@@ -96,6 +96,7 @@ export class Agent {
       ...options,
       root: `${prefix}catalog/`,
       registryRoot: `${prefix}registry/`,
+      isPartial: true,
     });
     this.#local = new LocalNode(this.#catalog, {
       name: node,
@@ -109,7 +110,12 @@ export class Agent {
     this.#files =
       configDir === undefined ? undefined : new FileRegistrations(this.#local, configDir, options);
     this.#history = new HistoryRecorder(client, `${prefix}history/`);
-    followHistory(this.#catalog, this.#history, { name: node, signal: this.#closed.signal });
+    const { deputy } = this.#local;
+    followHistory(this.#catalog, this.#history, {
+      name: node,
+      deputy,
+      signal: this.#closed.signal,
+    });
     this.#scheduler = this.#createScheduler(host);
     this.#api = new ConsulApi(this.#local, {
       datacenter,
@@ -283,7 +289,7 @@ export class Agent {
         access: this.#api.access,
         handle: (call, caller) => {
           if (this.#problem !== undefined) throw new HttpError(503, this.#problem);
-          serveScrapeTargets(this.#catalog, call, caller);
+          return withParts(() => serveScrapeTargets(this.#catalog, call, caller));
         },
       }),
       route({
@@ -292,7 +298,7 @@ export class Agent {
         access: this.#api.access,
         handle: (call, caller) => {
           if (this.#problem !== undefined) throw new HttpError(503, this.#problem);
-          serveInstanceSeries(this.#catalog, call, caller);
+          return withParts(() => serveInstanceSeries(this.#catalog, call, caller));
         },
       }),
       ...healthRoutes(
@@ -306,8 +312,9 @@ export class Agent {
       this.#instruments;
     instances.clear();
     kept.clear();
-    for (const each of this.#catalog.services()) {
+    for (const each of this.#catalog.loaded.services()) {
       const service = each.instances[0]?.definition.service.toLowerCase() ?? "";
+      if (!this.#catalog.has(catalogParts.service(service))) continue;
       // Zeros, too: an alert needs a series for a service that has no healthy instance.
       for (const state of agentCatalogue.quorate_agent_instances.labels.state)
         instances.with({ service, state }).set(0);
@@ -315,6 +322,7 @@ export class Agent {
         instances.with({ service, state: stateOf(instance) }).shift(1);
       kept.with({ service }).set(each.protected.size);
     }
+    this.#instruments.quorate_agent_catalog_whole.set(Number(this.#catalog.isWhole));
     for (const [kind, value] of this.#guard.conflicts)
       this.#instruments.quorate_agent_store_conflict.with({ kind }).set(value);
     this.#instruments.quorate_agent_catalog_age_seconds.set(this.#catalog.ageMillis / 1_000);

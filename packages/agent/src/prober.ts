@@ -1,3 +1,4 @@
+import { messageOf } from "@quorate/platform";
 import type { Environment } from "@quorate/program";
 import { type AgentProbe, type CheckDefinition, type LocalNode, worstOf } from "@quorate/registry";
 import {
@@ -6,7 +7,7 @@ import {
   type ProbeResult,
   runProbe,
 } from "@quorate/registry/probes";
-import { nodeItself, runScript } from "@quorate/registry/internal";
+import { nodeItself, runScript, withParts } from "@quorate/registry/internal";
 
 /** A script check as a service file declares it. Its command is never stored. */
 export interface Script {
@@ -67,7 +68,12 @@ export class Prober {
     deadline: AbortSignal,
   ): Promise<ProbeResult> {
     if (probe.kind === "script") return this.#runScript(checkId, deadline);
-    if (probe.kind === "alias") return this.#followAlias(checkId, probe);
+    if (probe.kind === "alias")
+      try {
+        return await withParts(() => this.#followAlias(checkId, probe));
+      } catch (error) {
+        return { status: "critical", output: messageOf(error), isOwnTrouble: true };
+      }
     return runProbe(probe, this.#targets, deadline);
   }
 

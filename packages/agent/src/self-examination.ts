@@ -97,8 +97,9 @@ export class SelfExamination {
   /** Whether there are services, and DNS may show none of them. */
   #isDnsClosed(): boolean {
     const { anonymous } = this.#parts.api;
-    if (anonymous.kind === "open") return false;
-    const services = this.#parts.local.catalog.services();
+    const { catalog } = this.#parts.local;
+    if (anonymous.kind === "open" || !catalog.isWhole) return false;
+    const services = catalog.loaded.services();
     const isShown = services.some(({ instances: [first] }) => {
       if (first === undefined) return false;
       const { definition, node } = first;

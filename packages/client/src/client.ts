@@ -164,6 +164,11 @@ export class Client implements AsyncDisposable {
     return this.#core.transport.runtime;
   }
 
+  /** For streams that other modules of this package open. @internal */
+  get wire(): { readonly transport: Transport; readonly namespace: Uint8Array } {
+    return { transport: this.#core.transport, namespace: this.#namespace };
+  }
+
   /** Which cluster the client is with. @internal */
   get clusterChoice(): ClusterChoice {
     return this.#core.transport.clusterChoice;

@@ -1,4 +1,7 @@
 // For other packages and for tests. These names may change or go in any release.
+export { PartFollower, type PartListener } from "./parts/part-follower.ts";
+export { PartTable } from "./parts/part-table.ts";
+export { catalogParts, deputyCount } from "@quorate/api/internal";
 export { withJsonForm } from "./json-form.ts";
 export { holdOptionNames } from "./lease.ts";
 export { checkChoice, checkOptions, optionProblems, type OptionNames } from "./option-names.ts";

@@ -47,6 +47,8 @@ export interface MirrorOptions<Row> {
   readonly signal?: AbortSignal | undefined;
   /** Keeps the age in place of the mirror's own; its owner has it verified. @internal */
   readonly age?: WatchAge | undefined;
+  /** Rows from another source, with which the first read is compared. @internal */
+  readonly known?: ReadonlyMap<string, Row> | undefined;
 }
 
 /** A change of one row. */
@@ -85,6 +87,7 @@ const mirrorOptionNames: OptionNames<MirrorOptions<unknown>> = {
   pageSize: true,
   signal: true,
   age: true,
+  known: true,
 };
 
 const listenerNames: OptionNames<MirrorListener<unknown>> = { onUpdate: true, onError: true };
@@ -130,6 +133,7 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
     this.#client = client;
     this.#range = range;
     this.#options = options;
+    if (options.known !== undefined) this.#rows = new Map(options.known);
     this.#closed = new LinkedSignal(this.#closer.signal, options.signal, client.closed);
     this.#age = options.age ?? new WatchAge(client, range);
   }
@@ -374,8 +378,8 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
   }
 }
 
-/** Keys that are not UTF-8 could have the same text, so their bytes are appended in hexadecimal. */
-function keyOf(kv: KeyValue): string {
+/** Keys that are not UTF-8 could have the same text, so their bytes are appended in hexadecimal. @internal */
+export function keyOf(kv: KeyValue): string {
   const text = kv.keyText();
   const isText = !text.includes("\uFFFD") || isUtf8(kv.key);
   return isText ? text : `${text}\uFFFD${Buffer.from(kv.key).toString("hex")}`;

@@ -60,7 +60,7 @@ export class ConsulApi {
     const tokens = new Tokens(catalog.client, { catalog: catalog.keys, root, aclRoot }, options);
     this.#room = new WaitingRoom(catalog.client.runtime.random);
     const queries = new Queries(tokens, catalog.client.runtime.timers, this.#room);
-    const keySpace = new KeySpace(catalog, local.name, root);
+    const keySpace = new KeySpace(local, root);
     const shapes = new Shapes(datacenter);
     const isReady = (): boolean => this.#isReady;
     const context = {

@@ -1,17 +1,16 @@
 /**
  * The look-ups that DNS needs and the catalog lacks. Each table is built when it is first used
  * after a change of registrations, in linear time. A change of an instance's health rebuilds none.
+ * The tables are made of what is in memory, so each look-up first needs the part that has its result.
  */
 import { isIP } from "node:net";
 import type { Catalog, Node } from "@quorate/registry";
+import { catalogParts, type LoadedViews } from "@quorate/registry/internal";
 import { addressTags, cached, parentsOf } from "./catalog-records.ts";
 import { toHost, unmapped } from "./records.ts";
 
 /** What DNS reads of a `Catalog`. */
-export type CatalogReader = Pick<
-  Catalog,
-  "keys" | "service" | "services" | "node" | "nodes" | "indexOf"
->;
+export type CatalogReader = Pick<Catalog, "keys" | "service" | "node" | "need" | "loaded">;
 
 /** The names of the nodes and services that have an address. */
 export type Holders = Readonly<Record<"node" | "service", Set<string>>>;
@@ -25,19 +24,20 @@ export class CatalogIndex {
 
   constructor(catalog: CatalogReader) {
     this.#catalog = catalog;
-    const nodesIndex = (): number => catalog.indexOf("nodes");
-    const servicesIndex = (): number => catalog.indexOf("services");
+    const { loaded } = catalog;
+    const nodesIndex = (): number => loaded.versions.nodes;
+    const servicesIndex = (): number => loaded.versions.services;
     this.#nodes = rebuilt(nodesIndex, () => {
-      const byName = new Map(catalog.nodes().map((node) => [node.name.toLowerCase(), node]));
+      const byName = new Map(nodesOf(loaded).map((node) => [node.name.toLowerCase(), node]));
       return { byName, parents: new Set([...byName.keys()].flatMap(parentsOf)) };
     });
     this.#serviceParents = rebuilt(servicesIndex, () => {
-      const names = catalog.services().map(({ instances }) => instances[0]?.definition.service);
+      const names = loaded.services().map(({ instances }) => instances[0]?.definition.service);
       return new Set(names.flatMap((name = "") => parentsOf(name.toLowerCase())));
     });
     this.#holders = rebuilt(
       () => nodesIndex() + servicesIndex(),
-      () => findHolders(catalog),
+      () => findHolders(loaded),
     );
   }
 
@@ -47,26 +47,34 @@ export class CatalogIndex {
 
   /** Whether the name of a node or a service ends with a dot and this. */
   isParent(kind: "node" | "service", name: string): boolean {
+    this.#catalog.need(catalogParts.below(kind, name));
     return (kind === "node" ? this.#nodes().parents : this.#serviceParents()).has(name);
   }
 
   holdersOf(address: string): Holders | undefined {
+    this.#catalog.need(catalogParts.address(address));
     return this.#holders().get(canonical(address));
   }
 }
 
-function findHolders(catalog: CatalogReader): Map<string, Holders> {
+/** The registered nodes, sorted by name. */
+function nodesOf(loaded: LoadedViews): readonly Node[] {
+  const registered = loaded.nodes().filter(({ createRevision }) => createRevision > 0);
+  return registered.sort((one, other) => (one.name < other.name ? -1 : 1));
+}
+
+function findHolders(loaded: LoadedViews): Map<string, Holders> {
   const holders = new Map<string, Holders>();
   const at = (address: string): Holders =>
     cached(holders, canonical(address), () => ({ node: new Set(), service: new Set() }));
   const tags = Object.keys(addressTags);
-  for (const { name, definition } of catalog.nodes())
+  for (const { name, definition } of nodesOf(loaded))
     for (const address of [
       definition.address,
       ...tags.map((tag) => definition.taggedAddresses[tag]),
     ])
       if (address) at(address).node.add(name);
-  for (const { instances } of catalog.services())
+  for (const { instances } of loaded.services())
     for (const { address: main, definition } of instances) {
       const tagged = tags.map((tag) => definition.taggedAddresses[tag]?.address);
       for (const address of [definition.address && main, ...tagged])

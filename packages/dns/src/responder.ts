@@ -1,4 +1,6 @@
 import type { Logger } from "@quorate/platform";
+import { CatalogError } from "@quorate/registry";
+import { withParts } from "@quorate/registry/internal";
 import type { CatalogReader } from "./catalog-index.ts";
 import { addOutsideRecords } from "./outside-records.ts";
 import { readQuery, types, type Query, type Question } from "./query.ts";
@@ -29,7 +31,8 @@ export interface DnsOptions extends ZoneOptions {
 /**
  * From a query to its response, or to undefined if it gets none now. It never throws.
  *
- * @param defer - Is called at once if the response has to wait for a recursor. Without it, none is asked.
+ * @param defer - Is called at once if the response has to wait for a recursor or for a part of the catalog.
+ *   Without it, nothing is waited for.
  */
 export type Responder = (
   packet: Buffer,
@@ -77,20 +80,38 @@ export function createResponder(
     options.onResponse?.(rcodeOf(response));
     return response;
   };
+  const failed = (error: unknown, { question }: Query): Result => {
+    // Most addresses are not the catalog's, so an outage of the store must not end the host's reverse look-ups.
+    if (error instanceof CatalogError && question?.labels.at(-1) === "arpa" && recursors)
+      return { rcode: "REFUSED", isOutside: true };
+    if (!(error instanceof CatalogError))
+      options.logger?.error("cannot resolve a DNS query", { error: String(error) });
+    return { rcode: "SERVFAIL" };
+  };
+  const finish = (query: Query, result: Result, transport: Transport): Buffer | Promise<Buffer> => {
+    const { question } = query;
+    return result.isOutside === true && recursors && question
+      ? recurse({ ...query, question }, { result, transport }, recursors)
+      : write(query, result, transport);
+  };
   return (packet, transport, defer) => {
     const query = readQuery(packet);
     if (query === undefined) return undefined;
-    let result: Result;
+    let result: Result | Promise<Result>;
     try {
-      result = resolve(zone, query);
+      result = defer ? withParts(() => resolve(zone, query)) : resolve(zone, query);
     } catch (error) {
-      options.logger?.error("cannot resolve a DNS query", { error: String(error) });
-      result = { rcode: "SERVFAIL" };
+      result = failed(error, query);
     }
-    const { question } = query;
-    if (result.isOutside !== true || !recursors || !defer || !question)
-      return write(query, result, transport);
-    defer(recurse({ ...query, question }, { result, transport }, recursors));
+    if (!(result instanceof Promise) && !defer) return write(query, result, transport);
+    const response =
+      result instanceof Promise
+        ? result
+            .catch((error: unknown) => failed(error, query))
+            .then((each) => finish(query, each, transport))
+        : finish(query, result, transport);
+    if (!(response instanceof Promise)) return response;
+    defer?.(response);
     return undefined;
   };
 }

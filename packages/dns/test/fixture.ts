@@ -66,7 +66,6 @@ export class FixedCatalog implements CatalogReader {
   readonly keys: CatalogKeys = new CatalogKeys();
   #services = new Map<string, Service>();
   #nodes: readonly Node[] = [];
-  #index = 0;
 
   constructor(instances: readonly Instance[], nodes: readonly Node[] = [host]) {
     this.replace(instances, nodes);
@@ -82,7 +81,8 @@ export class FixedCatalog implements CatalogReader {
       }),
     );
     this.#nodes = nodes;
-    this.#index++;
+    this.loaded.versions.nodes++;
+    this.loaded.versions.services++;
   }
 
   service(name: string): Service {
@@ -101,9 +101,14 @@ export class FixedCatalog implements CatalogReader {
     return this.#nodes;
   }
 
-  indexOf(): number {
-    return this.#index;
-  }
+  need(): void {}
+
+  readonly loaded = {
+    node: (name: string) => this.node(name),
+    nodes: () => this.#nodes,
+    services: () => this.services(),
+    versions: { nodes: 0, services: 0 },
+  };
 }
 
 export function query(name: string, type: RecordType = "A", rest: Packet = {}): Buffer {

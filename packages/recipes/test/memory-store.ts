@@ -93,6 +93,8 @@ export class MemoryStore {
         const stream: Stream = { listener, watches: new Map() };
         this.#streams.add(stream);
         if (!this.#isRunning) this.#end(stream, away);
+        else if (!path.startsWith("/etcdserverpb."))
+          this.#end(stream, new CallError(12, "unknown"));
         return {
           write: (bytes) => queueMicrotask(() => this.#read(path, stream, bytes)),
           cancel: () => this.#end(stream, cancelled),

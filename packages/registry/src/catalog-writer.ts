@@ -15,7 +15,7 @@ import type {
   NodeDefinition,
   ServiceDefinition,
 } from "./definitions.ts";
-import { CatalogError, isNoSpace } from "./errors.ts";
+import { CatalogError, isNoSpace, MissingPartError, withParts } from "./errors.ts";
 import { RegistrationGroups, type Registration } from "./registration-groups.ts";
 import { findProblem, type Writes } from "./rows.ts";
 import { nodeItself, type OwnerId, ownerIdOf } from "./states.ts";
@@ -164,7 +164,7 @@ export class CatalogWriter {
 
   /** Removes a node with all its instances. An agent with a data directory puts them back. */
   async deregisterNode(node: string): Promise<void> {
-    const instances = [...this.#catalog.instancesOf(node)];
+    const instances = [...(await withParts(() => this.#catalog.instancesOf(node)))];
     const remove = ([id, { key }]: (typeof instances)[number]): Promise<void> =>
       this.commit(() => {
         const { key: present = key } = this.#look(node, id) ?? {};
@@ -261,6 +261,10 @@ export class CatalogWriter {
       try {
         planned = plan();
       } catch (error) {
+        if (error instanceof MissingPartError) {
+          await error.load();
+          continue;
+        }
         // Another agent may have registered the missing instance or check a moment ago.
         if (error instanceof CatalogError && attempt === 1) continue;
         throw error;

@@ -1,6 +1,8 @@
 import { isDeepStrictEqual } from "node:util";
-import { Mirror, type Client, type MirrorUpdate } from "@quorate/client";
+import { Mirror, type Client, type KeyValue, type MirrorUpdate } from "@quorate/client";
+import { catalogParts } from "@quorate/client/internal";
 import { Deadline } from "@quorate/platform";
+import { CatalogSource } from "./catalog-source.ts";
 import {
   foreignFormats,
   parseForeignRow,
@@ -29,6 +31,12 @@ export interface CatalogOptions {
    * available. @default 0
    */
   readonly protectionThreshold?: number;
+  /**
+   * Holds only the parts that are kept or have been asked for. A read of another one then throws: see `withParts`.
+   * @default false
+   * @internal
+   */
+  readonly isPartial?: boolean;
 }
 
 /** Callbacks that are called after the views have changed. None of them may throw. */
@@ -41,6 +49,18 @@ export interface CatalogListener {
   readonly onRegistryInstance?: CatalogListener["onInstance"];
   /** A copy for users of `Registry` was written or deleted. */
   readonly onCopy?: (key: string, copy: Extract<ForeignRow, { kind: "copy" }>) => void;
+  /** The catalog has all rows now. @internal */
+  readonly onWhole?: () => void;
+}
+
+/** Whatever a catalog has in memory, complete or not. @internal */
+export interface LoadedViews {
+  /** A node. If it has rows, but none of its own, its `createRevision` is 0. */
+  node(name: string): Node | undefined;
+  nodes(): readonly Node[];
+  services(): readonly Service[];
+  /** Numbers that change whenever the nodes, or the definitions of instances, do. */
+  readonly versions: { nodes: number; services: number };
 }
 
 /** The argument of {@link Catalog.standIn}. */
@@ -59,6 +79,11 @@ export type Topic = `service:${string}` | `node:${string}` | "services" | "nodes
 
 export function serviceTopic(name: string): Topic {
   return `service:${name.toLowerCase()}`;
+}
+
+/** The part that a topic needs. The topics of services and nodes have the names of their parts. */
+function partOf(topic: Topic): string {
+  return topic === "services" || topic === "checks" ? catalogParts.whole : topic.toLowerCase();
 }
 
 const noService: Service = { instances: [], available: [], protected: new Set() };
@@ -82,11 +107,21 @@ export class Catalog implements Disposable {
   readonly registryRoot: string;
   /** Rows that are skipped, by key, with the reason. */
   readonly invalid: Map<string, string> = new Map();
+  /** @internal */
+  readonly loaded: LoadedViews = {
+    node: (name) => this.#nodes.get(name)?.view,
+    nodes: () => [...this.#nodes.values()].flatMap(({ view }) => view ?? []),
+    services: () => Array.from(this.#services.values(), ({ view }) => view),
+    versions: { nodes: 0, services: 0 },
+  };
   readonly #threshold: number;
-  readonly #own: Mirror<Row>;
-  /** The mirrors of other programs' registrations. The first one follows the rows of `Registry`. */
-  readonly #foreign: readonly Mirror<ForeignRow>[];
-  readonly #foreignPrefixes: readonly string[];
+  readonly #source: CatalogSource;
+  /** The mirrors of other programs' registrations, by prefix. */
+  readonly #foreign: readonly (readonly [string, Mirror<ForeignRow>])[];
+  /** The node that is kept for good. Its rows may be read before they are there. */
+  #ownNode: string | undefined;
+  /** The names of the nodes, by their lower case. */
+  readonly #spellings = new Map<string, string>();
   readonly #nodes = new Map<string, NodeRows>();
   readonly #writes = new Map<string, Writes>();
   readonly #services = new Map<string, ServiceGroup>();
@@ -107,48 +142,79 @@ export class Catalog implements Disposable {
     this.#grace = new RestoreGrace(client.runtime.timers, (changes) => {
       const topics = new Set<Topic>();
       this.#group(changes, topics);
-      this.#publish(topics, this.#own.revision);
+      this.#publish(topics, this.#source.revision);
     });
-    this.#own = new Mirror(client, { prefix: keys.root }, { parse: (kv) => parseRow(keys, kv) });
-    this.#foreignPrefixes = [registryRoot, ...sources.map(({ prefix }) => prefix)];
-    this.#foreign = [{ format: "registry", prefix: registryRoot } as const, ...sources].map(
-      (source) =>
-        new Mirror(
-          client,
-          { prefix: source.prefix },
-          { parse: (kv) => parseForeignRow(source, kv) },
-        ),
-    );
+    const registry = { format: "registry", prefix: registryRoot } as const;
+    this.#source = new CatalogSource(client, {
+      own: {
+        prefix: keys.root,
+        parse: (kv) => parseRow(keys, kv),
+        onUpdate: (update) => this.#applyOwn(update),
+      },
+      registry: {
+        prefix: registryRoot,
+        parse: (kv) => parseForeignRow(registry, kv),
+        onUpdate: (update) => this.#applyForeign(update),
+      },
+      isPartial: options.isPartial === true,
+      onLoaded: (parts, revision) => this.#handleLoaded(parts, revision),
+    });
+    this.#foreign = sources.map(({ prefix, format }) => {
+      const parse = (kv: KeyValue): ForeignRow => parseForeignRow({ prefix, format }, kv);
+      return [prefix, new Mirror(client, { prefix }, { parse })];
+    });
   }
 
   /** How long ago a quorum confirmed that the whole catalog is current; `Infinity` before the first read. */
   get ageMillis(): number {
-    return this.#foreign.reduce((age, each) => Math.max(age, each.ageMillis), this.#own.ageMillis);
+    const { ageMillis } = this.#source;
+    return this.#foreign.reduce((age, [, each]) => Math.max(age, each.ageMillis), ageMillis);
+  }
+
+  /** Whether it has all rows in memory. @internal */
+  get isWhole(): boolean {
+    return this.#source.isWhole;
   }
 
   /** Begins to follow the store. Resolves when everything has been read once, or it is closed. */
   async start(): Promise<void> {
     const { logger } = this.client.runtime;
-    const follow = <Each>(
-      mirror: Mirror<Each>,
-      prefix: string,
-      onUpdate: (update: MirrorUpdate<Each>) => void,
-    ): void =>
+    const started = this.#source.start();
+    for (const [prefix, mirror] of this.#foreign)
       mirror.start({
-        onUpdate,
+        onUpdate: (update) => this.#applyForeign(update),
         onError: (error) =>
           logger?.warn("cannot read the catalog", { prefix, error: String(error) }),
       });
-    follow(this.#own, this.keys.root, (update) => this.#applyOwn(update));
-    for (const [at, mirror] of this.#foreign.entries())
-      follow(mirror, this.#foreignPrefixes[at] ?? "", (update) => this.#applyForeign(update));
-    const mirrors = [this.#own, ...this.#foreign];
-    await Promise.all(mirrors.map((mirror) => mirror.waitForChange(0)));
-    this.#topics.raise(Math.max(...mirrors.map(({ changedRevision }) => changedRevision)));
+    await Promise.all([started, ...this.#foreign.map(([, mirror]) => mirror.waitForChange(0))]);
+    const revisions = this.#foreign.map(([, { changedRevision }]) => changedRevision);
+    this.#topics.raise(Math.max(0, ...revisions));
+  }
+
+  /** Follows a part until the returned function is called. @internal */
+  keep(part: string): () => void {
+    return this.#source.keep(part, false);
+  }
+
+  /** Follows an agent's own node. Call it before the start. @internal */
+  keepOwnNode(name: string): void {
+    this.#ownNode = name;
+    this.keep(catalogParts.node(name));
+  }
+
+  /** Whether a part is in memory. @internal */
+  has(part: string): boolean {
+    return this.#source.has(part);
+  }
+
+  /** Notes a question about a part. @throws MissingPartError unless it is in memory. @internal */
+  need(part: string): void {
+    this.#source.need(part);
   }
 
   /** The instances of a service; none for an unknown name. */
   service(name: string): Service {
+    this.need(catalogParts.service(name));
     return (
       this.#services.get(name.toLowerCase())?.view ??
       this.#standIns.get(name.toLowerCase()) ??
@@ -190,62 +256,79 @@ export class Catalog implements Disposable {
 
   /** All services that have an instance. */
   services(): readonly Service[] {
-    return Array.from(this.#services.values(), ({ view }) => view);
+    this.need(catalogParts.whole);
+    return this.loaded.services();
+  }
+
+  /** The node of this name, or else one whose name differs only in case. @internal */
+  findNode(name: string): Node | undefined {
+    return this.node(name) ?? this.node(this.#spellings.get(name.toLowerCase()) ?? name);
   }
 
   node(name: string): Node | undefined {
+    this.#needNode(name);
     const rows = this.#nodes.get(name);
     return rows?.isRegistered === true ? rows.view : undefined;
   }
 
   /** All registered nodes, sorted by name. */
   nodes(): readonly Node[] {
-    return [...this.#nodes.keys()].sort().flatMap((name) => this.node(name) ?? []);
+    this.need(catalogParts.nodes);
+    const registered = this.loaded.nodes().filter(({ createRevision }) => createRevision > 0);
+    return registered.sort((one, other) => (one.name < other.name ? -1 : 1));
   }
 
   /** The instances of a node, by id. */
   instancesOf(node: string): ReadonlyMap<string, Instance> {
+    this.#needNode(node);
     return this.#nodes.get(node)?.instances ?? new Map();
   }
 
   /** A check that was registered on a node, and its instance unless it is the node's own. */
   check(node: string, checkId: string): OwnedCheck | undefined {
+    this.#needNode(node);
     return this.#nodes.get(node)?.check(checkId);
   }
 
   /** The row at a key of the registry. @internal */
   registryRow(key: string): ForeignRow | undefined {
-    return this.#foreign[0]?.rows.get(key);
+    return this.#source.registryRows.get(key);
   }
 
   /** All rows of the registry, by key. @internal */
   registryRows(): ReadonlyMap<string, ForeignRow> {
-    return this.#foreign[0]?.rows ?? new Map();
+    return this.#source.registryRows;
   }
 
   /** The row at a key below the catalog's root. @internal */
   rowOf(key: string): Row | undefined {
-    return this.#own.rows.get(key);
+    return this.#source.rows.get(key);
   }
 
   /** The revision at which a row below the catalog's root was last written; 0 if there is none. @internal */
   revisionOf(key: string): number {
-    return this.#own.rows.get(key)?.modRevision ?? 0;
+    return this.#source.rows.get(key)?.modRevision ?? 0;
   }
 
   /** The write count of a node. @internal */
   writesOf(node: string): Writes | undefined {
+    this.#needNode(node);
     return this.#writes.get(node);
   }
 
   /** A number that changes whenever the topic does: the index of a blocking query. */
   indexOf(topic: Topic): number {
-    return this.#topics.indexOf(topic);
+    this.need(partOf(topic));
+    return this.#topics.indexOf(topic.toLowerCase());
   }
 
   /** Calls back after each change of a topic. @returns A function that unsubscribes. */
   subscribe(topic: Topic, listener: () => void): () => void {
-    return this.#topics.subscribe(topic, listener);
+    const release = this.#source.keep(partOf(topic), true);
+    const unsubscribe = this.#topics.subscribe(topic.toLowerCase(), listener);
+    return () => {
+      if (unsubscribe()) release();
+    };
   }
 
   /** Tells a listener of every change from now on. */
@@ -256,20 +339,21 @@ export class Catalog implements Disposable {
   /** Waits until the catalog's own rows have reached a revision, such as that of a write, or time is up. */
   async waitFor(revision: number, timeoutMillis: number): Promise<void> {
     using deadline = this.#deadline(timeoutMillis);
-    await this.#own.waitFor(revision, deadline.signal);
+    await this.#source.waitFor(revision, deadline.signal);
   }
 
   /** Waits until the catalog shows everything written before this call. @throws Errors of the store. */
   async sync(timeoutMillis: number): Promise<void> {
     using deadline = this.#deadline(timeoutMillis);
-    const options = { signal: deadline.signal };
-    const synced = await Promise.all(
-      [this.#own, ...this.#foreign].map((mirror) => mirror.sync(options)),
-    );
+    const { signal } = deadline;
+    const synced = await Promise.all([
+      this.#source.sync(signal),
+      ...this.#foreign.map(([, mirror]) => mirror.sync({ signal })),
+    ]);
     if (synced.includes(false))
       throw new CatalogError(
         "outdated",
-        "Cannot read the catalog: the store does not send its changes",
+        "No cluster leader: the store does not send the changes of the catalog",
       );
   }
 
@@ -280,13 +364,27 @@ export class Catalog implements Disposable {
 
   /** Stops following. Idempotent. */
   close(): void {
-    for (const mirror of [this.#own, ...this.#foreign]) mirror.close();
+    this.#source.close();
+    for (const [, mirror] of this.#foreign) mirror.close();
     this.#grace.close();
   }
 
   /** Calls {@link Catalog.close}. */
   [Symbol.dispose](): void {
     this.close();
+  }
+
+  #needNode(name: string): void {
+    if (name !== this.#ownNode && !this.isWhole) this.need(catalogParts.node(name));
+  }
+
+  /** What was deleted before a part was read is unknown, so its topics count as changed. */
+  #handleLoaded(parts: readonly string[], revision: number): void {
+    const topics = parts.filter((part) => /^(service:|node:|nodes$)/.test(part));
+    this.#topics.publish(topics, revision, (topic) => this.#isGone(topic));
+    if (!this.isWhole) return;
+    this.#topics.raise(revision, (topic) => this.#source.hasOwn(topic));
+    for (const { onWhole } of this.#listeners) this.#tell(() => onWhole?.());
   }
 
   #applyOwn(update: MirrorUpdate<Row>): void {
@@ -318,7 +416,10 @@ export class Catalog implements Disposable {
         nodes.push(rows.view);
         topics.add("nodes").add("checks").add(`node:${rows.name}`);
       }
+      const lower = rows.name.toLowerCase();
       if (rows.isEmpty) this.#nodes.delete(rows.name);
+      if (!rows.isEmpty) this.#spellings.set(lower, rows.name);
+      else if (this.#spellings.get(lower) === rows.name) this.#spellings.delete(lower);
       return changed;
     });
     const shown = this.#grace.filter(update, changes);
@@ -424,10 +525,16 @@ export class Catalog implements Disposable {
   }
 
   #publish(topics: ReadonlySet<Topic>, revision: number): void {
-    this.#topics.publish(topics, revision, (topic) => {
-      if (topic.startsWith("node:")) return !this.#nodes.has(topic.slice("node:".length));
-      return topic.startsWith("service:") && !this.#services.has(topic.slice("service:".length));
-    });
+    if (topics.has("nodes")) this.loaded.versions.nodes += 1;
+    if (topics.has("services")) this.loaded.versions.services += 1;
+    const held = [...topics].filter((topic) => this.has(partOf(topic)));
+    const names = held.map((topic) => topic.toLowerCase());
+    this.#topics.publish(names, revision, (topic) => this.#isGone(topic));
+  }
+
+  #isGone(topic: string): boolean {
+    if (topic.startsWith("node:")) return !this.#spellings.has(topic.slice("node:".length));
+    return topic.startsWith("service:") && !this.#services.has(topic.slice("service:".length));
   }
 
   #noteInvalid(key: string, row: Row | ForeignRow | undefined): void {

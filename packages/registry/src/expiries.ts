@@ -3,12 +3,13 @@
  * so a catalog that starts later could not tell why the check is critical, or since when.
  *
  * The record is a critical state with an empty `by`: see `noResult`. An agent writes those
- * of its own node and of dead ones.
+ * of its own node, and the first deputy those of dead ones.
  */
 import { compare, op } from "@quorate/client";
 import type { Catalog } from "./catalog.ts";
 import type { CatalogWriter, Plan } from "./catalog-writer.ts";
 import type { CheckState } from "./definitions.ts";
+import type { Deputy } from "./deputy.ts";
 import { noResult } from "./states.ts";
 import { agentCheckId, type Check } from "./views.ts";
 
@@ -19,17 +20,24 @@ const recordsPerTransaction = 40;
 export class Expiries {
   readonly #catalog: Catalog;
   readonly #writer: CatalogWriter;
+  readonly #deputy: Deputy;
   readonly #name: string;
   /** Expiries that have no record in the store yet, by the key of the state. */
   readonly #unrecorded = new Map<string, { readonly node: string; readonly id: string }>();
 
-  constructor(name: string, catalog: Catalog, writer: CatalogWriter) {
+  constructor(
+    name: string,
+    parts: { readonly catalog: Catalog; readonly writer: CatalogWriter; readonly deputy: Deputy },
+  ) {
+    const { catalog, writer, deputy } = parts;
+    this.#deputy = deputy;
     this.#catalog = catalog;
     this.#writer = writer;
     this.#name = name;
     catalog.listen({
       onRows: ({ changes }) => {
         for (const { key, row, previous } of changes) {
+          if (!deputy.isReady && (row ?? previous)?.node !== name) continue;
           if (row === undefined && previous?.kind === "alive") {
             const { node } = previous;
             this.#unrecorded.set(catalog.keys.state(node, agentCheckId), {
@@ -56,13 +64,17 @@ export class Expiries {
     const { keys } = this.#catalog;
     const plans: Plan[] = [];
     for (const [key, { node: name, id }] of this.#unrecorded) {
+      if (name !== this.#name && !this.#deputy.isReady) {
+        this.#unrecorded.delete(key);
+        continue;
+      }
       const node = this.#catalog.node(name);
       const { check, instance } = this.#catalog.check(name, id) ?? {};
       const isDeath = check?.definition === undefined;
       const isOver = check?.status !== "critical" || this.#catalog.revisionOf(key) > 0;
       if (node === undefined || isOver || (isDeath && name === this.#name))
         this.#unrecorded.delete(key);
-      else if (name === this.#name || !node.isAlive) {
+      else if (name === this.#name || (!node.isAlive && this.#deputy.isOwner)) {
         const { modRevision } = instance ?? node;
         const isThere = compare.modRevision(instance?.key ?? keys.node(name), "==", modRevision);
         const operations = [op.put(key, JSON.stringify(stateOf(check)))];

@@ -1,7 +1,9 @@
 // For other packages and for tests. These names may change or go in any release.
-export type { StandIn } from "./catalog.ts";
+export type { LoadedViews, StandIn } from "./catalog.ts";
 export { maxCheckMillis } from "./definitions.ts";
-export { isDenied } from "./errors.ts";
+export { catalogParts } from "@quorate/client/internal";
+export { Deputy } from "./deputy.ts";
+export { isDenied, MissingPartError, withParts } from "./errors.ts";
 export { followHistory } from "./history/follow-history.ts";
 export { defaultHistoryRoot } from "./history/history-rows.ts";
 export {

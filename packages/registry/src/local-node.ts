@@ -1,11 +1,13 @@
 /** The node of an agent: keeps it alive in the catalog, and its registrations in the store. */
+import { catalogParts } from "@quorate/client/internal";
 import { sleep } from "@quorate/platform";
 import { FailureLog } from "@quorate/platform/internal";
 import type { Catalog } from "./catalog.ts";
 import { CatalogWriter } from "./catalog-writer.ts";
 import { CheckReports, type CheckResult } from "./check-reports.ts";
 import type { CheckDefinition, Locality, Maintenance, ServiceDefinition } from "./definitions.ts";
-import { CatalogError, isNoSpace } from "./errors.ts";
+import { Deputy } from "./deputy.ts";
+import { CatalogError, isNoSpace, withParts } from "./errors.ts";
 import { Expiries } from "./expiries.ts";
 import { LeaseRenewer } from "./lease-renewer.ts";
 import { NodeClaim } from "./node-claim.ts";
@@ -59,6 +61,8 @@ export class LocalNode {
    * store.
    */
   readonly own: LocalView;
+  /** @internal */
+  readonly deputy: Deputy;
   readonly #directory: NodeDirectory | undefined;
   readonly #closed = new AbortController();
   readonly #renewer: LeaseRenewer;
@@ -83,6 +87,9 @@ export class LocalNode {
       locality,
       isExternal: false,
     };
+    catalog.keepOwnNode(name);
+    if (directory !== undefined) catalog.keep(catalogParts.id(directory.id));
+    const deputy = new Deputy(catalog, name);
     let repairs: Repairs | undefined;
     // Repairs are written before any other change, because they would undo a change that came first.
     const writer = new CatalogWriter(catalog, () => repairs?.write(), { isRequesting: false });
@@ -105,16 +112,17 @@ export class LocalNode {
     this.name = name;
     this.catalog = catalog;
     this.writer = writer;
+    this.deputy = deputy;
     this.own = this.#registrations;
     this.#directory = directory;
     this.#renewer = renewer;
     this.#reports = reports;
     this.#claim = claim;
-    catalog.listen(new RegistryCopies(catalog, { name, ttlSeconds }, this.#closed.signal).listener);
+    new RegistryCopies(catalog, { name, ttlSeconds, deputy }, this.#closed.signal).follow();
     const owned = this.#registrations;
     const deregister = owned instanceof OwnedRegistrations ? owned.reap.bind(owned) : undefined;
-    this.#reaper = new Reaper({ name, removeDeadAfterMillis, deregister }, parts);
-    this.#expiries = new Expiries(name, catalog, writer);
+    this.#reaper = new Reaper({ name, removeDeadAfterMillis, deregister }, { ...parts, deputy });
+    this.#expiries = new Expiries(name, { catalog, writer, deputy });
   }
 
   /** Whether the agent has a data directory, and so accepts registrations without the store. */
@@ -289,6 +297,7 @@ export class LocalNode {
     // A full store rejects the claim, but still accepts removals.
     const refusal: unknown = await this.#claim.renew().catch((error: unknown) => error);
     if (refusal instanceof Error && !isNoSpace(refusal)) throw refusal;
+    for (const former of this.#claim.formerNames) await withParts(() => this.catalog.node(former));
     this.#writableRegistrations();
     if (this.#claim.problem === undefined) await this.#registrations.repair();
     if (refusal instanceof Error) throw refusal;

@@ -77,7 +77,7 @@ export class NodeClaim {
     if (this.#rival === undefined) return undefined;
     const { name, directory } = this.#own;
     const { node } = this.#rival;
-    const { address = "", id } = this.#catalog.node(node)?.definition ?? {};
+    const { address = "", id } = this.#catalog.loaded.node(node)?.definition ?? {};
     const where = address === "" ? "" : ` at ${address}`;
     const copy = `if this host is a clone, delete "${directory?.path ?? ""}/node-id"`;
     if (node.toLowerCase() !== name.toLowerCase())
@@ -142,7 +142,7 @@ export class NodeClaim {
       modRevision < this.#claimedRevision ||
       // An agent that now has a data directory takes over from one without it at the same address.
       (holder === sharedHolder &&
-        (this.#catalog.node(node)?.definition.address ?? address) === address);
+        (this.#catalog.loaded.node(node)?.definition.address || address) === address);
     return [name, ...this.formerNames, ...this.#caseVariants]
       .map((each) => this.#aliveOf(each))
       .find((row) => row !== undefined && row.holder !== this.#holder && !isPredecessor(row));

@@ -143,17 +143,23 @@ export class NodeRows {
     });
   }
 
+  /** Of the rows with one id, the oldest counts, in whichever order they have come. */
   #offer(row: InstanceRow): void {
-    const { id, checks } = row.definition;
+    const { id } = row.definition;
     const present = this.#definitions.get(id);
-    if (present !== undefined && present.key !== row.key) {
-      const younger = present.createRevision > row.createRevision ? present : row;
-      this.#hidden.set(younger.key, younger);
-      if (younger === row) return;
-    }
     this.#hidden.delete(row.key);
-    this.#own(id, present?.definition.checks, checks);
-    this.#definitions.set(id, row);
+    let oldest = row;
+    for (const rival of [present, ...this.#hidden.values()]) {
+      if (rival?.definition.id !== id || rival.key === row.key) continue;
+      const ahead = oldest.createRevision - rival.createRevision;
+      const younger = ahead > 0 || (ahead === 0 && rival.key < oldest.key) ? oldest : rival;
+      if (younger === oldest) oldest = rival;
+      this.#hidden.set(younger.key, younger);
+    }
+    this.#hidden.delete(oldest.key);
+    if (oldest === present) return;
+    this.#own(id, present?.definition.checks, oldest.definition.checks);
+    this.#definitions.set(id, oldest);
   }
 
   #hasExpired(checkId: string): boolean {

@@ -2,7 +2,8 @@ import { compare, op, type Comparison } from "@quorate/client";
 import type { Catalog } from "./catalog.ts";
 import type { CatalogWriter } from "./catalog-writer.ts";
 import type { CheckReports } from "./check-reports.ts";
-import type { Check, Instance } from "./views.ts";
+import type { Deputy } from "./deputy.ts";
+import type { Check, Instance, Node } from "./views.ts";
 
 /**
  * How long the `reaped` row of a removal stays, so that an agent that was cut off learns of it. Rows for
@@ -14,7 +15,7 @@ const noPlan = { conditions: [], operations: [] };
 /**
  * Removes instances whose checks have been critical for longer than they allow, and nodes that have been
  * dead for long. An agent removes critical instances only on its own node: to other agents, a healthy
- * service whose agent is down looks like a dead one.
+ * service whose agent is down looks like a dead one. The first deputy removes dead nodes.
  *
  * Times count on this process's own clock, from when it saw the failure.
  */
@@ -22,6 +23,7 @@ export class Reaper {
   readonly #catalog: Catalog;
   readonly #writer: CatalogWriter;
   readonly #reports: CheckReports;
+  readonly #deputy: Deputy;
   readonly #name: string;
   readonly #removeDeadAfterMillis: number;
   readonly #deregister: ((id: string) => Promise<void>) | undefined;
@@ -46,9 +48,11 @@ export class Reaper {
       readonly catalog: Catalog;
       readonly writer: CatalogWriter;
       readonly reports: CheckReports;
+      readonly deputy: Deputy;
     },
   ) {
-    const { catalog, writer, reports } = parts;
+    const { catalog, writer, reports, deputy } = parts;
+    this.#deputy = deputy;
     this.#reports = reports;
     this.#catalog = catalog;
     this.#writer = writer;
@@ -61,11 +65,11 @@ export class Reaper {
         if (isReload) this.#noteLeases.clear();
       },
       onInstance: (previous, next) => this.#handleInstance(previous, next),
-      onNode: ({ name, isAlive }) => {
-        if (isAlive || name === this.#name) this.#dead.delete(name);
-        else if (!this.#dead.has(name))
-          this.#dead.set(name, this.#now() + this.#removeDeadAfterMillis);
-      },
+      onNode: (node) => this.#handleNode(node),
+    });
+    deputy.onChange(() => {
+      if (!deputy.isReady) this.#dead.clear();
+      for (const node of deputy.isReady ? catalog.loaded.nodes() : []) this.#handleNode(node);
     });
   }
 
@@ -101,7 +105,7 @@ export class Reaper {
         });
     }
     for (const [node, dueMillis] of this.#dead) {
-      if (dueMillis > this.#now()) continue;
+      if (dueMillis > this.#now() || !this.#deputy.isOwner) continue;
       for (const instance of this.#catalog.instancesOf(node).values())
         if (this.#dead.has(node)) await this.#remove(instance, []);
       await this.#writer.commit(() => {
@@ -136,6 +140,11 @@ export class Reaper {
     const { id } = await this.#catalog.client.lease.grant(ttlSeconds);
     this.#noteLeases.set(ttlSeconds, { id, untilMillis: this.#now() + 100 * ttlSeconds });
     return id;
+  }
+
+  #handleNode({ name, isAlive }: Node): void {
+    if (isAlive || name === this.#name || !this.#deputy.isReady) this.#dead.delete(name);
+    else if (!this.#dead.has(name)) this.#dead.set(name, this.#now() + this.#removeDeadAfterMillis);
   }
 
   #handleInstance(previous: Instance | undefined, next: Instance | undefined): void {

@@ -4,16 +4,24 @@
  *
  * A copy is attached to the shortest lease that the instance's health depends on: when the host dies,
  * the store removes the copy as the instance turns critical. All other changes are written by the agents
- * of its node; for an external node, by every agent and by whoever changes the node. Each writer
+ * of its node; for an external node, by the first deputy, and by `quoratectl` and the console when they change it. Each writer
  * compares the stored copy with the wanted one, so several writers do no harm.
  */
 import { createHash } from "node:crypto";
 import { EtcdError, isServiceName, op, type Operation } from "@quorate/client";
 import { sleep } from "@quorate/platform";
-import type { Catalog, CatalogListener } from "./catalog.ts";
+import type { Catalog } from "./catalog.ts";
+import type { Deputy } from "./deputy.ts";
 import { isNoSpace } from "./errors.ts";
 import { noLease, noNode } from "./states.ts";
 import { agentCheckId, hostPortOf, type Instance } from "./views.ts";
+
+/** The agent whose copies are kept. Without a deputy, the caller looks after all external nodes. */
+interface Own {
+  readonly name: string;
+  readonly ttlSeconds: number;
+  readonly deputy?: Deputy;
+}
 
 /** Changes within this time are written together. */
 const gatherMillis = 50;
@@ -38,36 +46,36 @@ export async function updateRegistryCopies(catalog: Catalog, node: string): Prom
 /** Keeps the copies that one agent is responsible for. */
 export class RegistryCopies {
   readonly #catalog: Catalog;
-  readonly #own: { readonly name: string; readonly ttlSeconds: number };
+  readonly #own: Own;
   readonly #signal: AbortSignal;
   /** Keys of copies that may be out of sync, with their instances. */
   readonly #outOfSync = new Map<string, { readonly node: string; readonly id: string }>();
   #isWriting = false;
   #hasWarned = false;
 
-  constructor(
-    catalog: Catalog,
-    own: { readonly name: string; readonly ttlSeconds: number },
-    signal: AbortSignal,
-  ) {
+  constructor(catalog: Catalog, own: Own, signal: AbortSignal) {
     this.#catalog = catalog;
     this.#own = own;
     this.#signal = signal;
   }
 
-  /** The listener to pass to `Catalog.listen`. */
-  get listener(): CatalogListener {
-    return {
+  /** Keeps the copies in sync from now on. Call it before the catalog starts. */
+  follow(): void {
+    const [catalog, { deputy }] = [this.#catalog, this.#own];
+    const mark = (each: Instance | undefined): void =>
+      each &&
+      this.#markOutOfSync(this.#keyOf(each), { node: each.node.name, id: each.definition.id });
+    catalog.listen({
       onCopy: (key, copy) => this.#markOutOfSync(key, copy),
-      onInstance: (...both) => {
-        for (const each of both)
-          if (each)
-            this.#markOutOfSync(this.#keyOf(each), {
-              node: each.node.name,
-              id: each.definition.id,
-            });
-      },
-    };
+      onInstance: (...both) => both.forEach(mark),
+    });
+    deputy?.onChange(() => {
+      if (!deputy.isOwner) return;
+      for (const [key, row] of catalog.registryRows())
+        if (row.kind === "copy") this.#markOutOfSync(key, row);
+      for (const { name } of catalog.loaded.nodes())
+        if (!this.#belongsToOtherAgent(name)) catalog.instancesOf(name).forEach(mark);
+    });
   }
 
   /** Writes the copies of a node at once, and again if the node has changed meanwhile. */
@@ -92,7 +100,9 @@ export class RegistryCopies {
   }
 
   #belongsToOtherAgent(node: string): boolean {
-    return node !== this.#own.name && this.#catalog.node(node)?.definition.isExternal === false;
+    const { name, deputy } = this.#own;
+    if (node === name) return false;
+    return deputy?.isOwner === false || this.#catalog.node(node)?.definition.isExternal === false;
   }
 
   #markOutOfSync(
@@ -164,12 +174,12 @@ export class RegistryCopies {
       this.#outOfSync.delete(key);
       taken.set(key, owner);
       const present = this.#catalog.registryRow(key);
-      const instance = this.#catalog.instancesOf(owner.node).get(owner.id);
       if (
         this.#belongsToOtherAgent(owner.node) ||
         (present !== undefined && present.kind !== "copy")
       )
         continue;
+      const instance = this.#catalog.instancesOf(owner.node).get(owner.id);
       if (
         instance === undefined ||
         instance.status === "critical" ||

@@ -14,6 +14,8 @@ import type { Instance } from "./views.ts";
 export type Change = readonly [previous: Instance | undefined, next: Instance | undefined];
 
 const graceMillis = 10_000;
+/** A recovery, or a restore with the usual bump, raises the revision by more than this. */
+const restoreJump = 500_000_000;
 
 /**
  * Delays the changes that a restore causes, on their way from a catalog's rows to the views of its
@@ -77,6 +79,7 @@ function isAvailable(instance: Instance | undefined): boolean {
 function hasGoneBack({ revision, changes }: MirrorUpdate<Row>, lastRevision: number): boolean {
   return (
     revision < lastRevision ||
+    revision - lastRevision >= restoreJump ||
     changes.some(
       ({ row, previous }) => row && previous && row.modRevision < previous.modRevision,
     ) ||

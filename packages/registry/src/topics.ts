@@ -21,12 +21,14 @@ export class Topics {
     return this.#indexes.get(topic) ?? this.#floor;
   }
 
-  /** @returns A function that ends the subscription. */
-  subscribe(topic: string, listener: () => void): () => void {
+  /** @returns A function that ends the subscription, and says whether it had not ended before. */
+  subscribe(topic: string, listener: () => void): () => boolean {
     const listeners = this.#listeners.get(topic) ?? new Set();
     this.#listeners.set(topic, listeners.add(listener));
     return () => {
-      if (listeners.delete(listener) && listeners.size === 0) this.#listeners.delete(topic);
+      if (!listeners.delete(listener)) return false;
+      if (listeners.size === 0) this.#listeners.delete(topic);
+      return true;
     };
   }
 
@@ -49,10 +51,13 @@ export class Topics {
   /**
    * Raises all indexes to a revision. After the first read, earlier deletions are unknown, so all topics
    * count as changed.
+   *
+   * @param isKnown - Whether a topic had been read before, and keeps its index.
    */
-  raise(revision: number): void {
+  raise(revision: number, isKnown: (topic: string) => boolean = () => false): void {
     this.#floor = Math.max(this.#floor, revision);
-    for (const [topic, index] of this.#indexes) this.#indexes.set(topic, Math.max(index, revision));
+    for (const [topic, index] of this.#indexes)
+      if (!isKnown(topic)) this.#indexes.set(topic, Math.max(index, revision));
   }
 
   #forgetGone(): void {

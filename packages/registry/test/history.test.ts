@@ -33,6 +33,7 @@ function start() {
     });
     followHistory(catalog, new HistoryRecorder(catalog.client), {
       name,
+      deputy: node.deputy,
       signal: catalog.client.closed,
     });
     await catalog.start();

@@ -82,4 +82,25 @@ export const discoveryMutants: readonly Mutant[] = [
     find: "    this.#sizeBytes += bytes.length;\n    await file.datasync();\n",
     replace: "    this.#sizeBytes += bytes.length;\n",
   },
+  {
+    row: "H7",
+    fault: "takes a part for unchanged after every reconnection",
+    file: "packages/server/src/services/catalog/follow-stream.ts",
+    find: "digest === known",
+    replace: "known !== 0",
+  },
+  {
+    row: "H7",
+    fault: "drops a row that another part still has",
+    file: "packages/client/src/parts/part-table.ts",
+    find: "if (isGained) entry.holders += 1;",
+    replace: "if (isGained) entry.holders = 1;",
+  },
+  {
+    row: "H7",
+    fault: "sends an instance without its node",
+    file: "packages/server/src/services/catalog/indexed-row.ts",
+    find: "`${root}nodes/${node}`, ",
+    replace: "",
+  },
 ];

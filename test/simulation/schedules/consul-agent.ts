@@ -33,7 +33,7 @@ export async function startConsulAgent(
   members: readonly Machine[],
 ): Promise<ConsulAgent> {
   const machine = stage.client(...members);
-  const catalog = new Catalog(machine.client);
+  const catalog = new Catalog(machine.client, { isPartial: true });
   const node = new LocalNode(catalog, { name, address: name, ttlSeconds });
   const api = new ConsulApi(node);
   const router = createRouter([api.table], { guard });

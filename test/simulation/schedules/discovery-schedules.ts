@@ -153,9 +153,10 @@ export const discoverySchedules: readonly Schedule[] = [
   },
 ];
 
-/** Two hosts on which all is well: `a`, and `b` with a data directory. */
+/** Two hosts on which all is well: `a`, and `b` with a data directory. Two more are the deputies. */
 async function startFleet(stage: Stage): Promise<{ fleet: Fleet; first: Agent; second: Agent }> {
   const fleet = new Fleet(stage);
+  for (const deputy of ["0", "1"]) await fleet.startAgent(deputy);
   const [first, second] = [await fleet.addHost("a", false), await fleet.addHost("b", true)];
   await fleet.expectTruth("H1");
   return { fleet, first, second };

@@ -3,6 +3,7 @@ import { EtcdError } from "@quorate/client";
 import { SimFileSystem } from "@quorate/platform/sim";
 import { Registry } from "@quorate/recipes";
 import { Catalog, CatalogError, hostPortOf, LocalNode, openNodeDirectory } from "@quorate/registry";
+import { catalogParts } from "@quorate/registry/internal";
 import { checkOf, serviceOf } from "../../../packages/registry/test/definitions.ts";
 import { CheckFailure } from "../checkers/check-failure.ts";
 import type { ClientMachine } from "../world/client-machine.ts";
@@ -76,7 +77,8 @@ export class Fleet {
   /** Starts a process that knows nothing but the name of its node, and what is on its disk. */
   async startAgent(host: string): Promise<Agent> {
     const machine = this.#stage.client(...this.#stage.world.present);
-    const catalog = new Catalog(machine.client);
+    const catalog = new Catalog(machine.client, { isPartial: true });
+    catalog.keep(catalogParts.service("web"));
     const files = this.#disks.get(host);
     const { random } = machine.client.runtime;
     const findPlace = (): Promise<string> => Promise.resolve(host);
@@ -179,7 +181,8 @@ export class Fleet {
     const listed = await this.#stage.insist("a list", () => this.#registry.resolve("web"));
     const views = new Map([["Registry", listed.instances.map(({ address }) => address)]]);
     for (const agent of this.agents) {
-      const { available } = agent.node.catalog.service("web");
+      const { catalog } = agent.node;
+      const available = catalog.ageMillis < Infinity ? catalog.service("web").available : [];
       if (!this.#cutOff.has(agent)) views.set(agent.machine.name, available.map(hostPortOf));
     }
     for (const [who, addresses] of views) {

@@ -10,6 +10,8 @@ export interface Schedule {
   readonly rows: readonly string[];
   /** What differs from the plain plan. */
   readonly plan?: Partial<Plan>;
+  /** How long the script may take. @default five minutes */
+  readonly withinMillis?: number;
   readonly script: (stage: Stage) => Promise<void>;
 }
 
@@ -21,10 +23,10 @@ export const shortLog: Partial<Plan> = {
 
 /** Plays a schedule with the chances of a seed. */
 export function runSchedule(
-  { plan, script }: Schedule,
+  { plan, script, withinMillis }: Schedule,
   seed: bigint,
   onLine?: (line: string) => void,
 ): Promise<RunResult> {
   const own = { ...plainPlan, probeMillis: 20, ...plan, seed: seed.toString() };
-  return runPlan(own, { script, onLine });
+  return runPlan(own, { script, withinMillis, onLine });
 }

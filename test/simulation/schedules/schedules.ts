@@ -4,6 +4,7 @@ import { consulSchedules } from "./consul-schedules.ts";
 import { discoverySchedules } from "./discovery-schedules.ts";
 import { joinSchedules } from "./join-schedules.ts";
 import type { Schedule } from "./schedule.ts";
+import { partSchedules } from "./part-schedules.ts";
 import { recoverySchedules } from "./recovery-schedules.ts";
 import { rollbackSchedules } from "./rollback-schedules.ts";
 import { serviceSchedules } from "./service-schedules.ts";
@@ -19,6 +20,7 @@ export const schedules: readonly Schedule[] = [
   ...recoverySchedules,
   ...backupSchedules,
   ...discoverySchedules,
+  ...partSchedules,
   ...consulSchedules,
   ...joinSchedules,
   ...rollbackSchedules,

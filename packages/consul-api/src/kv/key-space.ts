@@ -1,5 +1,5 @@
 import { sleep } from "@quorate/platform";
-import type { Catalog } from "@quorate/registry";
+import type { Catalog, LocalNode } from "@quorate/registry";
 import { KeyReads } from "./key-reads.ts";
 import { KeyRights } from "./key-rights.ts";
 import { KvRows } from "./kv-rows.ts";
@@ -17,15 +17,15 @@ export class KeySpace {
   readonly #rights: KeyRights;
   readonly #closed = new AbortController();
 
-  /** @param node - The agent's own. @param root - The prefix of the rows. */
-  constructor(catalog: Catalog, node: string, root: string) {
+  /** @param root - The prefix of the rows. */
+  constructor({ catalog, name: node, deputy }: LocalNode, root: string) {
     const rows = new KvRows(root);
     const [sessions, rights] = [new Sessions(rows, catalog), new KeyRights(catalog.client, rows)];
     this.#catalog = catalog;
     this.#rights = rights;
     this.sessions = sessions;
     this.sweeper = new SessionSweeper(
-      { node, catalog, rows, sessions, rights },
+      { node, catalog, deputy, rows, sessions, rights },
       this.#closed.signal,
     );
     this.reads = new KeyReads(catalog, rows, sessions, rights);

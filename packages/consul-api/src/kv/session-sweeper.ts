@@ -1,10 +1,11 @@
 /**
  * Ends sessions whose checks have failed, and frees the keys of ended ones. An agent does so at once
- * for its own node, and for others within a second, by when their own agents have mostly done it.
+ * for its own node. The first deputy does so for all others within a second, by when their own agents have mostly done it.
  */
 import { EtcdError } from "@quorate/client";
 import { sleep } from "@quorate/platform";
 import type { Catalog } from "@quorate/registry";
+import { catalogParts, type Deputy } from "@quorate/registry/internal";
 import { spanBelow } from "../acl/spans.ts";
 import { type Patience, withPatience } from "../reads/patience.ts";
 import type { KeyRights } from "./key-rights.ts";
@@ -17,6 +18,7 @@ import { Snapshot } from "./snapshot.ts";
 export interface SweeperParts {
   readonly node: string;
   readonly catalog: Catalog;
+  readonly deputy: Deputy;
   readonly rows: KvRows;
   readonly sessions: Sessions;
   readonly rights: KeyRights;
@@ -44,6 +46,11 @@ export class SessionSweeper {
   constructor(parts: SweeperParts, closed: AbortSignal) {
     this.#parts = parts;
     parts.sessions.listen("", (previous, next) => this.#noteSession(previous, next), closed);
+    parts.deputy.onChange(() => {
+      if (!parts.deputy.isOwner) return;
+      this.scanSoon();
+      for (const node of this.#dependents.keys()) this.#examine(node);
+    });
     parts.catalog.listen({
       onRows: ({ changes }) => {
         for (const { row, previous } of this.#dependents.size > 0 ? changes : [])
@@ -68,10 +75,15 @@ export class SessionSweeper {
   /** Sweeps every second, until the signal aborts. */
   async keepSweeping(signal: AbortSignal): Promise<void> {
     const { timers, logger } = this.#parts.catalog.client.runtime;
-    while (await sleep(timers, 1_000, signal))
+    const { deputy, node, sessions } = this.#parts;
+    while (await sleep(timers, 1_000, signal)) {
+      // Other agents end a foreign session only within the request that has changed its node.
+      for (const id of deputy.isOwner ? [] : this.#suspects)
+        if (sessions.known(id)?.node !== node) this.#suspects.delete(id);
       await this.#scan()
         .finally(() => this.sweep())
         .catch((error: unknown) => logger?.debug("cannot end sessions", { error: String(error) }));
+    }
   }
 
   /** Does all that is due. @throws Errors of the store. */
@@ -102,14 +114,15 @@ export class SessionSweeper {
         if (checks?.get(check)?.delete(previous.id) === true && checks.get(check)?.size === 0)
           checks.delete(check);
       if (checks?.size === 0) this.#dependents.delete(previous.node);
-      if (next === undefined) this.#note(this.#ended, previous.id, previous.node);
+      const isOurs = previous.node === this.#parts.node || this.#parts.deputy.isOwner;
+      if (next === undefined && isOurs) this.#note(this.#ended, previous.id, previous.node);
     }
     if (next === undefined) return;
     const checks = this.#dependents.get(next.node) ?? new Map<string, Set<string>>();
     this.#dependents.set(next.node, checks);
     for (const check of [registration, ...next.checks])
       checks.set(check, (checks.get(check) ?? new Set<string>()).add(next.id));
-    if (this.#parts.sessions.problemOf(next) !== undefined) this.#suspects.add(next.id);
+    if (this.#isFailing(next)) this.#suspects.add(next.id);
   }
 
   /** @param changed - Without them, all checks of the node may have changed. */
@@ -117,9 +130,15 @@ export class SessionSweeper {
     const dependents = this.#dependents.get(node);
     for (const check of dependents === undefined ? [] : (changed ?? dependents.keys())) {
       const [ids, checks] = [dependents?.get(check), check === registration ? [] : [check]];
-      if (ids !== undefined && this.#parts.sessions.problemOf({ node, checks }) !== undefined)
+      if (ids !== undefined && this.#isFailing({ node, checks }))
         for (const id of ids) this.#note(this.#suspects, id, node);
     }
+  }
+
+  /** Whether a session has a problem. Of a node that the catalog does not hold, it knows none. */
+  #isFailing(session: Pick<StoredSession, "node" | "checks">): boolean {
+    const { catalog, sessions } = this.#parts;
+    return catalog.has(catalogParts.node(session.node)) && !!sessions.problemOf(session);
   }
 
   #note(work: Set<string>, id: string, node: string): void {
@@ -131,7 +150,7 @@ export class SessionSweeper {
     const { catalog, sessions } = this.#parts;
     const isFailing = (id: string): boolean => {
       const session = sessions.known(id);
-      return session !== undefined && sessions.problemOf(session) !== undefined;
+      return session !== undefined && this.#isFailing(session);
     };
     for (const id of this.#suspects) if (!isFailing(id)) this.#suspects.delete(id);
     const suspects = [...this.#suspects];
@@ -188,7 +207,8 @@ export class SessionSweeper {
   }
 
   async #scan(): Promise<void> {
-    const { rows, rights, sessions } = this.#parts;
+    const { rows, rights, sessions, deputy } = this.#parts;
+    if (!deputy.isOwner) return;
     const access = this.#isScanDue ? rights.own : undefined;
     this.#isScanDue &&= access?.hasHints === true;
     if (access === undefined || !this.#isScanDue) return;

@@ -17,7 +17,7 @@ import {
   type Node,
   type Status,
 } from "@quorate/registry";
-import { nodeItself, ownerIdOf } from "@quorate/registry/internal";
+import { nodeItself, ownerIdOf, withParts } from "@quorate/registry/internal";
 import { z } from "zod";
 import { filteredHeader, noteFiltering, requireAccess, requireWrite } from "../acl/caller.ts";
 import { bodyLimits, fields, parseJson, readFields, text } from "../consul-json.ts";
@@ -112,7 +112,7 @@ export function agentWriteRoutes(context: Context): readonly Route[] {
       requireWrite(call.caller, local.name, { definition });
       const replaced = local.own.instance(definition.id);
       if (replaced !== undefined) requireWrite(call.caller, local.name, replaced);
-      checkAllowed(context, call.caller, definition.checks);
+      await withParts(() => checkAllowed(context, call.caller, definition.checks));
       const isReplacingChecks = isSet(call.query, "replace-existing-checks");
       await local.register(definition, {
         by: authorOf(context, call.caller),
@@ -135,7 +135,7 @@ export function agentWriteRoutes(context: Context): readonly Route[] {
         parseJson(await readBody(call.request, bodyLimits.maxBytes)),
       );
       await permit(context, call, serviceId);
-      checkAllowed(context, call.caller, [definition]);
+      await withParts(() => checkAllowed(context, call.caller, [definition]));
       await local.addCheck(serviceId, definition, {
         by: authorOf(context, call.caller),
         statuses: new Map([[definition.id, status]]),
@@ -153,7 +153,7 @@ export function agentWriteRoutes(context: Context): readonly Route[] {
     put("/agent/force-leave/*", async ({ caller, rest: name }) => {
       requireAccess(caller, "write", "operator", name);
       await catalog.sync(5_000);
-      const node = catalog.node(name);
+      const node = await withParts(() => catalog.node(name));
       if (node === undefined)
         throw new HttpError(500, `agent: No node found with name '${name}'`, { isFailure: false });
       // As in Consul, where a living agent rejoins at once.

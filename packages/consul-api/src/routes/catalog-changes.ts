@@ -9,7 +9,7 @@ import {
   type NodeDefinition,
   type ServiceDefinition,
 } from "@quorate/registry";
-import { hasResult, nodeItself } from "@quorate/registry/internal";
+import { catalogParts, hasResult, nodeItself, withParts } from "@quorate/registry/internal";
 import { z } from "zod";
 import { type Caller, requireAccess, requireWrite } from "../acl/caller.ts";
 import { fields, flag, readFields, text } from "../consul-json.ts";
@@ -139,7 +139,9 @@ function describeNode({ catalog }: Context, body: RegisterBody): NodeDefinition 
   if (body.address === "" && !body.skipnodeupdate)
     throw new HttpError(400, "Must provide address if SkipNodeUpdate is not set");
   const id = body.id.toLowerCase() || present?.id;
-  const twin = id !== present?.id && catalog.nodes().find(({ definition }) => definition.id === id);
+  const isNewId = id !== undefined && id !== present?.id;
+  if (isNewId) catalog.need(catalogParts.id(id));
+  const twin = isNewId && catalog.loaded.nodes().find(({ definition }) => definition.id === id);
   if (twin) throw new HttpError(400, `Cannot register the node: node "${twin.name}" has its ID`);
   return {
     id,
@@ -157,6 +159,7 @@ async function deregister(context: Context, { request, caller }: ApiCall): Promi
   const { catalog, local } = context;
   const { node, datacenter, serviceid, checkid } = await readFields(request, deregisterBody);
   checkDatacenter(datacenter, context.datacenter);
+  await withParts(() => catalog.node(node));
   await catalog.sync(5_000);
   const maintained = maintenanceId.test(checkid) ? checkid.replace(maintenanceId, "") : undefined;
   const instance =

@@ -56,7 +56,7 @@ export function catalogRoutes(context: Context): readonly Route[] {
     ),
     get("/health/node/*", (call) =>
       readCatalog(context, call, `node:${nameOf(call)}`, (caller) => {
-        const node = catalog.node(call.rest);
+        const node = catalog.findNode(call.rest);
         return filtered(call, node ? checksOf(caller, node) : [], exampleCheck);
       }),
     ),
@@ -139,7 +139,7 @@ function readNode(
 ): Promise<void> | void {
   const { catalog, shapes } = context;
   return readCatalog(context, call, `node:${nameOf(call)}`, (caller) => {
-    const node = catalog.node(call.rest);
+    const node = catalog.findNode(call.rest);
     if (node === undefined || !caller.can("read", "node", node.name)) return "null";
     const services = select(call, caller, [...catalog.instancesOf(node.name).values()]).map(
       (each) => shapes.service(each),

@@ -10,6 +10,7 @@ import {
 import { decodePath } from "@quorate/http/internal";
 import { within } from "@quorate/platform";
 import type { Catalog, CheckDefinition, LocalNode, Topic } from "@quorate/registry";
+import { withParts } from "@quorate/registry/internal";
 import type { KeySpace } from "../kv/key-space.ts";
 import type { SessionSweeper } from "../kv/session-sweeper.ts";
 import type { Queries, Query } from "../queries.ts";
@@ -83,15 +84,10 @@ export function api(
     isPrepared,
     handle: (call, caller) => {
       const { request, response, query, parameters } = call;
-      return handle({
-        request,
-        response,
-        query,
-        parameters,
-        path: call.path,
-        caller,
-        rest: checkedRest(call),
-      });
+      const rest = checkedRest(call);
+      const apiCall = { request, response, query, parameters, path: call.path, caller, rest };
+      // A change reads its body, and so cannot begin again.
+      return method === "GET" ? withParts(() => handle(apiCall)) : handle(apiCall);
     },
     shortcut:
       shortcut &&
@@ -117,6 +113,8 @@ export function readCatalog(
     isCached: call.query.has("cached"),
   };
   if (!call.query.has("consistent")) return queries.serve(call, call.caller, query);
+  // Throws now for the parts of the catalog that are missing.
+  queries.viewOf(call, call.caller, query);
   return storeQueries.serve(call, call.caller, {
     isStale: false,
     read: async (caller, { call: { deadlineMillis, signal } }) => {

@@ -1,14 +1,13 @@
 /**
  * Decides which changes an agent records. Each agent records those of its own node. Dead nodes, external
- * nodes and programs that register themselves have no agent. They are left to two _deputies_, the first
- * two living nodes by name, so that the work does not grow with the number of agents.
+ * nodes and programs that register themselves have no agent. Both deputies record those.
  */
 import { LinkedSignal, sleep } from "@quorate/platform";
 import type { Catalog } from "../catalog.ts";
+import type { Deputy } from "../deputy.ts";
 import type { Instance, Node } from "../views.ts";
 import type { HistoryRecorder } from "./history-recorder.ts";
 
-const deputyCount = 2;
 const expireMillis = 3_600_000;
 
 /**
@@ -18,19 +17,12 @@ const expireMillis = 3_600_000;
 export function followHistory(
   catalog: Catalog,
   recorder: HistoryRecorder,
-  { name, signal }: { readonly name: string; readonly signal: AbortSignal },
+  own: { readonly name: string; readonly deputy: Deputy; readonly signal: AbortSignal },
 ): void {
+  const { name, deputy, signal } = own;
   const nodes = new Map<string, Node>();
-  /** Caches whether this agent is a deputy; undefined after a node has come or gone. */
-  let wasDeputy: boolean | undefined;
-  const isDeputy = (): boolean =>
-    (wasDeputy ??= catalog
-      .nodes()
-      .filter(hasAgent)
-      .slice(0, deputyCount)
-      .some((node) => node.name === name));
   const isOurs = (before: Node, after: Node = before): boolean =>
-    before.name === name || (!(hasAgent(before) && hasAgent(after)) && isDeputy());
+    before.name === name || (!(hasAgent(before) && hasAgent(after)) && deputy.isReady);
   const onInstance = (previous: Instance | undefined, next: Instance | undefined): void => {
     if (previous !== undefined && isOurs(previous.node, next?.node))
       recorder.recordInstance(previous, next);
@@ -40,8 +32,7 @@ export function followHistory(
     onRegistryInstance: onInstance,
     onNode: (node) => {
       const previous = nodes.get(node.name);
-      if (previous === undefined || hasAgent(previous) || hasAgent(node)) wasDeputy = undefined;
-      if (catalog.node(node.name) === undefined) return void nodes.delete(node.name);
+      if (node.createRevision === 0) return void nodes.delete(node.name);
       nodes.set(node.name, node);
       if (previous !== undefined && isOurs(previous, node)) recorder.recordNode(previous, node);
     },
@@ -50,7 +41,7 @@ export function followHistory(
   void (async () => {
     using ended = new LinkedSignal(signal, client.closed);
     while (await sleep(client.runtime.timers, expireMillis, ended.signal))
-      if (isDeputy()) await recorder.expire();
+      if (deputy.isReady) await recorder.expire();
   })();
 }
 

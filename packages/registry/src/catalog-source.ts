@@ -1,0 +1,270 @@
+/**
+ * Where the rows of a catalog and of its registry come from: from the parts that somebody has asked for, or from mirrors
+ * of everything. The mirrors serve whole catalogs, and stores that serve no parts, such as etcd.
+ */
+import { type Client, type KeyValue, Mirror, type MirrorUpdate } from "@quorate/client";
+import { catalogParts, PartFollower, PartTable } from "@quorate/client/internal";
+import { deferred, LinkedSignal, messageOf, onAbort, sleep, within } from "@quorate/platform";
+import { CatalogError, MissingPartError } from "./errors.ts";
+import type { ForeignRow } from "./foreign-rows.ts";
+import type { Row } from "./rows.ts";
+
+/** One of the two ranges. */
+export interface SourceRange<Each> {
+  readonly prefix: string;
+  readonly parse: (kv: KeyValue) => Each;
+  readonly onUpdate: (update: MirrorUpdate<Each>) => void;
+}
+
+/** The arguments of a {@link CatalogSource}. */
+export interface SourceOptions {
+  readonly own: SourceRange<Row>;
+  readonly registry: SourceRange<ForeignRow>;
+  readonly isPartial: boolean;
+  /** Parts have been read that were not held, not even within the whole. */
+  readonly onLoaded: (parts: readonly string[], revision: number) => void;
+}
+
+type Feed = Pick<Mirror<unknown>, "revision" | "ageMillis" | "waitFor" | "close"> & {
+  sync(options: { readonly signal: AbortSignal }): Promise<boolean>;
+};
+
+interface Wanted {
+  /** How many holders keep it, however long nobody asks. */
+  pins: number;
+  /** Minutes since somebody last asked for it. */
+  idleMinutes: number;
+  isLoaded: boolean;
+  loading: { readonly done: Promise<void>; readonly end: () => void } | undefined;
+}
+
+/** The time without a question after which a part is dropped, and the time that a question waits for it. */
+const limits = {
+  part: { idleMinutes: 60, loadMillis: 5_000 },
+  whole: { idleMinutes: 10, loadMillis: 60_000 },
+} as const;
+const maxParts = 20_000;
+/** A catalog that is older than this has lost the store. It then neither waits for parts nor drops any. */
+const awayMillis = 8_000;
+
+/** The rows of a `Catalog`. */
+export class CatalogSource {
+  rows: ReadonlyMap<string, Row> = new Map();
+  registryRows: ReadonlyMap<string, ForeignRow> = new Map();
+  /** Whether it has all rows. */
+  isWhole = false;
+  readonly #client: Client;
+  readonly #options: SourceOptions;
+  readonly #wanted = new Map<string, Wanted>();
+  readonly #closed = new AbortController();
+  readonly #started = deferred();
+  #follower: PartFollower | undefined;
+  /** The follower, or the mirrors of the two ranges. */
+  #feeds: readonly [Feed, ...Feed[]];
+  readonly #start: () => void;
+
+  constructor(client: Client, options: SourceOptions) {
+    [this.#client, this.#options] = [client, options];
+    const { own, registry } = options;
+    const prefix = own.prefix.replace(/catalog\/$/, "");
+    if (!options.isPartial || prefix === own.prefix || registry.prefix !== `${prefix}registry/`) {
+      const { mirrors, start } = this.#mirror();
+      [this.#feeds, this.#start] = [mirrors, start];
+      return;
+    }
+    const tables = [
+      new PartTable(own.prefix, own.parse, own.onUpdate),
+      new PartTable(registry.prefix, registry.parse, registry.onUpdate),
+    ] as const;
+    [this.rows, this.registryRows] = [tables[0].rows, tables[1].rows];
+    const follower = new PartFollower(client, prefix, tables, {
+      onComplete: (parts) => this.#complete(parts),
+      onUnsupported: () => {
+        client.runtime.logger?.info(
+          "the store serves no parts of the catalog; following all of it",
+        );
+        this.#mirror().start();
+      },
+      onError: (error) => this.#warn(own.prefix, error),
+    });
+    [this.#follower, this.#feeds] = [follower, [follower]];
+    this.#start = () => {
+      follower.start();
+      void this.#keepDropping();
+    };
+  }
+
+  get revision(): number {
+    return this.#feeds[0].revision;
+  }
+
+  get ageMillis(): number {
+    return this.#feeds.reduce((age, { ageMillis }) => Math.max(age, ageMillis), 0);
+  }
+
+  /** Resolves when the parts that are kept, or all rows, have been read once, or it is closed. */
+  start(): Promise<void> {
+    this.#start();
+    onAbort(this.#client.closed, this.#started.resolve);
+    return this.#client.closed.aborted ? Promise.resolve() : this.#started.promise;
+  }
+
+  /** Whether the rows of a part are all there, and kept current. */
+  has(part: string): boolean {
+    return this.#follower === undefined || this.isWhole || this.hasOwn(part);
+  }
+
+  /** Whether a part has been read by itself. */
+  hasOwn(part: string): boolean {
+    return this.#wanted.get(part)?.isLoaded === true;
+  }
+
+  /** Notes a question about a part. @throws MissingPartError unless it is there. */
+  // Hot: once for every query.
+  need(part: string): void {
+    if (this.#follower === undefined) return;
+    const known = this.#wanted.get(part);
+    if (known !== undefined) known.idleMinutes = 0;
+    if (known?.isLoaded === true) return;
+    // A service gets its own part even then, so that it stays when the whole is dropped.
+    if (this.isWhole && !part.startsWith("service:")) return;
+    const wanted = known ?? this.#want(part, 0);
+    if (!this.isWhole) throw new MissingPartError(part, () => this.#load(part, wanted));
+  }
+
+  /** Follows a part until the returned function is called. @param isAsked - It stays as after a question then. */
+  keep(part: string, isAsked: boolean): () => void {
+    if (this.#follower === undefined) return () => undefined;
+    const wanted = this.#wanted.get(part) ?? this.#want(part, Infinity);
+    wanted.pins += 1;
+    return () => {
+      wanted.pins -= 1;
+      if (isAsked) wanted.idleMinutes = 0;
+      if (wanted.pins === 0 && wanted.idleMinutes === Infinity) this.#drop([part]);
+    };
+  }
+
+  async waitFor(revision: number, signal: AbortSignal): Promise<void> {
+    await this.#feeds[0].waitFor(revision, signal);
+  }
+
+  /** @returns False if the signal aborted first. */
+  async sync(signal: AbortSignal): Promise<boolean> {
+    return !(await Promise.all(this.#feeds.map((feed) => feed.sync({ signal })))).includes(false);
+  }
+
+  close(): void {
+    this.#closed.abort();
+    for (const feed of this.#feeds) feed.close();
+    this.#started.resolve();
+    for (const { loading } of this.#wanted.values()) loading?.end();
+  }
+
+  /** Makes mirrors. Once both have read their ranges, they take the place of a follower. */
+  #mirror(): { readonly mirrors: readonly [Feed, Feed]; readonly start: () => void } {
+    const { own, registry, onLoaded } = this.#options;
+    const { signal } = this.#closed;
+    const create = <Each>({ prefix, parse }: SourceRange<Each>, known: ReadonlyMap<string, Each>) =>
+      new Mirror(this.#client, { prefix }, { parse, known, signal });
+    const mirrors = [create(own, this.rows), create(registry, this.registryRows)] as const;
+    const follow = <Each>(mirror: Mirror<Each>, { prefix, onUpdate }: SourceRange<Each>): void =>
+      mirror.start({
+        onUpdate: (update) => {
+          [this.rows, this.registryRows] = [mirrors[0].rows, mirrors[1].rows];
+          onUpdate(update);
+          if (this.isWhole || mirrors.some(({ changedRevision }) => changedRevision === 0)) return;
+          [this.#feeds, this.#follower, this.isWhole] = [mirrors, undefined, true];
+          onLoaded([catalogParts.whole], Math.max(...mirrors.map(({ revision }) => revision)));
+          this.#started.resolve();
+          for (const { loading } of this.#wanted.values()) loading?.end();
+        },
+        onError: (error) => this.#warn(prefix, error),
+      });
+    const start = (): void => {
+      this.isWhole = false;
+      follow(mirrors[0], own);
+      follow(mirrors[1], registry);
+    };
+    return { mirrors, start };
+  }
+
+  #want(part: string, idleMinutes: number): Wanted {
+    if (this.#wanted.size >= maxParts)
+      // Questions about names that do not exist must not displace services.
+      this.#drop(
+        [...this.#wanted].flatMap(([name, { pins, isLoaded }]) =>
+          pins === 0 && (isLoaded || this.#isAway) && this.#follower?.isEmpty(name) ? name : [],
+        ),
+      );
+    if (this.#wanted.size >= maxParts)
+      throw new CatalogError("outdated", `Cannot follow more than ${maxParts} services and nodes`);
+    const wanted = { pins: 0, idleMinutes, isLoaded: false, loading: undefined };
+    this.#wanted.set(part, wanted);
+    this.#follower?.add(part);
+    return wanted;
+  }
+
+  async #load(part: string, wanted: Wanted): Promise<void> {
+    if (!this.has(part) && !this.#isAway) {
+      const { timers } = this.#client.runtime;
+      if (wanted.loading === undefined) {
+        const { promise, resolve } = deferred();
+        const millis = limitsOf(part).loadMillis + 2 * this.#client.responseMillis;
+        const done = within(timers, Math.ceil(millis), promise, this.#client.closed);
+        wanted.loading = { done: done.finally(() => (wanted.loading = undefined)), end: resolve };
+      }
+      await wanted.loading.done;
+    }
+    if (!this.has(part))
+      throw new CatalogError(
+        "outdated",
+        "No cluster leader: this agent has not been asked for that lately, and the store does not send it",
+      );
+  }
+
+  #complete(parts: readonly string[]): void {
+    const wasWhole = this.isWhole;
+    this.isWhole ||= parts.includes(catalogParts.whole);
+    for (const wanted of parts.flatMap((part) => this.#wanted.get(part) ?? [])) {
+      wanted.isLoaded = true;
+      wanted.loading?.end();
+    }
+    if (!wasWhole) this.#options.onLoaded(parts, this.revision);
+    this.#started.resolve();
+  }
+
+  async #keepDropping(): Promise<void> {
+    const { runtime, closed } = this.#client;
+    using ended = new LinkedSignal(this.#closed.signal, closed);
+    while (await sleep(runtime.timers, 60_000, ended.signal)) {
+      if (this.#isAway) continue;
+      const idle = [...this.#wanted].filter(([part, wanted]) => {
+        wanted.idleMinutes += 1;
+        return wanted.pins === 0 && wanted.idleMinutes > limitsOf(part).idleMinutes;
+      });
+      this.#drop(idle.map(([part]) => part));
+    }
+  }
+
+  #drop(parts: readonly string[]): void {
+    if (this.#follower === undefined || parts.length === 0) return;
+    for (const part of parts) this.#wanted.delete(part);
+    if (parts.includes(catalogParts.whole)) this.isWhole = false;
+    this.#follower.remove(parts);
+  }
+
+  get #isAway(): boolean {
+    return this.ageMillis > awayMillis + 2 * this.#client.responseMillis;
+  }
+
+  #warn(prefix: string, error: unknown): void {
+    this.#client.runtime.logger?.warn("cannot read the catalog", {
+      prefix,
+      error: messageOf(error),
+    });
+  }
+}
+
+function limitsOf(part: string): (typeof limits)[keyof typeof limits] {
+  return part === catalogParts.whole ? limits.whole : limits.part;
+}

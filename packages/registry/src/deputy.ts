@@ -1,0 +1,61 @@
+import { catalogParts, deputyCount } from "@quorate/client/internal";
+import type { Catalog } from "./catalog.ts";
+
+/**
+ * Whether an agent looks after what has no agent: dead nodes, external ones, and programs. The agents of the first two
+ * living nodes, by name, are *deputies* and hold the whole catalog. The first *owns* that work, and the second is ready
+ * to. Every agent knows the first two names, so there is no election, and nothing is written.
+ */
+export class Deputy {
+  readonly #catalog: Catalog;
+  readonly #ownKey: Buffer;
+  /** The known `alive` keys that come before this agent's. */
+  readonly #ahead = new Set<string>();
+  readonly #listeners: (() => void)[] = [];
+  #release: (() => void) | undefined;
+  #office = "";
+
+  /** Make it before the catalog is started. */
+  constructor(catalog: Catalog, name: string) {
+    const ownKey = catalog.keys.alive(name);
+    [this.#catalog, this.#ownKey] = [catalog, Buffer.from(ownKey)];
+    catalog.keep(catalogParts.deputies);
+    catalog.listen({
+      onRows: ({ changes }) => {
+        for (const { key, row, previous } of changes)
+          if (row?.kind === "alive" && this.#ownKey.compare(Buffer.from(key)) > 0)
+            this.#ahead.add(key);
+          else if (previous?.kind === "alive") this.#ahead.delete(key);
+        this.#decide(catalog.revisionOf(ownKey) > 0);
+      },
+      onWhole: () => this.#decide(catalog.revisionOf(ownKey) > 0),
+    });
+  }
+
+  /** Whether this agent is a deputy, and has the whole catalog. */
+  get isReady(): boolean {
+    return this.#release !== undefined && this.#catalog.isWhole;
+  }
+
+  get isOwner(): boolean {
+    return this.isReady && this.#ahead.size === 0;
+  }
+
+  /** Calls back when {@link Deputy.isReady} or {@link Deputy.isOwner} has changed. */
+  onChange(listener: () => void): void {
+    this.#listeners.push(listener);
+  }
+
+  #decide(isAlive: boolean): void {
+    const release = this.#release;
+    if (this.#ahead.size >= deputyCount) this.#release = undefined;
+    else if (isAlive) this.#release ??= this.#catalog.keep(catalogParts.whole);
+    // Not in the midst of an update, since it makes another.
+    if (release !== undefined && this.#release === undefined)
+      this.#catalog.client.runtime.timers.setImmediate(release);
+    const office = this.isOwner ? "owner" : this.isReady ? "standby" : "";
+    if (office === this.#office) return;
+    this.#office = office;
+    for (const listener of this.#listeners) listener();
+  }
+}

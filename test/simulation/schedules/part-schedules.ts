@@ -1,0 +1,153 @@
+import { op } from "@quorate/client";
+import { Catalog, type Instance, type Node } from "@quorate/registry";
+import { catalogParts, withParts } from "@quorate/registry/internal";
+import { checkOf, serviceOf } from "../../../packages/registry/test/definitions.ts";
+import { plainPlan } from "../plan/plan.ts";
+import type { Schedule } from "./schedule.ts";
+import type { Stage } from "./stage.ts";
+
+const short = { snapshotCount: 20, catchupEntries: 5 };
+const timing = { ...plainPlan.timing, tickMillis: 200, electionTicks: 5, ...short };
+const plan = { workloads: [], probeMillis: 0, timing };
+
+const nodes = ["a", "A", "b/ü", "c.example", "d"];
+const services = ["web", "Web", "db", "v1.db", "50%"];
+const ids = ["1", "2", "3"];
+
+/** An agent that holds parts of the catalog shows what one with all of it does. */
+export const partSchedules: readonly Schedule[] = [
+  {
+    name: "parts come and go while rows change at random, and members and connections fail",
+    rows: ["H7"],
+    plan,
+    script: async (stage) => {
+      const { random, world } = stage;
+      const whole = new Catalog(stage.client().client);
+      const machines = [stage.client(), stage.client()];
+      const partials = machines.map(({ client }) => new Catalog(client, { isPartial: true }));
+      const parts = [
+        ...[catalogParts.whole, catalogParts.nodes, catalogParts.deputies],
+        ...[...services.map(catalogParts.service), ...nodes.map(catalogParts.node)],
+      ];
+      const releases: (() => void)[] = [];
+      for (const each of partials) each.keep(catalogParts.deputies);
+      await Promise.all([whole, ...partials].map((each) => each.start()));
+      for (let round = 0; round < 30; round += 1) {
+        const [victim, cut] = [random.pick(world.present), random.pick(machines)];
+        const only = { clientName: cut.name };
+        const ends = random.chance(0.3)
+          ? world.present.map(({ address }) => world.clients.cut(address, only))
+          : [];
+        if (random.chance(0.3)) stage.kill(victim);
+        else if (random.chance(0.3)) stage.isolate(victim);
+        for (let step = random.between(1, 25); step > 0; step -= 1) {
+          if (random.chance(0.3)) releases.push(random.pick(partials).keep(random.pick(parts)));
+          if (releases.length > 4) releases.splice(random.nextInt(releases.length), 1)[0]?.();
+          await change(stage, whole);
+        }
+        for (const end of ends) end();
+        stage.up(victim);
+        stage.healLinks();
+        for (const each of [whole, ...partials])
+          await stage.insist("a current catalog", () => each.sync(5_000));
+        for (const each of partials) compare(stage, each, whole);
+      }
+    },
+  },
+  {
+    name: "an agent is asked about a service and about everything, and then for long about neither",
+    rows: ["H4", "H7"],
+    withinMillis: 30 * 60_000,
+    plan,
+    script: async (stage) => {
+      const catalog = new Catalog(stage.client().client, { isPartial: true });
+      catalog.keep(catalogParts.deputies);
+      for (const service of ["web", "db"]) {
+        const definition = serviceOf(service, { service });
+        const key = catalog.keys.instance("a", definition);
+        await stage.insist("a row", () => stage.anyone.put(key, JSON.stringify(definition)));
+      }
+      await catalog.start();
+      const held = (): string =>
+        catalog.loaded
+          .services()
+          .flatMap(({ instances }) => instances.map(({ definition }) => definition.service))
+          .join();
+      stage.expect(held() === "", `H7: it holds ${held()} without a question`);
+      await withParts(() => catalog.service("web"));
+      stage.expect(held() === "web", `H7: it holds ${held()} after a question about web`);
+      await withParts(() => catalog.services());
+      for (const machine of stage.world.present) stage.kill(machine);
+      await stage.wait(12 * 60_000);
+      stage.expect(held() === "web,db", `H4: it holds ${held()} after an outage`);
+      stage.up(...stage.world.present);
+      await stage.wait(12 * 60_000);
+      stage.expect(held() === "web", `H7: it holds ${held()} long after the last list`);
+    },
+  },
+];
+
+/** Writes or deletes a few rows in one transaction. Instances share ids and checks, as they should not. */
+async function change(stage: Stage, { keys, registryRoot }: Catalog): Promise<void> {
+  const { random } = stage;
+  const rows = Array.from({ length: random.between(1, 4) }, (): [string, unknown] => {
+    const [node, service, id] = [random.pick(nodes), random.pick(services), random.pick(ids)];
+    const [address, status] = [`10.0.0.${random.nextInt(3)}`, random.pick(["passing", "warning"])];
+    const checksOf = (owner: string) => (random.chance(0.7) ? [checkOf(`${owner}/c`)] : []);
+    const instance = serviceOf(id, { service, address, checks: checksOf(id) });
+    const host = { address, taggedAddresses: {}, meta: {}, isExternal: random.chance(0.3) };
+    const state = { status, output: "", sinceMillis: 1, by: "test", ttlSeconds: 0 };
+    return random.pick<[string, unknown]>([
+      [keys.instance(node, instance), instance],
+      [keys.instance(node, instance), instance],
+      [keys.node(node), { ...host, checks: checksOf("node") }],
+      [keys.alive(node), ""],
+      [keys.state(node, `${random.pick([id, "node"])}/c`), state],
+      [`${registryRoot}${random.pick(["web", "db"])}/${id}`, { address: `${address}:80` }],
+    ]);
+  });
+  const steps = [...new Map(rows)].map(([key, value]) =>
+    random.chance(0.3) ? op.delete(key) : op.put(key, JSON.stringify(value)),
+  );
+  const transaction = () => stage.anyone.txn().then(...steps);
+  await stage.insist("a change", () => transaction().commit());
+}
+
+function compare(stage: Stage, partial: Catalog, whole: Catalog): void {
+  const ofNode = (node: Node | undefined) => [node?.definition, node?.checks.map((c) => c.status)];
+  const ofInstances = (instances: Iterable<Instance>) =>
+    [...instances]
+      .map((each) => [each.key, each.definition, each.status, each.address, ofNode(each.node)])
+      .map((each) => JSON.stringify(each))
+      .sort();
+  const views: (readonly [string, (catalog: Catalog) => unknown])[] = [
+    [
+      catalogParts.nodes,
+      ({ loaded }) => nodes.map((name) => ofNode(registered(loaded.node(name)))),
+    ],
+    ...services.map((name) => {
+      const isNamed = ({ definition }: Instance) =>
+        definition.service.toLowerCase() === name.toLowerCase();
+      const view = ({ loaded }: Catalog) =>
+        ofInstances(loaded.services().flatMap(({ instances }) => instances.filter(isNamed)));
+      return [catalogParts.service(name), view] as const;
+    }),
+    ...nodes.map((name) => {
+      const view = (catalog: Catalog) => ofInstances(catalog.instancesOf(name).values());
+      return [catalogParts.node(name), view] as const;
+    }),
+    [catalogParts.deputies, (catalog) => livingOf(catalog).slice(0, 2)],
+  ];
+  for (const [part, view] of views.filter(([each]) => partial.has(each))) {
+    const [found, truth] = [partial, whole].map((each) => JSON.stringify(view(each)));
+    stage.expect(found === truth, `H7: ${part} is ${found}, expected ${truth}`);
+  }
+}
+
+function registered(node: Node | undefined): Node | undefined {
+  return node?.createRevision === 0 ? undefined : node;
+}
+
+function livingOf(catalog: Catalog): readonly string[] {
+  return nodes.filter((name) => catalog.revisionOf(catalog.keys.alive(name)) > 0).sort();
+}
