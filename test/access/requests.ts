@@ -37,6 +37,7 @@ export function messageOf({ path }: RoutedMethod): object {
   if (/^(Leader|Observe)$/.test(method)) return { name: base64("led") };
   if (/^(Proclaim|Resign)$/.test(method)) return { leader };
   if (method === "UserAdd") return { name: "added", options: { no_password: true } };
+  if (method === "Follow") return { prefix: key, probe: 1 };
   if (method === "Txn") return { success: [{ request_range: { key } }] };
   return path.endsWith(".Watch/Watch") ? { create_request: { key } } : {};
 }
