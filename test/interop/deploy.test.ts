@@ -15,6 +15,7 @@ import { routerCatalogue } from "../../packages/aggregator/src/router-metrics.ts
 import { commandLine as aggregatorLine } from "../../packages/aggregator/src/options.ts";
 import { findExpressions } from "../../packages/rule-tools/src/expressions/find-expressions.ts";
 import { analyzeExpression } from "../../packages/rule-tools/src/expressions/uses.ts";
+import { exporterCatalogue } from "../../packages/exporter/src/standalone/exporter-catalogue.ts";
 import { commandLine } from "../../packages/exporter/src/standalone/exporter-options.ts";
 import { loadOptions } from "../../packages/server/src/config/load.ts";
 import { startAgent } from "../support/agent-program.ts";
@@ -374,6 +375,7 @@ for (const file of ["alerts.yaml", "dashboard.json"]) {
         ...routerCatalogue,
         ...agentCatalogue,
         ...instanceCatalogue,
+        ...exporterCatalogue,
       }),
     ]);
     const expressions = findExpressions(file, read(`deploy/${file}`));
