@@ -19,6 +19,7 @@ jobs:
           - npm run bad-day -- --scenario far-apart
           - npm run bad-day -- --scenario lasting
           - npm run bad-day -- --scenario disasters
+          - npm run bad-day -- --scenario patroni
           - npm run bad-day -- --scenario metrics
           - npm run bad-day -- --scenario one-url
           - npm run bad-day -- --scenario two-urls

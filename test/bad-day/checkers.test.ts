@@ -1,4 +1,4 @@
-/** The checkers of the scenario `disasters` accept right records, and reject made-up wrong ones. */
+/** The checkers of the scenarios `disasters` and `patroni` accept right records, and reject made-up wrong ones. */
 import assert from "node:assert/strict";
 import { devNull } from "node:os";
 import { test } from "node:test";
@@ -8,6 +8,7 @@ import { Journal } from "./journal.ts";
 import { consulLock } from "./witnesses/consul-lock.ts";
 import { ledger } from "./witnesses/ledger.ts";
 import { lock } from "./witnesses/owners.ts";
+import { patroni } from "./witnesses/patroni.ts";
 import { rights } from "./witnesses/rights.ts";
 import type { Witness } from "./witnesses/witness.ts";
 
@@ -59,4 +60,23 @@ test("a recovery after an outage excuses neither two jobs at once nor a token th
   const owners = [1e9 + 1, 2].map((token, at) => ({ kind: "owns", at: 11_000 + at, token }));
   assert.match(await judge(consulLock, [restore, ...jobs]), /still runs after one has begun/);
   assert.match(await judge(lock, [restore, ...owners]), /owns with token 2 after/);
+});
+
+test("patroni rejects two primaries, a lost row, and a demotion by a short trouble", async () => {
+  const run = ({ since = 51_000, runs = [[1, 2]], recoveredAt = 55_000 }): Promise<string> => {
+    const records = [
+      { kind: "row", at: 1_000, number: 2 },
+      { source: "rig", kind: "impaired", how: "cut off", at: 10_000 },
+      { source: "rig", kind: "recovered", how: "cut off", at: recoveredAt },
+      { kind: "primary", at: 50_000, since: 0 },
+      { kind: "demoted", at: 50_100 },
+      { kind: "primary", at: 59_000, since, host: "h2" },
+      { kind: "audit", call: 59_000, at: 59_001, runs, host: "h2" },
+    ];
+    return judge(patroni("consul"), records, 60_000);
+  };
+  assert.equal(await run({}), "");
+  assert.match(await run({ since: 49_000 }), /^h1 is still a primary after h2/);
+  assert.match(await run({ runs: [[1, 1]] }), /^the acknowledged row 2 is lost/);
+  assert.match(await run({ recoveredAt: 49_000 }), /^the primary on h1 was stopped/);
 });

@@ -9,7 +9,7 @@ const password = "secret";
 
 /** The users of the witnesses, and that of the agents before the upgrade. */
 const clients = {
-  witness: { write: ["day/", "/quorate/registry/", "/quorate/catalog/"] },
+  witness: { write: ["day/", "/day/", "/quorate/registry/", "/quorate/catalog/"] },
   web: {
     write: [
       "/quorate/consul/kv/day/",

@@ -10,6 +10,7 @@ import {
   storage,
 } from "./hosts.ts";
 import { between } from "./network.ts";
+import { lostPrimary, silentStore, startingAgents, withRest } from "./troubles/databases.ts";
 import { lostBackups, lostFolder, lostMajority, lostVolumes } from "./troubles/disasters.ts";
 import { distance } from "./troubles/distance.ts";
 import { explosion, incidentInExplosion } from "./troubles/explosion.ts";
@@ -38,6 +39,7 @@ import { freshness } from "./witnesses/freshness.ts";
 import { incident } from "./witnesses/incident.ts";
 import { witnesses as usualWitnesses } from "./witnesses/index.ts";
 import { passThrough } from "./witnesses/pass-through.ts";
+import { patroni } from "./witnesses/patroni.ts";
 import { rights } from "./witnesses/rights.ts";
 import type { Sender } from "./witnesses/sender.ts";
 import { busySender, totals } from "./witnesses/totals.ts";
@@ -113,6 +115,22 @@ export const scenarios: Readonly<Record<string, (random: SeededRandom) => Scenar
     ];
     const witnesses = { ...usualWitnesses, rights };
     return { hosts, facesDisasters: true, steps: drawSteps(tables, random, hosts), witnesses };
+  },
+  /** Two clusters of Patroni meet troubles that must cost no primary, and then lose their primaries' host. */
+  patroni: (random) => {
+    const hosts = hostsOf(3);
+    const ordinary = ["rolling-restart", "partition", "blackout", "pause", "kill", "outage"];
+    const short = [
+      ...Object.entries(troubles).filter(([name]) => ordinary.includes(name)),
+      ...Object.entries({ "silent-store": silentStore, "starting-agents": startingAgents }),
+    ];
+    const tables = random.shuffle(short).map(([name, draw]) => ({ [name]: withRest(draw) }));
+    const steps = drawSteps([...tables, { "lost-primary": lostPrimary }], random, hosts);
+    return {
+      hosts,
+      steps,
+      witnesses: { "patroni-consul": patroni("consul"), "patroni-etcd": patroni("etcd3") },
+    };
   },
   /** Each trouble of metrics once, while two Prometheus servers evaluate the same alerts. */
   metrics: (random) => {

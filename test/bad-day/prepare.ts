@@ -37,11 +37,11 @@ const packages = {
 };
 
 /** @throws Error that says what is missing, and how to get it */
-export async function prepare({ beginsWithRelease, hosts }: Plan): Promise<void> {
+export async function prepare({ beginsWithRelease, hosts, witnesses = {} }: Plan): Promise<void> {
   if (process.platform !== "linux" || process.getuid?.() !== 0) {
     throw new Error("Cannot make namespaces: run it as root on Linux (sudo --preserve-env=PATH)");
   }
-  installPackages();
+  installPackages(Object.values(witnesses).flatMap((each) => each.packages ?? []));
   const probe = [...unshareArguments, "ip", "tuntap", "add", "probe", "mode", "tun"];
   const { status, stderr } = spawnSync("unshare", probe, { encoding: "utf8" });
   if (status !== 0) {
@@ -65,10 +65,11 @@ export async function prepare({ beginsWithRelease, hosts }: Plan): Promise<void>
   await buildRelease(beginsWithRelease);
 }
 
-function installPackages(): void {
+function installPackages(ofWitnesses: readonly string[]): void {
   const missing = Object.entries(packages).flatMap(([command, name]) => {
     return isInstalled(command) ? [] : name;
   });
+  missing.push(...ofWitnesses.filter((name) => !hasPackage(name)));
   if (missing.length === 0) return;
   const names = [...new Set(missing)];
   if (!isInstalled("apt-get")) {
@@ -89,6 +90,11 @@ function installConsul(): void {
   console.log("Installing Consul from conda-forge ...");
   const source = ["--override-channels", "--channel", "conda-forge", "consul=1.7.3"];
   execFileSync(installer, ["create", "--yes", "--prefix", join(cache, "consul"), ...source]);
+}
+
+function hasPackage(name: string): boolean {
+  const query = ["--show", "--showformat=${db:Status-Status}", name];
+  return spawnSync("dpkg-query", query, { encoding: "utf8" }).stdout === "installed";
 }
 
 function isInstalled(command: string): boolean {

@@ -6,6 +6,8 @@ import type { Finding } from "../journal.ts";
 
 /** Clients that work all day and record what they see, and the checker of those records. */
 export interface Witness {
+  /** The packages of Debian that only this witness needs. */
+  readonly packages?: readonly string[];
   /** @param name - The source of its entries in the journal. */
   start(day: Day, name: string): void | Promise<void>;
   check(history: History, name: string): Finding[] | Promise<Finding[]>;
