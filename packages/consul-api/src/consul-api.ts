@@ -60,7 +60,7 @@ export class ConsulApi {
     const tokens = new Tokens(catalog.client, { catalog: catalog.keys, root, aclRoot }, options);
     this.#room = new WaitingRoom(catalog.client.runtime.random);
     const queries = new Queries(tokens, catalog.client.runtime.timers, this.#room);
-    const keySpace = new KeySpace(local, root);
+    const keySpace = new KeySpace(local, root, () => queries.clear());
     const shapes = new Shapes(datacenter);
     const isReady = (): boolean => this.#isReady;
     const context = {
@@ -126,9 +126,9 @@ export class ConsulApi {
 
   /** Call it when the catalog and the node have started. Until it resolves, requests fail. */
   async start(): Promise<void> {
-    const { tokens, keySpace, queries } = this.#context;
+    const { tokens, keySpace } = this.#context;
     const { signal } = this.#closed;
-    await Promise.all([tokens.start(signal), keySpace.start(() => queries.clear())]);
+    await Promise.all([tokens.start(signal), keySpace.start()]);
     this.#isReady = true;
   }
 

@@ -20,6 +20,11 @@ const { get, put } = agent;
 
 async function startAgent(name: string, user = "root") {
   const client = connect({ endpoints, auth: { user, password: "secret" } });
+  const [watched, watch] = [new Set<string>(), client.watch.bind(client)];
+  client.watch = (range, options) => {
+    if (typeof range === "object" && "prefix" in range) watched.add(String(range.prefix));
+    return watch(range, options);
+  };
   const catalog = new Catalog(client);
   const node = new LocalNode(catalog, { name, address: "10.0.0.1", ttlSeconds: 600 });
   const api = new ConsulApi(node);
@@ -44,6 +49,8 @@ async function startAgent(name: string, user = "root") {
   };
   return {
     port,
+    /** How the ids of the sessions begin that it has mirrored. */
+    mirrored: () => [...watched].flatMap((prefix) => prefix.split("/sessions/").slice(1)),
     get: (path: string) => call("GET", path),
     put: (path: string, body?: unknown) => call("PUT", path, body),
     waiting: (count: number) =>
@@ -98,6 +105,30 @@ test("128 locks are taken at once, and their ended session leaves no row and no 
 
   assert.deepEqual([await countOf("kv/locks/"), await countOf("held/")], [0, 0]);
   assert.deepEqual(new Set(await root.lease.list()), new Set(leases));
+});
+
+test("an agent mirrors no sessions, then those that it has created, and all only for a list", async () => {
+  const host = await startAgent("user");
+  const foreign = await createSession();
+  await put(`kv/followed?acquire=${foreign}`);
+  const waiting = host.get(`kv/followed?index=${(await host.get("kv/followed")).index}`);
+  await host.waiting(1);
+  await root.delete(`/quorate/consul/sessions/${foreign}`);
+  assert.doesNotMatch((await waiting).text, /Session/);
+  assert.deepEqual([host.mirrored(), agent.mirrored().includes("")], [[], true]);
+
+  await host.put("agent/check/register", { Name: "c", TTL: "1h", Status: "passing" });
+  const own = JSON.parse((await host.put("session/create", { Checks: ["c"] })).text).ID;
+  const ofDeputy = await createSession({ Node: "user", Checks: ["c"] });
+  await host.put("agent/check/fail/c");
+  assert.equal(await countOf(`sessions/${own}`), 0);
+  const isEnded = async () => (await countOf(`sessions/${ofDeputy}`)) === 0 || undefined;
+  await until(60_000, "the deputy to end a session", isEnded);
+  assert.deepEqual(host.mirrored(), [own.slice(0, 4)]);
+
+  const listed = await createSession();
+  assert.match((await host.get("session/list?stale")).text, new RegExp(listed));
+  await put(`session/destroy/${listed}`);
 });
 
 test("sessions are listed by node, and show their checks as they were given", async () => {

@@ -6,12 +6,12 @@
  * first saw that. A client may bring another, and then the store's history says whether it is as good.
  */
 import { createHash } from "node:crypto";
-import { EtcdError, type KeyValue } from "@quorate/client";
+import { type Client, EtcdError, type KeyValue } from "@quorate/client";
 import { type Call, PreparedResponse } from "@quorate/http";
 import { sleep } from "@quorate/platform";
 import type { Catalog } from "@quorate/registry";
 import { type Caller, filteredHeader, requireAccess } from "../acl/caller.ts";
-import { type Span, spanOf } from "../acl/spans.ts";
+import { type Span, spanBelow, spanOf } from "../acl/spans.ts";
 import { type Patience, withPatience } from "../reads/patience.ts";
 import { sendParts } from "../reads/send-parts.ts";
 import type { StoreQuery, View } from "../reads/store-queries.ts";
@@ -54,11 +54,20 @@ interface Survey {
   readonly orphans: readonly KeyValue[];
 }
 
+interface Watching {
+  readonly since: number;
+  readonly signal: AbortSignal;
+  /** The keys whose changes count. @default all */
+  readonly only?: ReadonlySet<string>;
+}
+
 /** A larger result is read again for each response, while it is being sent. */
 const maxKeptLength = 2 * 1024 * 1024;
 /** A larger one with locks is no semaphore, and too dear to read every few seconds. */
 const maxLockLength = 256 * 1024;
 const maxOrphans = 32;
+/** More holders share one watch of all sessions. */
+const fewHolders = 8;
 const maxIndexes = 20_000;
 const failedWatchMillis = 250;
 
@@ -202,13 +211,16 @@ export class KeyReads {
         return isSame ? known : indexAfter(known);
       },
       follow: (listener, signal, known) => {
-        const { key, caller, spans } = reading;
+        const { key, caller, spans, access } = reading;
         const watched = isSignal ? caller.readableSpans(key.slice(0, key.indexOf("/") + 1)) : spans;
         const since = isSignal ? Math.min(known, revision) : revision;
-        for (const span of watched) void this.#watch(reading, span, since, signal).then(listener);
-        for (const id of holders) this.#sessions.listen(id, listener, signal);
-        const hasEnded = (id: string): boolean => this.#sessions.known(id) === undefined;
-        if (this.#sessions.mirror.revision > revision && [...holders].some(hasEnded)) listener();
+        for (const span of watched)
+          void this.#watch(access.client, span, { since, signal }).then(listener);
+        // A lock ends with its session, before its key changes.
+        const only = new Set([...holders].map((id) => this.#rows.keyOf("sessions", id)));
+        const all = spanBelow(this.#rows.keyOf("sessions", ""));
+        for (const span of only.size > fewHolders ? [all] : [...only].map(spanOf))
+          void this.#watch(this.#catalog.client, span, { since, signal, only }).then(listener);
       },
       send: this.#senderOf(reading, survey),
     };
@@ -237,13 +249,10 @@ export class KeyReads {
   }
 
   /** Resolves at the first change after a revision, or when the watch has ended. */
-  async #watch({ access }: Reading, span: Span, since: number, signal: AbortSignal): Promise<void> {
-    const { client } = access;
+  async #watch(client: Client, span: Span, { since, signal, only }: Watching): Promise<void> {
     try {
-      await client
-        .watch(span, { startRevision: since + 1, signal })
-        .batches()
-        .next();
+      for await (const { kv } of client.watch(span, { startRevision: since + 1, signal }))
+        if (only?.has(kv.keyText()) !== false) return;
     } catch {
       // The read that follows meets the same trouble, and reports it.
       await sleep(client.runtime.timers, failedWatchMillis, signal);

@@ -17,10 +17,25 @@ export class KeySpace {
   readonly #rights: KeyRights;
   readonly #closed = new AbortController();
 
-  /** @param root - The prefix of the rows. */
-  constructor({ catalog, name: node, deputy }: LocalNode, root: string) {
+  /** @param root - The prefix of the rows. @param onReload - Results that were kept may be wrong now. */
+  constructor({ catalog, name: node, deputy }: LocalNode, root: string, onReload: () => void) {
     const rows = new KvRows(root);
-    const [sessions, rights] = [new Sessions(rows, catalog), new KeyRights(catalog.client, rows)];
+    const rights = new KeyRights(catalog.client, rows);
+    const sessions = new Sessions({
+      ...{ rows, catalog, node, closed: this.#closed.signal },
+      onReload: () => {
+        this.sweeper.scanSoon();
+        onReload();
+      },
+    });
+    // The store may have been restored, and then a revision can come again with other content.
+    catalog.listen({
+      onRows: ({ isReload }) => {
+        if (!isReload) return;
+        this.reads.clear();
+        onReload();
+      },
+    });
     this.#catalog = catalog;
     this.#rights = rights;
     this.sessions = sessions;
@@ -32,14 +47,9 @@ export class KeySpace {
     this.transactions = new KvTransactions(rows, sessions, rights);
   }
 
-  /** Resolves when it can serve, or is closed. @param onReload - The store may have been restored. */
-  async start(onReload: () => void): Promise<void> {
+  /** Resolves when it can serve, or is closed. */
+  async start(): Promise<void> {
     const { signal } = this.#closed;
-    await this.sessions.start(() => {
-      this.reads.clear();
-      this.sweeper.scanSoon();
-      onReload();
-    });
     const check = (): Promise<boolean> =>
       this.#rights.check().then(
         () => true,
@@ -51,6 +61,5 @@ export class KeySpace {
 
   close(): void {
     this.#closed.abort();
-    this.sessions.mirror.close();
   }
 }

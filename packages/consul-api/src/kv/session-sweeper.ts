@@ -1,6 +1,6 @@
 /**
  * Ends sessions whose checks have failed, and frees the keys of ended ones. An agent does so at once
- * for its own node. The first deputy does so for all others within a second, by when their own agents have mostly done it.
+ * for those that it has created for its own node. The first deputy does so for all within a second.
  */
 import { EtcdError } from "@quorate/client";
 import { sleep } from "@quorate/platform";
@@ -42,11 +42,11 @@ export class SessionSweeper {
   #running: Promise<void> | undefined;
   #next: Promise<void> | undefined;
 
-  /** Make it before the sessions are started. */
   constructor(parts: SweeperParts, closed: AbortSignal) {
     this.#parts = parts;
     parts.sessions.listen("", (previous, next) => this.#noteSession(previous, next), closed);
     parts.deputy.onChange(() => {
+      parts.sessions.need("deputy", parts.deputy.isOwner);
       if (!parts.deputy.isOwner) return;
       this.scanSoon();
       for (const node of this.#dependents.keys()) this.#examine(node);
@@ -76,6 +76,7 @@ export class SessionSweeper {
   async keepSweeping(signal: AbortSignal): Promise<void> {
     const { timers, logger } = this.#parts.catalog.client.runtime;
     const { deputy, node, sessions } = this.#parts;
+    sessions.need("deputy", deputy.isOwner);
     while (await sleep(timers, 1_000, signal)) {
       // Other agents end a foreign session only within the request that has changed its node.
       for (const id of deputy.isOwner ? [] : this.#suspects)
@@ -208,7 +209,7 @@ export class SessionSweeper {
 
   async #scan(): Promise<void> {
     const { rows, rights, sessions, deputy } = this.#parts;
-    if (!deputy.isOwner) return;
+    if (!deputy.isOwner || !sessions.isWhole) return;
     const access = this.#isScanDue ? rights.own : undefined;
     this.#isScanDue &&= access?.hasHints === true;
     if (access === undefined || !this.#isScanDue) return;

@@ -1,4 +1,10 @@
-/** Consul's sessions. One lives as long as its row: until it is destroyed, or its lease ends. */
+/**
+ * Consul's sessions. One lives as long as its row: until it is destroyed, or its lease ends.
+ *
+ * An agent mirrors none until it needs some. The ids that it draws begin with a hash of its node's name,
+ * so the sessions that it has created are one small range. Only the first deputy and lists need all.
+ */
+import { createHash } from "node:crypto";
 import { type CallOptions, type KeyValue, LeaseLostError, Mirror } from "@quorate/client";
 import { HttpError } from "@quorate/http";
 import { onAbort, type Random } from "@quorate/platform";
@@ -34,6 +40,17 @@ export type SessionListener = (
   next: StoredSession | undefined,
 ) => void;
 
+/** What {@link Sessions} work with. */
+export interface SessionsParts {
+  readonly rows: KvRows;
+  readonly catalog: Catalog;
+  /** The agent's own. */
+  readonly node: string;
+  readonly closed: AbortSignal;
+  /** Called whenever the memory has been read anew. */
+  readonly onReload: () => void;
+}
+
 const stored: z.ZodType<Session> = z.object({
   name: z.string(),
   node: z.string(),
@@ -44,42 +61,69 @@ const stored: z.ZodType<Session> = z.object({
   named: z.object({ checks: z.array(z.string()), serviceChecks: z.array(z.string()) }).optional(),
 });
 
-/** Beyond this number, sessions are looked up in memory, although that must first be confirmed. */
-const fewSessions = 8;
-
-/** All sessions: in memory for lists and for news of their end, and in the store for decisions. */
+/** Sessions: in the store for decisions, and in memory for lists and for ending those whose checks fail. */
 export class Sessions {
-  /** A row that is no session is null. */
-  readonly mirror: Mirror<StoredSession | null>;
   readonly #rows: KvRows;
   readonly #catalog: Catalog;
+  readonly #closed: AbortSignal;
+  readonly #onReload: () => void;
+  /** How the ids begin that this agent draws. Nodes that share it only mirror a few sessions more. */
+  readonly #ownStart: string;
   /** Listeners by session id; those for all sessions are under the empty id. */
   readonly #listeners = new Map<string, Set<SessionListener>>();
+  readonly #byId = new Map<string, StoredSession>();
   readonly #byNode = new Map<string, Set<StoredSession>>();
+  readonly #needs = { own: false, lists: false, deputy: false };
+  /** Of the sessions whose ids begin with `#start`. */
+  #mirror: Mirror<StoredSession | undefined> | undefined;
+  #start: string | undefined;
 
-  constructor(rows: KvRows, catalog: Catalog) {
+  constructor({ rows, catalog, node, closed, onReload }: SessionsParts) {
     this.#rows = rows;
     this.#catalog = catalog;
-    const parse = (row: KeyValue): StoredSession | null => this.parse(row) ?? null;
-    this.mirror = new Mirror(catalog.client, { prefix: rows.keyOf("sessions", "") }, { parse });
+    this.#closed = closed;
+    this.#onReload = onReload;
+    this.#ownStart = createHash("sha256").update(node).digest("hex").slice(0, 4);
   }
 
-  /** Resolves when all have been read once. @param onReload - Called whenever they have been. */
-  async start(onReload: () => void): Promise<void> {
-    const { logger } = this.#catalog.client.runtime;
-    this.mirror.start({
+  /** Whether the memory holds all sessions. */
+  get isWhole(): boolean {
+    return this.#start === "" && this.changedRevision > 0;
+  }
+
+  /** The revision of the memory's last change. */
+  get changedRevision(): number {
+    return this.#mirror?.changedRevision ?? 0;
+  }
+
+  /** How long ago a quorum confirmed the memory. */
+  get ageMillis(): number {
+    return this.#mirror?.ageMillis ?? Infinity;
+  }
+
+  /** Says whether a use of the memory applies, and mirrors what all uses need. */
+  need(use: "own" | "lists" | "deputy", isNeeded: boolean = true): void {
+    this.#needs[use] = isNeeded;
+    const { own, lists, deputy } = this.#needs;
+    const start = lists || deputy ? "" : own ? this.#ownStart : undefined;
+    if (start === this.#start) return;
+    this.#mirror?.close();
+    [this.#start, this.#mirror] = [start, undefined];
+    if (start === undefined) return this.#update(new Map(), true);
+    const { client } = this.#catalog;
+    const range = { prefix: this.#rows.keyOf("sessions", start) };
+    const parse = (row: KeyValue): StoredSession | undefined => this.parse(row);
+    const mirror = new Mirror(client, range, { parse, signal: this.#closed });
+    this.#mirror = mirror;
+    mirror.start({
       onUpdate: ({ changes, isReload }) => {
-        if (isReload) onReload();
-        for (const { row, previous } of changes)
-          this.#file(previous ?? undefined, row ?? undefined);
-        for (const { row, previous } of changes)
-          for (const id of new Set(["", (row ?? previous)?.id ?? ""]))
-            for (const listener of this.#listeners.get(id) ?? [])
-              listener(previous ?? undefined, row ?? undefined);
+        if (mirror !== this.#mirror) return;
+        if (isReload) this.#onReload();
+        this.#update(new Map(changes.map(({ key, row }) => [this.#idOf(key), row])), isReload);
       },
-      onError: (error) => logger?.warn("cannot read the sessions", { error: String(error) }),
+      onError: (error) =>
+        client.runtime.logger?.warn("cannot read the sessions", { error: String(error) }),
     });
-    await this.mirror.waitForChange(0);
   }
 
   /** Tells of the changes of a session, or with an empty id of all, until the signal aborts. */
@@ -94,7 +138,7 @@ export class Sessions {
 
   /** A session as the memory has it, which may be outdated. */
   known(id: string): StoredSession | undefined {
-    return this.mirror.rows.get(this.#rows.keyOf("sessions", id)) ?? undefined;
+    return this.#byId.get(id);
   }
 
   /** The sessions of a node, or all, as the memory has them; in the order of their ids. */
@@ -108,8 +152,7 @@ export class Sessions {
     const session = row && parseSession(row.text());
     if (row === undefined || session === undefined) return undefined;
     const { lease, createRevision, modRevision } = row;
-    const id = row.keyText().slice(this.#rows.keyOf("sessions", "").length);
-    return { ...session, id, lease, createRevision, modRevision };
+    return { ...session, id: this.#idOf(row.keyText()), lease, createRevision, modRevision };
   }
 
   /** Asks a quorum. */
@@ -117,18 +160,22 @@ export class Sessions {
     return this.parse(await this.#catalog.client.get(this.#rows.keyOf("sessions", id), call));
   }
 
-  /** Waits until the memory holds everything written so far. */
+  /** Waits until the memory holds all sessions, and keeps them from then on. */
+  async loadAll({ call }: Patience): Promise<void> {
+    this.need("lists");
+    if ((await this.#mirror?.waitForChange(0, call.signal)) !== true) throw noQuorum();
+  }
+
+  /** Waits until the memory holds all sessions, with everything written so far. */
   async sync({ call }: Patience): Promise<void> {
-    if (!(await this.mirror.sync(call))) throw noQuorum();
+    this.need("lists");
+    if ((await this.#mirror?.sync(call)) !== true) throw noQuorum();
   }
 
   /** Finds which of the sessions that hold keys in a snapshot had ended at the snapshot's revision. */
   async endedAmong(ids: readonly string[], snapshot: Snapshot): Promise<ReadonlySet<string>> {
-    const isDoubtful = (id: string): boolean =>
-      this.mirror.revision < snapshot.revision || this.known(id) === undefined;
-    if (ids.length > fewSessions && !snapshot.isStale && this.mirror.revision < snapshot.revision)
-      await this.sync(snapshot.patience);
-    const doubtful = [...new Set(ids)].filter(isDoubtful);
+    const isBehind = (this.#mirror?.revision ?? 0) < snapshot.revision;
+    const doubtful = [...new Set(ids)].filter((id) => isBehind || !this.#byId.has(id));
     const keyOf = (id: string): string => this.#rows.keyOf("sessions", id);
     const found = await snapshot.through(this.#catalog.client).rows(doubtful.map(keyOf));
     return new Set(doubtful.filter((id) => this.parse(found.get(keyOf(id))) === undefined));
@@ -144,12 +191,13 @@ export class Sessions {
     // Twice the TTL as in Consul, on which clients count.
     const seconds = Math.ceil((2 * ttlMillis) / 1_000);
     const lease = seconds === 0 ? 0n : (await client.lease.grant(seconds, call)).id;
-    const id = drawUuid(client.runtime.random);
+    const id = this.#ownStart + drawUuid(client.runtime.random).slice(this.#ownStart.length);
+    this.need("own");
     const key = this.#rows.keyOf("sessions", id);
     try {
       const { revision } = await client.put(key, JSON.stringify(session), { ...call, lease });
       // From then on a failing check finds the session.
-      await this.mirror.waitFor(revision, call.signal);
+      await this.#mirror?.waitFor(revision, call.signal);
       call.signal.throwIfAborted();
     } catch (error) {
       // Nobody learns its id.
@@ -197,17 +245,31 @@ export class Sessions {
     return undefined;
   }
 
+  #idOf(key: string): string {
+    return key.slice(this.#rows.keyOf("sessions", "").length);
+  }
+
+  /** @param isAll - Whether the memory is to drop the sessions that are not named. */
+  #update(sessions: ReadonlyMap<string, StoredSession | undefined>, isAll: boolean): void {
+    const ids = new Set([...(isAll ? this.#byId.keys() : []), ...sessions.keys()]);
+    const changes = [...ids].map((id) => [id, this.#byId.get(id), sessions.get(id)] as const);
+    for (const [, previous, next] of changes) this.#file(previous, next);
+    for (const [id, previous, next] of changes)
+      for (const topic of new Set(["", id]))
+        for (const listener of this.#listeners.get(topic) ?? []) listener(previous, next);
+  }
+
   #file(previous: StoredSession | undefined, next: StoredSession | undefined): void {
     if (previous !== undefined) {
+      this.#byId.delete(previous.id);
       const others = this.#byNode.get(previous.node);
       if (others?.delete(previous) === true && others.size === 0)
         this.#byNode.delete(previous.node);
     }
-    if (next !== undefined)
-      this.#byNode.set(
-        next.node,
-        (this.#byNode.get(next.node) ?? new Set<StoredSession>()).add(next),
-      );
+    if (next === undefined) return;
+    this.#byId.set(next.id, next);
+    const others = this.#byNode.get(next.node) ?? new Set<StoredSession>();
+    this.#byNode.set(next.node, others.add(next));
   }
 }
 

@@ -47,14 +47,21 @@ export function sessionRoutes(context: Context): readonly Route[] {
   ];
 }
 
+/** An agent reads the sessions when it is first asked about them. */
+async function serveStale(context: Context, call: ApiCall, query: Query): Promise<void> {
+  const { catalog, keySpace, queries } = context;
+  await withPatience(catalog, clientLeft(call), (patience) => keySpace.sessions.loadAll(patience));
+  queries.serve(call, call.caller, query);
+}
+
 function serveList(
   context: Context,
   call: ApiCall,
   select: () => readonly StoredSession[],
-): Promise<void> | void {
+): Promise<void> {
   const { queries, storeQueries, keySpace } = context;
   const query = queryOf(context, "", select);
-  if (call.query.has("stale")) return queries.serve(call, call.caller, query);
+  if (call.query.has("stale")) return serveStale(context, call, query);
   return storeQueries.serve(call, call.caller, {
     isStale: false,
     read: async (caller, patience) => {
@@ -64,17 +71,18 @@ function serveList(
   });
 }
 
-function serveOne(context: Context, call: ApiCall): Promise<void> | void {
+function serveOne(context: Context, call: ApiCall): Promise<void> {
   const { queries, storeQueries } = context;
   const [{ sessions }, id] = [context.keySpace, call.rest];
   const inMemory: Query = {
     ...queryOf(context, id, () => [sessions.known(id) ?? []].flat()),
-    index: () => sessions.known(id)?.modRevision ?? sessions.mirror.changedRevision,
+    index: () => sessions.known(id)?.modRevision ?? sessions.changedRevision,
   };
-  if (call.query.has("stale")) return queries.serve(call, call.caller, inMemory);
+  if (call.query.has("stale")) return serveStale(context, call, inMemory);
   return storeQueries.serve(call, call.caller, {
     isStale: false,
     read: async (caller, patience) => {
+      await sessions.loadAll(patience);
       const session = await sessions.read(id, patience.call);
       // Only the memory knows when it ended.
       if (session === undefined || sessions.known(id)?.modRevision !== session.modRevision)
@@ -91,13 +99,13 @@ function queryOf(
   select: () => readonly StoredSession[],
 ): Query {
   return {
-    index: () => sessions.mirror.changedRevision,
+    index: () => sessions.changedRevision,
     subscribe: (listener) => {
       const ended = new AbortController();
       sessions.listen(id, listener, ended.signal);
       return () => ended.abort();
     },
-    ageMillis: () => sessions.mirror.ageMillis,
+    ageMillis: () => sessions.ageMillis,
     responseMillis: catalog.client.responseMillis,
     evaluate: (caller) =>
       JSON.stringify(
