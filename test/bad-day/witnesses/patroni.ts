@@ -89,20 +89,26 @@ function writeSettings({ credentials, endpoints }: Day, api: Api, host: string):
   };
   const version = Math.max(...readdirSync("/usr/lib/postgresql").map(Number));
   const settings = {
-    ...{ namespace: "/day/", scope: "patroni", name: host, [api]: stores[api] },
+    namespace: "/day/",
+    scope: "patroni",
+    name: host,
+    [api]: stores[api],
     restapi: at(ports[api].rest),
     bootstrap: {
       dcs: {
-        ...{ loop_wait: loopSeconds, retry_timeout: retrySeconds },
+        loop_wait: loopSeconds,
+        retry_timeout: retrySeconds,
         ttl: loopSeconds + 2 * retrySeconds,
-        ...{ synchronous_mode: true, synchronous_mode_strict: true },
+        synchronous_mode: true,
+        synchronous_mode_strict: true,
         postgresql: { use_pg_rewind: true },
       },
       initdb: ["data-checksums", { locale: "C" }],
     },
     postgresql: {
       ...at(ports[api].sql),
-      ...{ data_dir: `${folder}/data`, pgpass: `${folder}/pgpass` },
+      data_dir: `${folder}/data`,
+      pgpass: `${folder}/pgpass`,
       bin_dir: `/usr/lib/postgresql/${version}/bin`,
       authentication: { superuser: { username: "postgres" }, replication: { username: "standby" } },
       pg_hba: ["host all all all trust", "host replication all all trust"],
