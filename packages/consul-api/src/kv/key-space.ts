@@ -22,7 +22,10 @@ export class KeySpace {
     const rows = new KvRows(root);
     const rights = new KeyRights(catalog.client, rows);
     const sessions = new Sessions({
-      ...{ rows, catalog, node, closed: this.#closed.signal },
+      rows,
+      catalog,
+      node,
+      closed: this.#closed.signal,
       onReload: () => {
         this.sweeper.scanSoon();
         onReload();

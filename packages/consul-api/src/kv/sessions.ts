@@ -74,7 +74,7 @@ export class Sessions {
   readonly #byId = new Map<string, StoredSession>();
   readonly #byNode = new Map<string, Set<StoredSession>>();
   readonly #needs = { own: false, lists: false, deputy: false };
-  /** Of the sessions whose ids begin with `#start`. */
+  /** The mirror of the sessions whose ids begin with `#start`. */
   #mirror: Mirror<StoredSession | undefined> | undefined;
   #start: string | undefined;
 
