@@ -85,6 +85,27 @@ export const partSchedules: readonly Schedule[] = [
       stage.expect(held() === "web", `H7: it holds ${held()} long after the last list`);
     },
   },
+  {
+    name: "a restore that changes none of an agent's parts is still reported as a reload",
+    rows: ["H7"],
+    plan,
+    script: async (stage) => {
+      const { world } = stage;
+      await stage.settled();
+      const images = world.machines.map(({ files }) => files.image());
+      for (let count = 0; count < 3; count += 1)
+        await stage.insist("a write", () => stage.anyone.put("lost", ""));
+      const catalog = new Catalog(stage.client().client, { isPartial: true });
+      catalog.keep(catalogParts.deputies);
+      await catalog.start();
+      let isReported = false;
+      catalog.listen({ onRows: ({ isReload }) => void (isReported ||= isReload) });
+      world.replaceStore(images);
+      for (const machine of world.machines) machine.start();
+      await stage.wait(15_000);
+      stage.expect(isReported, "H7: the caches of an agent outlive a restore");
+    },
+  },
 ];
 
 /** Writes or deletes a few rows in one transaction. Instances share ids and checks, as they should not. */

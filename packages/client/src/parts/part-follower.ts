@@ -186,7 +186,9 @@ export class PartFollower {
     if (awaited.size > 0 || responses.every((each) => each.probe === 0)) return;
     this.#resuming = undefined;
     const isReset = responses.some((each) => each.changes.some(([, change]) => change.isReset));
-    this.#apply(responses, isReset);
+    // A restore may have left these parts as they are, but its revisions will come again.
+    const hasGoneBack = (header?.revision ?? this.revision) < this.revision;
+    this.#apply(responses, isReset || hasGoneBack);
   }
 
   #apply(responses: readonly Received[], isReload: boolean): void {
