@@ -2,9 +2,10 @@
  * Where the rows of a catalog and of its registry come from: from the parts that somebody has asked for, or from mirrors
  * of everything. The mirrors serve whole catalogs, and stores that serve no parts, such as etcd.
  */
-import { type Client, type KeyValue, Mirror, type MirrorUpdate } from "@quorate/client";
+import { type Client, EtcdError, type KeyValue, Mirror, type MirrorUpdate } from "@quorate/client";
 import { catalogParts, PartFollower, PartTable } from "@quorate/client/internal";
 import { deferred, LinkedSignal, messageOf, onAbort, sleep, within } from "@quorate/platform";
+import { FailureLog } from "@quorate/platform/internal";
 import { CatalogError, MissingPartError } from "./errors.ts";
 import type { ForeignRow } from "./foreign-rows.ts";
 import type { Row } from "./rows.ts";
@@ -77,15 +78,21 @@ export class CatalogSource {
       new PartTable(registry.prefix, registry.parse, registry.onUpdate),
     ] as const;
     [this.rows, this.registryRows] = [tables[0].rows, tables[1].rows];
+    const failures = new FailureLog((reason) => this.#warn(own.prefix, reason));
     const follower = new PartFollower(client, prefix, tables, {
       onComplete: (parts) => this.#complete(parts),
+      onResumed: () => failures.succeeded(),
       onUnsupported: () => {
         client.runtime.logger?.info(
           "the store serves no parts of the catalog; following all of it",
         );
         this.#mirror().start();
       },
-      onError: (error) => this.#warn(own.prefix, error),
+      onError: (error) => {
+        const isTransient = error instanceof EtcdError && error.isTransient;
+        // Each member would give another reason every few seconds, and the loss of one member is no news.
+        if (!isTransient || (failures.reason === undefined && this.#isAway)) failures.failed(error);
+      },
     });
     [this.#follower, this.#feeds] = [follower, [follower]];
     this.#start = () => {

@@ -22,6 +22,8 @@ import type { PartTable } from "./part-table.ts";
 export interface PartListener {
   /** The tables have all rows of these parts now. */
   onComplete(parts: readonly string[]): void;
+  /** A new stream has caught up. */
+  onResumed(): void;
   /** The store does not serve parts, and the follower has ended. */
   onUnsupported(): void;
   /** A stream has failed, and will be opened again. */
@@ -189,6 +191,7 @@ export class PartFollower {
     // A restore may have left these parts as they are, but its revisions will come again.
     const hasGoneBack = (header?.revision ?? this.revision) < this.revision;
     this.#apply(responses, isReset || hasGoneBack);
+    this.#listener.onResumed();
   }
 
   #apply(responses: readonly Received[], isReload: boolean): void {
