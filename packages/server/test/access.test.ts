@@ -364,3 +364,11 @@ test("a token lasts while it is used, and ends with its user", () => {
   assert.equal(tokens.userOf(used), undefined);
   assert.equal(tokens.userOf("forged"), undefined);
 });
+
+test("only the random password of a token's user has a hash of the least cost", async () => {
+  const passwords = new Passwords(new SeededRandom(1n), 5);
+  const [random, user] = ["0a".repeat(32), "token:/quorate/acl/id"];
+  assert.match(await passwords.hash(random, user), /^\$2.\$04\$/);
+  assert.match(await passwords.hash(random, "ann"), /^\$2.\$05\$/);
+  assert.match(await passwords.hash("chosen", user), /^\$2.\$05\$/);
+});

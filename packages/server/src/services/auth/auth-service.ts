@@ -53,7 +53,8 @@ export function authMethods(context: ServiceContext): readonly RpcMethod[] {
       if (name === "") throw new ServiceError("user-empty");
       checkLength(name);
       const { passwords } = context.access;
-      const hashedPassword = options?.noPassword === true ? "" : await passwords.hash(password);
+      const hashedPassword =
+        options?.noPassword === true ? "" : await passwords.hash(password, name);
       return { method: "userAdd", request: { name, password: "", options, hashedPassword } };
     }),
     changing(context, auth.userChangePassword, async (request) => {
@@ -125,9 +126,13 @@ async function whenUsersAreSupported(context: ServiceContext): Promise<void> {
 /** bcrypt's hash, which a client may also have made itself. Without either nobody can sign in. */
 async function newHash(
   { access }: ServiceContext,
-  { password, hashedPassword }: { readonly password: string; readonly hashedPassword: string },
+  {
+    name,
+    password,
+    hashedPassword,
+  }: { readonly name: string; readonly password: string; readonly hashedPassword: string },
 ): Promise<string> {
-  if (password !== "") return await access.passwords.hash(password);
+  if (password !== "") return await access.passwords.hash(password, name);
   const hash = Buffer.from(hashedPassword, "base64");
   if (hash.toString("base64") !== hashedPassword) throw new ServiceError("no-password-user");
   return hash.toString("utf8");

@@ -9,6 +9,8 @@ import { ServiceError } from "../status.ts";
 
 /** bcrypt would ignore the rest. */
 const maxPasswordBytes = 72;
+/** The least that bcrypt allows: about a millisecond. */
+const minCost = 4;
 const maxRunning = 2;
 const maxWaiting = 10_000;
 const maxRemembered = 10_000;
@@ -31,12 +33,18 @@ export class Passwords {
     for (const at of [0, 8]) this.#key.writeBigUInt64BE(random.nextBigUint64(), at);
   }
 
-  /** @throws ServiceError if the password cannot be used. */
-  async hash(password: string): Promise<string> {
+  /**
+   * The user of one of Consul's tokens has 256 bits as its password, which no cost makes harder to
+   * guess, and thousands of them sign in after a restart. So its hash has the least cost.
+   *
+   * @throws ServiceError if the password cannot be used.
+   */
+  async hash(password: string, user: string = ""): Promise<string> {
     if (Buffer.byteLength(password) > maxPasswordBytes) throw new ServiceError("password-too-long");
     if (password.includes("\0")) throw new ServiceError("invalid-auth-management");
     const bcrypt = await import("@node-rs/bcrypt");
-    return await this.#run(() => bcrypt.hash(password, this.#cost));
+    const isOfToken = user.startsWith("token:") && /^[\da-f]{64}$/.test(password);
+    return await this.#run(() => bcrypt.hash(password, isOfToken ? minCost : this.#cost));
   }
 
   /**
