@@ -193,7 +193,9 @@ test("an agent with the least rights serves keys with those of the token, also o
     Rules: 'key "shop/secret/a" { policy = "read" }',
   });
   assert.equal(await shop.json("GET kv/shop/secret/a?raw"), 1);
-  const { perm } = await root.auth.roleGet({ role: name });
+  const { roles } = await root.auth.userGet({ name });
+  assert.equal(roles.length, 1);
+  const { perm } = await root.auth.roleGet({ role: roles[0] ?? "" });
   assert.deepEqual(
     perm.map(({ key, permType }) => [Buffer.from(key).toString(), permType]),
     [["/quorate/consul/kv/shop/secret/a", 0]],

@@ -61,7 +61,9 @@ test("only root changes users and tokens or gets a backup, also where the store 
     assert.equal((await ask("ann", path, body)).status, 403, path);
 
   const { id } = await read<{ id: string }>("tokens", token);
-  const { perm } = await root.auth.roleGet({ role: `token:/quorate/acl/${id}` });
+  const { roles } = await root.auth.userGet({ name: `token:/quorate/acl/${id}` });
+  assert.equal(roles.length, 1);
+  const { perm } = await root.auth.roleGet({ role: roles[0] ?? "" });
   assert.deepEqual(
     perm.map((each) => Buffer.from(each.key).toString()),
     ["/quorate/consul/kv/shop/"],

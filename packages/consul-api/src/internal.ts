@@ -1,6 +1,14 @@
 // For other packages and for tests. These names may change or go in any release.
 export { finds, findsOn } from "./acl/caller.ts";
-export { policyBody, roleBody, tokenBody, type LinksBody } from "./acl/acl-bodies.ts";
+export {
+  hiddenSecret,
+  policyBody,
+  policyShape,
+  roleBody,
+  tokenBody,
+  tokenShape,
+  type LinksBody,
+} from "./acl/acl-bodies.ts";
 export { planNewToken, planPolicy, planTokenUpdate } from "./acl/acl-plans.ts";
 export { AclRows } from "./acl/acl-rows.ts";
 export { AclWriter, type Change as AclChange } from "./acl/acl-writer.ts";

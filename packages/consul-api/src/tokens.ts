@@ -2,8 +2,8 @@
  * Finds the caller of each request. A token is the secret of one of Consul's tokens, or `name:password`
  * of a user of the store.
  *
- * Reads come from the agent's memory, so the store cannot check them. The agent follows the rows of
- * Consul's tokens. It reads a user's roles with that user's credentials, and keeps them until users or
+ * Reads come from the agent's memory, so the store cannot check them. The agent follows the rows of the
+ * tokens that it has been sent. It reads a user's roles with that user's credentials, and keeps them until users or
  * roles change. While the store is away, what is known holds, as with Consul's `extend-cache`. If the
  * store responds but refuses the agent, that would never end by itself, and so everybody is refused.
  */
@@ -18,6 +18,7 @@ import { AclRows } from "./acl/acl-rows.ts";
 import { Authorizer, checksOfRules, type DefaultPolicy } from "./acl/authorizer.ts";
 import type { Caller } from "./acl/caller.ts";
 import { CallerStores } from "./acl/caller-stores.ts";
+import { NotHeld } from "./acl/held-rows.ts";
 import {
   anonymousId,
   anonymousSecret,
@@ -58,6 +59,8 @@ interface Known {
 }
 
 const pollMillis = 2_000;
+/** The time between two questions to the store, if a watch brings all that matters. */
+const restMillis = 30_000;
 const maxCallers = 10_000;
 
 /** The callers of one agent. */
@@ -87,6 +90,8 @@ export class Tokens {
   #isFollowing = false;
   #problem: string | undefined;
   #lastIdentity = 1;
+  /** When the rows are next compared with the store's; monotonic. */
+  #dueMillis = 0;
 
   constructor(client: Client, layout: Layout, options: TokenOptions = {}) {
     const unnamed = { user: "", token: "", store: client };
@@ -104,7 +109,9 @@ export class Tokens {
     this.#options = options;
     this.#stores = new CallerStores(client);
     this.#isOpen = options.mayHaveUsers === false && options.defaultPolicy === undefined;
-    this.rows = new AclRows(client, layout.aclRoot, options.datacenter ?? "dc1");
+    this.rows = new AclRows(client, layout.aclRoot, options.datacenter ?? "dc1", {
+      isPartial: true,
+    });
     this.access = {
       name: "token",
       // Hot: while nothing is enforced, nothing is looked at.
@@ -118,7 +125,14 @@ export class Tokens {
   get anonymous(): Caller {
     if (this.#isOpen) return this.#everybody;
     if (!this.#hasStarted || this.#problem !== undefined) return this.#nobody;
-    return this.#find(this.#defaultToken || anonymousSecret) ?? this.#defaultUser ?? this.#nobody;
+    const secret = this.#defaultToken || anonymousSecret;
+    try {
+      return this.#find(secret) ?? this.#defaultUser ?? this.#nobody;
+    } catch (error) {
+      if (!(error instanceof NotHeld)) throw error;
+      // The token has a new policy, which is on its way.
+      return this.#known.get(secret)?.caller ?? this.#defaultUser ?? this.#nobody;
+    }
   }
 
   /** Why every caller is refused; undefined if all is well. */
@@ -137,11 +151,18 @@ export class Tokens {
     return this.#options.defaultPolicy ?? (this.hasUsers && shared === "allow" ? "deny" : shared);
   }
 
-  /** Resolves when it knows the tokens and whether the store has users; follows both until the signal aborts. */
+  /** Resolves when it knows the default token and whether the store has users; follows both until the signal aborts. */
   async start(signal: AbortSignal): Promise<void> {
     const { timers } = this.#client.runtime;
     onAbort(signal, () => this.rows.mirror.close());
-    this.rows.start(() => this.#hasStarted && this.#setOpen());
+    this.rows.start(
+      () => {
+        if (!this.#hasStarted) return;
+        this.#setOpen();
+        this.#fetch(this.#defaultToken || anonymousSecret).catch(() => undefined);
+      },
+      () => (this.#dueMillis = 0),
+    );
     while (!(await this.#poll(signal)) && (await sleep(timers, pollMillis / 4, signal)));
     void (async () => {
       while (await sleep(timers, pollMillis, signal)) await this.#poll(signal);
@@ -156,7 +177,7 @@ export class Tokens {
     this.#revision = revision;
     // Whatever else fails, users close the agent.
     if (this.hasUsers) this.#isOpen = false;
-    if (!this.hasUsers && this.#isFollowing && this.#isOpen) return;
+    if (this.#isFollowing && this.#isOpen && !this.#isDue) return;
     try {
       await this.rows.sync();
       this.#isFollowing = true;
@@ -176,20 +197,23 @@ export class Tokens {
     if (!this.#hasStarted)
       throw new HttpError(503, "No cluster leader: this agent has not reached the store yet");
     const token = given || this.#defaultToken || anonymousSecret;
-    const known = this.#users.get(token) ?? this.#find(token);
-    if (known !== undefined) return await known;
+    const known = await (this.#users.get(token) ?? this.#fetch(token));
+    if (known !== undefined) return known;
     if (token === anonymousSecret) return this.#nobody;
+    // Another agent may have made the token a moment ago, or somebody the first users.
+    if (!this.hasUsers) await this.refresh();
     const [, user, password = ""] = /^([^:]+):(.*)$/s.exec(token) ?? [];
     if (user !== undefined && this.hasUsers) {
+      const present = this.#users.get(token);
+      if (present !== undefined) return await present;
       if (this.#users.size >= maxCallers) this.#users.clear();
       const caller = this.#signIn(token, { user, password });
       this.#users.set(token, caller);
       caller.catch(() => this.#users.delete(token));
       return await caller;
     }
-    // Another agent may have made it a moment ago.
-    if (this.#isFollowing) await this.rows.sync();
-    const found = this.#find(token);
+    if (this.#isFollowing && this.hasUsers) await this.rows.sync();
+    const found = await this.#fetch(token);
     if (found !== undefined) return found;
     throw new HttpError(
       403,
@@ -199,14 +223,31 @@ export class Tokens {
     );
   }
 
+  get #isDue(): boolean {
+    return this.#client.runtime.clock.monotonicMillis() >= this.#dueMillis;
+  }
+
   /** @returns Whether the store has responded. */
   async #poll(signal: AbortSignal): Promise<boolean> {
-    const { logger } = this.#client.runtime;
+    const { logger, clock } = this.#client.runtime;
     this.#stores.closeIdle();
+    const { defaultToken: given = "" } = this.#options;
+    const defaultToken = typeof given === "string" ? given : given();
+    const isDue = this.#isDue || defaultToken !== this.#defaultToken;
+    // No watch tells of users. They matter to callers that are users, and if they would close the agent.
+    const needsUsers = this.hasUsers ? this.#users.size > 0 : this.defaultPolicy !== "deny";
     try {
-      await this.refresh(signal);
+      if (isDue || needsUsers) await this.refresh(signal);
       await this.#shareDefaultPolicy();
+      if (isDue) {
+        this.#dueMillis = clock.monotonicMillis() + restMillis;
+        this.rows.mirror.forgetUnused();
+      }
+      // This also keeps their rows, which an outage must find complete.
+      const secrets = [defaultToken || anonymousSecret, ...this.#known.keys()];
+      await Promise.all(secrets.map((secret) => this.#fetch(secret)));
     } catch (error) {
+      this.#dueMillis = 0;
       // An open store that refuses a certificate has no permissions that could go stale.
       if (signal.aborted || !isRefusal(error) || (this.#isOpen && !isLoginError(error)))
         return false;
@@ -222,9 +263,9 @@ export class Tokens {
     }
     if (this.#problem !== undefined) logger?.info("tokens can be checked again");
     this.#problem = undefined;
-    const { defaultToken = "" } = this.#options;
-    this.#defaultToken = typeof defaultToken === "string" ? defaultToken : defaultToken();
+    this.#defaultToken = defaultToken;
     this.#setOpen();
+    if (!isDue && !needsUsers) return true;
     const caller = await this.callerOf("").catch((error: unknown) => {
       if (!(error instanceof HttpError)) return this.#defaultUser;
       this.#warnings.failed(
@@ -259,7 +300,11 @@ export class Tokens {
       );
   }
 
-  /** The caller of one of Consul's tokens. It stays the same object while its permissions do. */
+  #fetch(secret: string): Promise<Caller | undefined> {
+    return this.rows.read(() => this.#find(secret));
+  }
+
+  /** The caller of one of Consul's tokens. It stays the same object while its permissions do. @throws NotHeld */
   #find(secret: string): Caller | undefined {
     const { rows, defaultPolicy } = this;
     if (!this.#isFollowing) return undefined;
@@ -271,6 +316,7 @@ export class Tokens {
     this.#known.delete(secret);
     const token = rows.tokenOf(secret);
     if (token === undefined) return undefined;
+    if (known !== undefined) this.#known.set(secret, known);
     const { roles, policies } = rows.sourcesOf(token);
     const sources = [
       defaultPolicy,
@@ -278,8 +324,9 @@ export class Tokens {
       ...[token, ...roles, ...policies].map((each) => `${each.id} ${each.modRevision}`),
     ].join();
     const caller = known?.sources === sources ? known.caller : this.#callerOfToken(token, secret);
-    if (this.#known.size >= maxCallers) this.#known.clear();
     this.#known.set(secret, { caller, token, sources, generation });
+    const [oldest = ""] = this.#known.keys();
+    if (this.#known.size > maxCallers) this.#known.delete(oldest);
     return caller;
   }
 
@@ -310,7 +357,12 @@ export class Tokens {
   }
 
   #caller(fields: Omit<Caller, "identity" | "store">, login: AuthOptions): Caller {
-    const storeOf = (): Client => (this.hasUsers ? this.#stores.get(login) : this.#client);
+    const storeOf = (): Client => {
+      if (this.hasUsers) return this.#stores.get(login);
+      // An agent that needs a caller's rights may have lost its own to the first users.
+      this.#dueMillis = 0;
+      return this.#client;
+    };
     return {
       ...fields,
       identity: ++this.#lastIdentity,

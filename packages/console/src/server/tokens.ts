@@ -65,7 +65,7 @@ export function tokenRoutes({ get, post }: Endpoints): readonly Route[] {
       const store = renewing ?? visitor.client;
       const isNewToken = body.action === "put-token" && body.id === "";
       const [id, secret] = [body.id || randomUUID(), isNewToken ? randomUUID() : undefined];
-      await withRows(store, (rows) =>
+      await withRows(store, { isPartial: true }, (rows) =>
         new AclWriter(rows, defaultKvRoot).change({ store, user: "" }, () => {
           checkAllowed(rows, body);
           return plan(rows, body, id, secret);
@@ -81,7 +81,7 @@ async function list(visitor: Visitor, query: Query): Promise<TokensPage> {
     throw new HttpError(403, `To see tokens, a user needs the permission to read ${aclRoot}`);
   const mayChange = (await userOf(visitor))?.roles.includes("root") ?? true;
   const isWanted = searchOf(query);
-  return await withRows(visitor.client, (rows) => {
+  return await withRows(visitor.client, { isPartial: false }, (rows) => {
     const found = [...rows.all("tokens").values()]
       .filter((token) => !rows.hasExpired(token) && isWanted(token.id, token.description))
       .sort((one, other) => other.createdMillis - one.createdMillis);
@@ -112,9 +112,10 @@ async function list(visitor: Visitor, query: Query): Promise<TokensPage> {
 
 async function withRows<Result>(
   client: Client,
+  options: { readonly isPartial: boolean },
   use: (rows: AclRows) => Result | Promise<Result>,
 ): Promise<Result> {
-  const rows = new AclRows(client, aclRoot, "");
+  const rows = new AclRows(client, aclRoot, "", options);
   using _following = rows.mirror;
   rows.start();
   await rows.sync();
@@ -129,7 +130,7 @@ function checkAllowed(rows: AclRows, { action, id, modRevision }: TokenChange): 
   const local = [...rows.all("policies").values()].find(
     ({ datacenters }) => datacenters.length > 0,
   );
-  if (local !== undefined && (action !== "delete-token" || rows.pending.size > 0))
+  if (local !== undefined && action !== "delete-token")
     throw new HttpError(
       409,
       `The policy "${local.name}" applies only in some datacenters, and the console does not know ` +

@@ -25,17 +25,23 @@ export function planRole(rows: AclRows, id: string, body: RoleBody): Change {
   return { kind: "roles", id, record: { id, name, description, ...resolveLinks(rows, body) } };
 }
 
-/** A new token. @param body - With its id and its secret. */
+/** Refuses a chosen secret that is an accessor id. To fetch that one row would name the secret to the store. */
+export function checkChosenSecret(rows: AclRows, secret: string): void {
+  if (secret !== "" && rows.all("tokens").has(secret))
+    throw new HttpError(400, "Invalid Token: SecretID is already in use");
+}
+
+/** A new token. @param body - With its id and its secret: random, or see {@link checkChosenSecret}. */
 export function planNewToken(rows: AclRows, body: TokenBody): Change {
   const { id, secret, ttlMillis, description, isLocal } = body;
   for (const [field, value] of Object.entries({ AccessorID: id, SecretID: secret })) {
     if (!/^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i.test(value))
       throw new HttpError(400, `Invalid Token: ${field} is not a valid UUID`);
-    if (value.startsWith("00000000-0000-0000-0000-0000000000") || rows.all("tokens").has(value))
+    if (value.startsWith("00000000-0000-0000-0000-0000000000"))
       throw new HttpError(400, `Invalid Token: ${field} is already in use`);
   }
   // Accessor ids are shown to others.
-  if (id === secret || rows.tokenOf(id) !== undefined)
+  if (id === secret || rows.stored("tokens", id) !== undefined || rows.tokenOf(id) !== undefined)
     throw new HttpError(400, "Invalid Token: AccessorID is already in use");
   if (ttlMillis > 0 && body.expiresMillis !== undefined)
     throw new HttpError(400, "Token Expiration TTL and Expiration Time cannot both be set");

@@ -3,20 +3,24 @@
  *
  * ```text
  * <root>policies/<id>, roles/<id>, tokens/<accessor id>    JSON, see records.ts
- * <root>version                 empty; every change writes it, on the condition that no other has
+ * <root>secrets/<hash>          the accessor id of the token with that secret
+ * <root>expiries/<time>/<id>    empty: that token expires
+ * <root>grants/<hash>           JSON: a set of policies and roles that has a role in the store
+ * <root>version                 every change writes it; `indexed`, or empty if a writer of 0.2.0 did
  * <root>pending/<kind>/<id>     empty: users of the store may not have this change yet
  * <root>bootstrapped            empty: there has been a token
  * <root>default-policy          allow or deny, for agents without the flag
  * ```
  */
-import { type Client, type KeyValue, Mirror, type MirrorChange } from "@quorate/client";
-import { HttpError } from "@quorate/http";
-import { Deadline } from "@quorate/platform";
+import type { Client, KeyValue } from "@quorate/client";
 import type { DefaultPolicy } from "./authorizer.ts";
+import { HeldRows, type RowChange } from "./held-rows.ts";
 import {
   anonymousId,
   builtinAnonymous,
   builtinPolicies,
+  type Grant,
+  grantSchema,
   hashOfSecret,
   type Kind,
   type Links,
@@ -32,15 +36,21 @@ import { parseRules, type Rule, rulesForAll } from "./rules.ts";
 /** The default prefix of the rows. Whoever may write below it can make any token. */
 export const defaultAclRoot = "/quorate/acl/";
 
-/** A copy of the rows that follows the store. Look-ups are O(1). */
+/** The value of the row `version` if every token has its rows below `secrets/` and `expiries/`. */
+export const indexedVersion = "indexed";
+
+/**
+ * A copy of the rows that follows the store. Look-ups are O(1). In a partial copy they throw `NotHeld`
+ * for what has not been fetched, so they belong in {@link AclRows.read}.
+ */
 export class AclRows {
   readonly client: Client;
   readonly root: string;
   /** Policies and identities of other datacenters do not count. */
   readonly datacenter: string;
-  readonly mirror: Mirror<KeyValue>;
-  /** `<kind>/<id>` of the rows below `pending/`. */
-  readonly pending: Set<string> = new Set();
+  readonly mirror: HeldRows;
+  readonly #pending = new Set<string>();
+  readonly #grants = new Map<string, Grant>();
   readonly #records: { readonly [Each in Kind]: Map<string, Stored<Records[Each]>> } = {
     policies: new Map(),
     roles: new Map(),
@@ -51,11 +61,16 @@ export class AclRows {
   readonly #rules = new WeakMap<Policy, readonly Rule[]>();
   #generation = 0;
 
-  constructor(client: Client, root: string, datacenter: string) {
+  constructor(
+    client: Client,
+    root: string,
+    datacenter: string,
+    { isPartial }: { readonly isPartial: boolean } = { isPartial: false },
+  ) {
     this.client = client;
     this.root = root;
     this.datacenter = datacenter;
-    this.mirror = new Mirror(client, { prefix: root }, { parse: (kv) => kv });
+    this.mirror = new HeldRows(client, root, isPartial ? ["bootstrapped", "default-policy"] : [""]);
     for (const policy of builtinPolicies) this.#set("policies", policy.id, policy);
     this.#set("tokens", anonymousId, builtinAnonymous);
   }
@@ -67,58 +82,84 @@ export class AclRows {
 
   /** The revision of the last change by a writer; 0 if there was none. */
   get version(): number {
-    return this.mirror.rows.get(`${this.root}version`)?.modRevision ?? 0;
+    return this.mirror.version;
+  }
+
+  /** False if a writer of 0.2.0 has made the last change. */
+  get isIndexed(): boolean {
+    return this.mirror.get("version")?.text() === indexedVersion;
   }
 
   get isBootstrapped(): boolean {
-    return this.mirror.rows.has(`${this.root}bootstrapped`);
+    return this.mirror.get("bootstrapped") !== undefined;
+  }
+
+  /** The names of the rows below `pending/`. */
+  get pending(): ReadonlySet<string> {
+    this.mirror.require("pending/");
+    return this.#pending;
+  }
+
+  /** The rows below `grants/`, by their hash. */
+  get grants(): ReadonlyMap<string, Grant> {
+    this.mirror.require("grants/");
+    return this.#grants;
   }
 
   /** The default policy that agents share; undefined unless an agent has been started with one. */
   get defaultPolicy(): DefaultPolicy | undefined {
-    const row = this.mirror.rows.get(`${this.root}default-policy`);
+    const row = this.mirror.get("default-policy");
     return row && (row.text() === "allow" ? "allow" : "deny");
   }
 
   /** Follows the store until the mirror is closed. */
-  start(onUpdate: () => void = () => undefined): void {
+  start(onUpdate = (): void => undefined, onError = (): void => undefined): void {
     this.mirror.start({
-      onUpdate: ({ changes }) => {
+      onChanges: (changes) => {
         for (const change of changes) this.#apply(change);
         this.#generation += 1;
         onUpdate();
       },
+      onError,
     });
   }
 
-  /**
-   * Waits until the rows hold every change that a writer has made so far.
-   *
-   * @param revision - Of a change that has not written the row `version`.
-   * @throws Errors of the store; HttpError 503 if it responds, but the rows do not follow it.
-   */
-  async sync(revision: number = 1): Promise<void> {
-    const { runtime, responseMillis } = this.client;
-    const row = await this.client.get(`${this.root}version`);
-    using deadline = new Deadline(runtime.timers, 5_000 + 4 * responseMillis);
-    if (!(await this.mirror.waitFor(Math.max(row?.modRevision ?? 1, revision), deadline.signal)))
-      throw new HttpError(503, "The copy of the tokens does not follow the store");
+  /** Waits until the rows hold every change so far: {@link HeldRows.sync}. */
+  sync(revision?: number): Promise<void> {
+    return this.mirror.sync(revision);
+  }
+
+  /** Evaluates with the rows that it turns out to need: {@link HeldRows.read}. */
+  read<Result>(evaluate: () => Result): Promise<Result> {
+    return this.mirror.read(evaluate);
   }
 
   /** All records of a kind by id, including tokens that have expired. */
   all<Each extends Kind>(kind: Each): ReadonlyMap<string, Stored<Records[Each]>> {
+    this.mirror.require(`${kind}/`);
     return this.#records[kind];
+  }
+
+  /** A record, also a token that has expired. */
+  stored<Each extends Kind>(kind: Each, id: string): Stored<Records[Each]> | undefined {
+    if (id !== "") this.mirror.require(`${kind}/${id}`);
+    return this.#records[kind].get(id);
   }
 
   /** Undefined also for a token that has expired. */
   get<Each extends Kind>(kind: Each, id: string): Stored<Records[Each]> | undefined {
-    const record = this.#records[kind].get(id);
+    const record = this.stored(kind, id);
     return record && !this.hasExpired(record) ? record : undefined;
   }
 
   /** The id of what has a name, in any case. The name of a token is the hash of its secret. */
   idOf(kind: Kind, name: string): string | undefined {
-    return this.#ids.get(`${kind}/${name.toLowerCase()}`);
+    const key = `${kind}/${name.toLowerCase()}`;
+    // The index only says which row to fetch. The hash in that row decides.
+    if (kind !== "tokens" || (!this.#ids.has(key) && !this.isIndexed)) this.all(kind);
+    else if (!this.#ids.has(key))
+      this.stored(kind, this.mirror.get(`secrets/${name}`)?.text() ?? "");
+    return this.#ids.get(key);
   }
 
   /** Undefined also if it has expired. */
@@ -132,7 +173,7 @@ export class AclRows {
   }
 
   /** The roles of a token, and its policies with those of its roles. */
-  sourcesOf(token: Token): {
+  sourcesOf(token: Grant): {
     readonly roles: readonly Stored<Role>[];
     readonly policies: readonly Stored<Policy>[];
   } {
@@ -142,7 +183,7 @@ export class AclRows {
   }
 
   /** All rules that count for a token in this datacenter. */
-  rulesOf(token: Token): readonly Rule[] {
+  rulesOf(token: Grant & Partial<Links>): readonly Rule[] {
     const { roles, policies } = this.sourcesOf(token);
     return [
       ...policies.flatMap((policy) => this.rulesOfPolicy(policy)),
@@ -163,7 +204,7 @@ export class AclRows {
     return rules;
   }
 
-  #rulesOfIdentities({ services, nodes }: Links): readonly Rule[] {
+  #rulesOfIdentities({ services = [], nodes = [] }: Partial<Links>): readonly Rule[] {
     const write = (resource: string, name: string): Rule => ({
       resource,
       name,
@@ -195,13 +236,24 @@ export class AclRows {
     return datacenters.length === 0 || datacenters.includes(this.datacenter);
   }
 
-  #apply({ key, row }: MirrorChange<KeyValue>): void {
-    const [, kind, id = ""] = /^(\w+)\/(.*)$/s.exec(key.slice(this.root.length)) ?? [];
-    if (kind === "pending") this.pending[row === undefined ? "delete" : "add"](id);
+  #apply({ name, row }: RowChange): void {
+    const [, kind, id = ""] = /^(\w+)\/(.*)$/s.exec(name) ?? [];
+    if (kind === "pending") this.#pending[row === undefined ? "delete" : "add"](id);
+    if (kind === "grants") this.#setGrant(id, row);
     if (kind !== "policies" && kind !== "roles" && kind !== "tokens") return;
     if (kind === "policies" && builtinPolicies.some((each) => each.id === id)) return;
     const builtin = kind === "tokens" && id === anonymousId ? builtinAnonymous : undefined;
     this.#set(kind, id, (row && this.#parse(kind, id, row)) ?? builtin);
+  }
+
+  /** One that is invalid counts as missing, and the next writer that needs it writes it again. */
+  #setGrant(hash: string, row: KeyValue | undefined): void {
+    this.#grants.delete(hash);
+    try {
+      if (row !== undefined) this.#grants.set(hash, grantSchema.parse(JSON.parse(row.text())));
+    } catch {
+      this.client.runtime.logger?.warn("a row of the ACLs is invalid", { key: row?.keyText() });
+    }
   }
 
   #parse(kind: Kind, id: string, row: KeyValue): Stored<Records[Kind]> | undefined {

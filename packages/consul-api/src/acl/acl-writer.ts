@@ -4,24 +4,44 @@
  * The rows are the truth, and agents decide by them alone. The tokens' users in the store cannot change
  * in the same transaction, so a change leaves a `pending` row until they have followed. If a writer
  * stops halfway, the next change by anybody finishes its work.
+ *
+ * ```text
+ * pending/grants/<id>                  the roles of the grants with that policy or role
+ * pending/policies/<id>, roles/<id>    those, and the user of each token that has it
+ * pending/tokens/<id>                  the user of that token
+ * pending/all                          all roles and users: a writer of 0.2.0 has been at work
+ * ```
  */
 import { randomBytes } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import { type Client, compare, op, type Operation } from "@quorate/client";
 import { HttpError } from "@quorate/http";
 import { codeOf, sleep } from "@quorate/platform";
-import type { AclRows } from "./acl-rows.ts";
+import { type AclRows, indexedVersion } from "./acl-rows.ts";
 import {
   anonymousId,
   anonymousSecret,
   builtinPolicies,
+  type Grant,
   hashOfSecret,
   type Policy,
   type Role,
   schemas,
   type Token,
 } from "./records.ts";
-import { addUser, alignUser, loginOf, userNameOf } from "./token-users.ts";
+import type { Rule } from "./rules.ts";
+import {
+  addUser,
+  alignRole,
+  alignUser,
+  authorizerOf,
+  grantOf,
+  hashOfGrant,
+  isOfHost,
+  loginOf,
+  permissionsOf,
+  userNameOf,
+} from "./token-users.ts";
 
 /** A token without what the writer derives from its secret. */
 export type TokenDraft = Omit<Token, "secretHash" | "salt">;
@@ -41,17 +61,17 @@ export interface Actor {
 
 const maxWaiting = 1_000;
 const maxAttempts = 20;
-const purgeMillis = 60_000;
 /** Expired tokens that one change removes. */
-const maxPurged = 50;
+const maxPurged = 20;
+/** Rows in one transaction. */
+const maxRows = 100;
 
-/** Makes one change at a time. */
+/** Makes one change at a time, and revocations at once. */
 export class AclWriter {
   readonly #rows: AclRows;
   readonly #kvRoot: string;
   #last: Promise<unknown> = Promise.resolve();
   #waiting = 0;
-  #nextPurgeMillis = 0;
 
   /** @param kvRoot - The prefix of `kv/`, `delays/` and `sessions/`. */
   constructor(rows: AclRows, kvRoot: string) {
@@ -62,7 +82,7 @@ export class AclWriter {
   /**
    * Makes a change, and resolves when the rows in memory and the users of the store have it.
    *
-   * @param plan - Called with current rows, and again if another writer came between.
+   * @param plan - Called with current rows, and again if one was missing or another writer came between.
    * @throws HttpError 400 for a change that is not allowed; errors of the store.
    */
   async change(actor: Actor, plan: () => Change): Promise<void> {
@@ -72,6 +92,37 @@ export class AclWriter {
     const made = this.#last.then(() => this.#change(actor, plan));
     this.#last = made.catch(() => undefined).then(() => (this.#waiting -= 1));
     await made;
+  }
+
+  /**
+   * Deletes a token and its user. It waits for no other change, and no other writer can make it try again.
+   *
+   * @throws HttpError 400 for the anonymous token; errors of the store.
+   */
+  async revoke(actor: Actor, id: string): Promise<void> {
+    const rows = this.#rows;
+    const problem = this.problemOf({ kind: "tokens", id });
+    if (problem !== undefined) throw new HttpError(400, problem);
+    const token = await rows.read(() => rows.stored("tokens", id));
+    if (token === undefined) return;
+    const key = `${rows.root}tokens/${id}`;
+    const { revision, succeeded } = await actor.store
+      .txn()
+      .if(compare.createRevision(key, "==", token.createRevision))
+      .then(
+        op.put(`${rows.root}version`, "", { ignoreValue: rows.version > 0 }),
+        op.put(`${rows.root}pending/tokens/${id}`, ""),
+        ...[key, ...this.#indexOf(token).keys()].map((each) => op.delete(each)),
+      )
+      .commit()
+      .catch(async (error: unknown) => {
+        if (codeOf(error) !== "no-space") throw error;
+        // A leaked token must go even from a full store, which takes no `pending` row.
+        const deletion = await actor.store.delete(key);
+        return { revision: deletion.revision, succeeded: deletion.deleted > 0 };
+      });
+    await rows.sync(succeeded ? revision : 1);
+    await this.#settle(actor, [`tokens/${id}`]);
   }
 
   /** Why the change is not allowed; undefined if it is. */
@@ -90,7 +141,7 @@ export class AclWriter {
         : `Invalid name: "${change.record.name}" already exists`;
     if (change.secret === undefined) return undefined;
     const hash = hashOfSecret(change.secret);
-    if ((rows.all("tokens").get(id)?.secretHash ?? hash) !== hash)
+    if ((rows.stored("tokens", id)?.secretHash ?? hash) !== hash)
       return "Changing a token's SecretID is not permitted";
     return (rows.idOf("tokens", hash) ?? id) === id
       ? undefined
@@ -100,50 +151,60 @@ export class AclWriter {
   async #change(actor: Actor, plan: () => Change): Promise<void> {
     const rows = this.#rows;
     const { store } = actor;
-    let change: Change | undefined;
-    let isNew = false;
-    await this.#commit(store, () => {
-      change = plan();
+    const allowed = (): Change => {
+      const change = plan();
       const problem = this.problemOf(change);
       if (problem !== undefined) throw new HttpError(400, problem);
-      isNew = !rows.mirror.rows.has(`${rows.root}${change.kind}/${change.id}`);
-      return [...this.#writesOf(change), ...this.#purge(change.id)];
-    }).catch(async (error: unknown) => {
-      const isRevocation = change?.kind === "tokens" && change.record === undefined;
-      if (!isRevocation || codeOf(error) !== "no-space") throw error;
-      // A leaked token must go even from a full store, which takes no `pending` row.
-      const { revision } = await store.delete(`${rows.root}tokens/${change?.id}`);
-      await rows.sync(revision);
+      return change;
+    };
+    await rows.sync();
+    let change = await rows.read(allowed);
+    if (change.kind === "tokens" && change.record === undefined)
+      return await this.revoke(actor, change.id);
+    let isNew = false;
+    let marks: readonly string[] = [];
+    await this.#commit(store, () => {
+      change = allowed();
+      isNew = rows.mirror.get(`${change.kind}/${change.id}`) === undefined;
+      marks = this.#marksOf(change);
+      const pending = marks.map((name) => op.put(`${rows.root}pending/${name}`, ""));
+      return [...this.#writesOf(change), ...pending];
     });
-    const own = change?.kind === "tokens" ? change : undefined;
-    const token = own && rows.get("tokens", own.id);
-    const secret = own?.id === anonymousId ? anonymousSecret : own?.secret;
-    if (token !== undefined && secret !== undefined) {
+    if (change.kind === "tokens") {
+      const { id } = change;
+      const token = await rows.read(() => rows.get("tokens", id));
+      const secret = id === anonymousId ? anonymousSecret : change.secret;
       try {
-        if (isNew || !(await this.#hasUser(store, token.id)))
+        if (token && secret !== undefined && (isNew || !(await this.#hasUser(store, id))))
           await addUser(store, loginOf(rows, token, secret));
       } catch (error) {
         // Nobody could add the user later, without the secret.
-        if (isNew)
-          await this.#commit(store, () => this.#writesOf({ kind: "tokens", id: token.id })).catch(
-            () => undefined,
-          );
+        if (isNew) await this.revoke(actor, id).catch(() => undefined);
         throw error;
       }
     }
-    await this.#settle(actor, own ? [own.id] : []);
+    const all = await rows.read(() => new Set([...marks, ...rows.pending]));
+    await this.#settle(actor, [...all].slice(0, maxRows));
+    await this.#purge(actor).catch((error: unknown) => {
+      // The change may have taken the actor's own rights.
+      if (codeOf(error) !== "permission-denied") throw error;
+    });
   }
 
   async #commit(store: Client, plan: () => readonly Operation<unknown>[]): Promise<void> {
     const rows = this.#rows;
     const { timers, random } = store.runtime;
-    const version = `${rows.root}version`;
+    const key = `${rows.root}version`;
     for (let attempt = 1; attempt <= maxAttempts; attempt += 1) {
       await rows.sync();
+      const { version, isIndexed } = rows;
+      if (!isIndexed) await this.#index(store);
+      const marks = isIndexed ? [] : [op.put(`${rows.root}pending/all`, "")];
+      const writes = await rows.read(plan);
       const { succeeded } = await store
         .txn()
-        .if(compare.modRevision(version, "==", rows.version))
-        .then(op.put(version, ""), ...plan())
+        .if(compare.modRevision(key, "==", version))
+        .then(op.put(key, indexedVersion), ...marks, ...writes)
         .commit();
       if (succeeded) return await rows.sync();
       await sleep(timers, random.nextInt(20 * attempt));
@@ -151,46 +212,86 @@ export class AclWriter {
     throw new HttpError(503, "Other changes of ACLs came between too often; try again");
   }
 
+  /** Adds the rows that 0.2.0 did not write. One that outlives its token does no harm. */
+  async #index(store: Client): Promise<void> {
+    const tokens = await this.#rows.read(() => [...this.#rows.all("tokens").values()]);
+    const index = new Map(tokens.flatMap((token) => [...this.#indexOf(token)]));
+    const puts = Array.from(index, ([key, value]) => op.put(key, value));
+    for (let at = 0; at < puts.length; at += maxRows)
+      await store
+        .txn()
+        .then(...puts.slice(at, at + maxRows))
+        .commit();
+  }
+
+  /** The rows by which a token is found, by their keys. */
+  #indexOf({ id, secretHash, expiresMillis }: Token): ReadonlyMap<string, string> {
+    const index = new Map([[`${this.#rows.root}secrets/${secretHash}`, id]]);
+    if (expiresMillis !== undefined) index.set(`${this.#expiryKey(expiresMillis)}/${id}`, "");
+    return index;
+  }
+
+  #expiryKey(millis: number): string {
+    return `${this.#rows.root}expiries/${String(Math.ceil(millis)).padStart(16, "0")}`;
+  }
+
   #writesOf(change: Change): readonly Operation<unknown>[] {
     const rows = this.#rows;
     const key = `${rows.root}${change.kind}/${change.id}`;
-    const pending = op.put(`${rows.root}pending/${change.kind}/${change.id}`, "");
-    if (change.record === undefined) return [op.delete(key), pending];
-    const put = (record: unknown) =>
-      op.put(key, JSON.stringify(schemas[change.kind].parse(record)));
-    if (change.kind === "roles") return [put(change.record), pending];
-    if (change.kind === "policies") {
-      const [before, after] = [rows.get("policies", change.id), change.record].map((policy) =>
-        (policy ? rows.rulesOfPolicy(policy) : []).filter(
-          ({ resource }) => resource === "key" || resource === "acl",
-        ),
-      );
-      return isDeepStrictEqual(before, after)
-        ? [put(change.record)]
-        : [put(change.record), pending];
-    }
-    const present = rows.all("tokens").get(change.id);
-    const secretHash =
-      change.secret === undefined ? present?.secretHash : hashOfSecret(change.secret);
+    if (change.record === undefined) return [op.delete(key)];
+    if (change.kind !== "tokens")
+      return [op.put(key, JSON.stringify(schemas[change.kind].parse(change.record)))];
+    const present = rows.stored("tokens", change.id);
+    const token = schemas.tokens.parse({
+      ...change.record,
+      secretHash: change.secret === undefined ? present?.secretHash : hashOfSecret(change.secret),
+      salt: present?.salt || randomBytes(16).toString("hex"),
+    });
     return [
-      put({ ...change.record, secretHash, salt: present?.salt || randomBytes(16).toString("hex") }),
-      pending,
+      op.put(key, JSON.stringify(token)),
+      ...Array.from(this.#indexOf(token), ([each, value]) => op.put(each, value)),
       ...(rows.isBootstrapped || change.id === anonymousId
         ? []
         : [op.put(`${rows.root}bootstrapped`, "")]),
     ];
   }
 
-  /** Removes tokens that have expired. It looks at all tokens, so it does that once a minute. */
-  #purge(exceptId: string): readonly Operation<unknown>[] {
+  /** What must follow a change. The users of a policy's or role's tokens change only with their roles. */
+  #marksOf(change: Change): readonly string[] {
     const rows = this.#rows;
-    const nowMillis = rows.client.runtime.clock.monotonicMillis();
-    if (nowMillis < this.#nextPurgeMillis) return [];
-    const expired = [...rows.all("tokens").values()].filter(
-      (token) => rows.hasExpired(token) && token.id !== exceptId,
+    const { kind, id } = change;
+    if (change.kind === "tokens") return [`tokens/${id}`];
+    const [before = [], after = []] =
+      change.kind === "policies"
+        ? [rows.get("policies", id), change.record].map((each) => each && rows.rulesOfPolicy(each))
+        : [rows.get("roles", id), change.record].map(
+            (each) => each && rows.rulesOf({ policies: each.policies, roles: [] }),
+          );
+    const aboutRoot = (rules: readonly Rule[]): readonly Rule[] =>
+      rules.filter(({ resource, level }) => resource === "acl" && level !== "read");
+    // A policy's pending mark does not find the tokens of a role that has lost it since.
+    const hasNewRoles =
+      !isDeepStrictEqual(aboutRoot(before), aboutRoot(after)) ||
+      (kind === "policies"
+        ? isOfHost(before) && !isOfHost(after)
+        : [...rows.pending].some((name) => name.startsWith("policies/")));
+    return [`${hasNewRoles ? kind : "grants"}/${id}`];
+  }
+
+  /** Removes tokens that have expired. */
+  async #purge(actor: Actor): Promise<void> {
+    const rows = this.#rows;
+    const end = this.#expiryKey(rows.client.runtime.clock.wallMillis());
+    const { kvs } = await rows.client.range(
+      { begin: this.#expiryKey(0), end },
+      { limit: maxPurged },
     );
-    if (expired.length <= maxPurged) this.#nextPurgeMillis = nowMillis + purgeMillis;
-    return expired.slice(0, maxPurged).flatMap(({ id }) => this.#writesOf({ kind: "tokens", id }));
+    for (const row of kvs) {
+      const id = row.keyText().slice(end.length + 1);
+      if ((await rows.read(() => rows.get("tokens", id))) === undefined)
+        await this.revoke(actor, id);
+      await actor.store.delete(row.key);
+    }
   }
 
   async #hasUser(store: Client, id: string): Promise<boolean> {
@@ -203,20 +304,25 @@ export class AclWriter {
     }
   }
 
-  /** Aligns the users of the given tokens, and of those that a pending change concerns. */
-  async #settle({ store, user }: Actor, given: readonly string[]): Promise<void> {
+  /** Does the work of these rows below `pending/`, and deletes them. */
+  async #settle({ store, user }: Actor, names: readonly string[]): Promise<void> {
     const rows = this.#rows;
-    const marks = [...rows.pending].slice(0, 2 * maxPurged).map((name) => {
-      const key = `${rows.root}pending/${name}`;
-      return { name, key, revision: rows.mirror.rows.get(key)?.modRevision ?? 0 };
-    });
+    const marks = await rows.read(() =>
+      names.map((name) => ({
+        key: `${rows.root}pending/${name}`,
+        revision: rows.mirror.get(`pending/${name}`)?.modRevision ?? 0,
+      })),
+    );
+    const concerned = await rows.read(() => names.map((name) => this.#concerned(name)));
     // The actor's own token comes last, because it may lose the right to go on.
-    const ids = [
-      ...new Set([...given, ...marks.flatMap(({ name }) => this.#concerned(name))]),
-    ].sort((a, b) => Number(a === user) - Number(b === user));
+    const ids = [...new Set(concerned.flatMap(({ tokens }) => tokens))].sort(
+      (a, b) => Number(a === user) - Number(b === user),
+    );
+    const aligned = new Set<string>();
     try {
-      for (const id of ids) await this.#align(store, id);
-      if (marks.length === 0) return;
+      for (const grant of concerned.flatMap(({ grants }) => grants))
+        await this.#alignGrant(store, grant, aligned);
+      for (const id of ids) await this.#alignToken(store, id, aligned);
       await store
         .txn()
         .if(...marks.map(({ key, revision }) => compare.modRevision(key, "==", revision)))
@@ -227,36 +333,74 @@ export class AclWriter {
     }
   }
 
-  /** Another writer may change the token meanwhile, and must not be overwritten with older rules. */
-  async #align(store: Client, id: string): Promise<void> {
+  /** @param aligned - The hashes of the grants that need no more work. */
+  async #alignGrant(store: Client, grant: Grant, aligned: Set<string>): Promise<void> {
     const rows = this.#rows;
-    const stateOf = (): unknown => {
-      const token = rows.get("tokens", id);
-      return token && [token.createRevision, rows.rulesOf(token)];
-    };
+    const hash = hashOfGrant(grant);
+    if (aligned.has(hash)) return;
+    // The row comes first: whoever changes one of its policies from now on also aligns the role.
+    const row = await rows.read(() => rows.mirror.get(`grants/${hash}`));
+    if (row?.text() !== JSON.stringify(grant))
+      await this.#commit(store, () => [
+        op.put(`${rows.root}grants/${hash}`, JSON.stringify(grant)),
+      ]);
+    await this.#align(
+      () => permissionsOf(authorizerOf(rows, grant), this.#kvRoot),
+      (permissions) => alignRole(store, userNameOf(rows, hash), permissions),
+    );
+    aligned.add(hash);
+  }
+
+  async #alignToken(store: Client, id: string, aligned: Set<string>): Promise<void> {
+    const rows = this.#rows;
+    await this.#align(
+      () => {
+        const token = rows.get("tokens", id);
+        if (token === undefined) return undefined;
+        // Only root may add the users of other tokens.
+        const isRoot = authorizerOf(rows, token).can("write", "acl");
+        return { createRevision: token.createRevision, grant: grantOf(rows, token), isRoot };
+      },
+      async (state) => {
+        const roles = state?.isRoot === true ? ["root"] : [];
+        if (state?.grant !== undefined) {
+          await this.#alignGrant(store, state.grant, aligned);
+          roles.push(userNameOf(rows, hashOfGrant(state.grant)));
+        }
+        await alignUser(store, rows, id, state && roles);
+      },
+    );
+  }
+
+  /** Another writer may change the rows meanwhile, and must not be overwritten with older rules. */
+  async #align<State>(stateOf: () => State, apply: (state: State) => Promise<void>): Promise<void> {
+    const rows = this.#rows;
     for (let attempt = 1; attempt <= maxAttempts; attempt += 1) {
-      const state = stateOf();
-      await alignUser(store, rows, this.#kvRoot, id);
+      const state = await rows.read(stateOf);
+      await apply(state);
       await rows.sync();
-      if (isDeepStrictEqual(state, stateOf())) return;
+      if (isDeepStrictEqual(state, await rows.read(stateOf))) return;
     }
     throw new HttpError(503, "Other changes of ACLs came between too often; try again");
   }
 
-  /** @param name - `<kind>/<id>`. */
-  #concerned(name: string): readonly string[] {
+  /** @param name - Of a row below `pending/`. */
+  #concerned(name: string): {
+    readonly grants: readonly Grant[];
+    readonly tokens: readonly string[];
+  } {
     const rows = this.#rows;
     const [kind, id = ""] = name.split("/");
-    if (kind === "tokens") return [id];
-    const roles = new Set(
-      kind === "roles"
-        ? [id]
-        : [...rows.all("roles").values()].flatMap((role) =>
-            role.policies.includes(id) ? [role.id] : [],
-          ),
-    );
-    return [...rows.all("tokens").values()]
-      .filter((token) => token.policies.includes(id) || token.roles.some((role) => roles.has(role)))
-      .map((token) => token.id);
+    if (kind === "tokens") return { grants: [], tokens: [id] };
+    const roles = rows.all("roles");
+    const hasIt = (links: Grant): boolean =>
+      kind === "all" ||
+      links.policies.includes(id) ||
+      links.roles.some((role) => role === id || roles.get(role)?.policies.includes(id));
+    const tokens = kind === "grants" ? [] : [...rows.all("tokens").values()].filter(hasIt);
+    return {
+      grants: [...rows.grants.values()].filter(hasIt),
+      tokens: tokens.map((each) => each.id),
+    };
   }
 }

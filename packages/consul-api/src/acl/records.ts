@@ -41,6 +41,9 @@ export interface Token extends Links {
   readonly salt: string;
 }
 
+/** The policies and roles from which a token has its rights to keys. */
+export type Grant = Pick<Token, "policies" | "roles">;
+
 /** The records, by the folder of their rows. */
 export interface Records {
   readonly policies: Policy;
@@ -81,6 +84,9 @@ export const schemas: { readonly [Each in Kind]: z.ZodType<Records[Each]> } = {
     salt: z.string(),
   }),
 };
+
+/** What a row below `grants/` must be. */
+export const grantSchema: z.ZodType<Grant> = z.object({ policies: texts, roles: texts });
 
 /** A secret is random, so a fast hash without a salt is safe, and a token can be found by it. */
 export function hashOfSecret(secret: string): string {

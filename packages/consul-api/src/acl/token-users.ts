@@ -4,13 +4,18 @@
  *
  * The password is made from the secret and the salt in the token's row. The holder of a token lacks
  * the salt, and an agent lacks the secret, so neither can sign in alone.
+ *
+ * Roles of the store only add up, whereas a rule of one policy can narrow a rule of another. So a
+ * role stands for a whole set of policies and roles, a grant, and all tokens with that set share it.
  */
-import { createHmac } from "node:crypto";
+import { createHash, createHmac } from "node:crypto";
 import type { AuthOptions, Client } from "@quorate/client";
+import { HttpError } from "@quorate/http";
 import { codeOf } from "@quorate/platform";
 import type { AclRows } from "./acl-rows.ts";
 import { Authorizer } from "./authorizer.ts";
-import type { Token } from "./records.ts";
+import type { Grant, Token } from "./records.ts";
+import type { Rule } from "./rules.ts";
 import { type Span, spanBelow } from "./spans.ts";
 
 interface Permission {
@@ -19,7 +24,7 @@ interface Permission {
   readonly rangeEnd: Uint8Array;
 }
 
-/** The name of a token's user and of its role. No `NAME:PASSWORD` can name it, for the colon. */
+/** The name of a token's user, or of a grant's role. No `NAME:PASSWORD` can name it, for the colon. */
 export function userNameOf(rows: AclRows, id: string): string {
   return `token:${rows.root}${id}`;
 }
@@ -39,52 +44,102 @@ export async function addUser(store: Client, { user: name, password }: AuthOptio
 }
 
 /**
- * Makes the roles of a token's user what the token's rules say, or removes the user if the token is gone.
+ * Whether these are the rules of one host, and give nothing in the store. Grants leave such a policy
+ * out, or a fleet would have a role for each host.
+ */
+export function isOfHost(rules: readonly Rule[]): boolean {
+  return (
+    rules.some(({ resource, isPrefix }) => resource === "node" && !isPrefix) &&
+    !rules.some(({ resource }) => resource === "key")
+  );
+}
+
+/** The grant of a token; undefined if it needs none. */
+export function grantOf(rows: AclRows, token: Token): Grant | undefined {
+  const policies = token.policies.filter((id) => {
+    const policy = rows.get("policies", id);
+    return policy === undefined || !isOfHost(rows.rulesOfPolicy(policy));
+  });
+  if (policies.length + token.roles.length === 0) return undefined;
+  return { policies: policies.toSorted(), roles: token.roles.toSorted() };
+}
+
+/** Names a grant. It is as long as an accessor id, and cannot be one. */
+export function hashOfGrant({ policies, roles }: Grant): string {
+  const text = JSON.stringify([policies, roles]);
+  return createHash("sha256").update(text).digest("hex").slice(0, 36);
+}
+
+/** What rules permit in the store. @throws HttpError 409 if that depends on a datacenter that is not known. */
+export function authorizerOf(rows: AclRows, grant: Grant): Authorizer {
+  const local = rows.sourcesOf(grant).policies.find(({ datacenters }) => datacenters.length > 0);
+  if (local !== undefined && rows.datacenter === "")
+    throw new HttpError(
+      409,
+      `The policy "${local.name}" applies only in some datacenters, and this one's name is not known. ` +
+        "Make a change of ACLs at an agent, which finishes this one.",
+    );
+  return new Authorizer(rows.rulesOf(grant), "deny");
+}
+
+/** Makes the permissions of a role these, and adds the role if it is missing. */
+export async function alignRole(
+  { auth }: Client,
+  name: string,
+  wanted: ReadonlyMap<string, Permission>,
+): Promise<void> {
+  const role = await unless("role-not-found", auth.roleGet({ role: name }));
+  if (role === undefined) await unless("role-exists", auth.roleAdd({ name }));
+  const present = byRange(role?.perm ?? []);
+  // Granted first, so that a key that both versions permit is never refused.
+  for (const [range, perm] of wanted)
+    if (present.get(range)?.permType !== perm.permType)
+      await auth.roleGrantPermission({ name, perm });
+  for (const [range, { key, rangeEnd }] of present)
+    if (!wanted.has(range))
+      await unless(
+        "permission-not-granted",
+        auth.roleRevokePermission({ role: name, key, rangeEnd }),
+      );
+}
+
+/**
+ * Gives a token's user these roles, and takes `root` and those of other grants. In 0.2.0 each user
+ * had a role of its own name, which is removed.
  *
- * @param kvRoot - The prefix of `kv/`, `delays/` and `sessions/`.
+ * @param wanted - Undefined removes the user.
  */
 export async function alignUser(
   { auth }: Client,
   rows: AclRows,
-  kvRoot: string,
   id: string,
+  wanted: readonly string[] | undefined,
 ): Promise<void> {
   const name = userNameOf(rows, id);
-  const token = rows.get("tokens", id);
-  if (token === undefined) {
+  if (wanted === undefined) {
     await unless("user-not-found", auth.userDelete({ name }));
     await unless("role-not-found", auth.roleDelete({ role: name }));
     return;
   }
   const { roles } = (await unless("user-not-found", auth.userGet({ name }))) ?? {};
   if (roles === undefined) return;
-  const authorizer = new Authorizer(rows.rulesOf(token), "deny");
-  // Only root may add the users of other tokens.
-  const isRoot = authorizer.can("write", "acl");
-  if (isRoot && !roles.includes("root")) await auth.userGrantRole({ user: name, role: "root" });
-  const wanted = isRoot ? new Map<string, Permission>() : permissionsOf(authorizer, kvRoot);
-  if (wanted.size > 0 && !roles.includes(name)) {
-    await unless("role-exists", auth.roleAdd({ name }));
-    await auth.userGrantRole({ user: name, role: name });
+  for (const role of wanted)
+    if (!roles.includes(role))
+      await unless("user-not-found", auth.userGrantRole({ user: name, role }));
+  // Root goes last: the user may be the one that makes this change.
+  for (const role of [...roles.filter((each) => each.startsWith(userNameOf(rows, ""))), "root"]) {
+    if (wanted.includes(role) || !roles.includes(role)) continue;
+    if (role === name) await unless("role-not-found", auth.roleDelete({ role }));
+    else
+      await unless(
+        "user-not-found",
+        unless("role-not-granted", auth.userRevokeRole({ name, role })),
+      );
   }
-  if (wanted.size > 0 || roles.includes(name)) {
-    const present = byRange((await auth.roleGet({ role: name })).perm);
-    // Granted first, so that a key that both versions permit is never refused.
-    for (const [range, perm] of wanted)
-      if (present.get(range)?.permType !== perm.permType)
-        await auth.roleGrantPermission({ name, perm });
-    for (const [range, { key, rangeEnd }] of present)
-      if (!wanted.has(range))
-        await unless(
-          "permission-not-granted",
-          auth.roleRevokePermission({ role: name, key, rangeEnd }),
-        );
-  }
-  if (!isRoot && roles.includes("root"))
-    await unless("role-not-granted", auth.userRevokeRole({ name, role: "root" }));
 }
 
-function permissionsOf(authorizer: Authorizer, root: string): Map<string, Permission> {
+/** The permissions in the store, by their range. @param root - The prefix of `kv/`, `delays/` and `sessions/`. */
+export function permissionsOf(authorizer: Authorizer, root: string): Map<string, Permission> {
   const writable = authorizer.keySpans("write", `${root}kv/`);
   // A lock is committed on the condition that its session exists.
   const sessions = writable.length > 0 ? [spanBelow(`${root}sessions/`)] : [];

@@ -14,7 +14,13 @@ import {
   tokenBody,
   tokenShape,
 } from "../acl/acl-bodies.ts";
-import { planNewToken, planPolicy, planRole, planTokenUpdate } from "../acl/acl-plans.ts";
+import {
+  checkChosenSecret,
+  planNewToken,
+  planPolicy,
+  planRole,
+  planTokenUpdate,
+} from "../acl/acl-plans.ts";
 import type { Actor, AclWriter, Change } from "../acl/acl-writer.ts";
 import { clientLeft, wishOf } from "../reads/waiting.ts";
 import { type Caller, requireAccess } from "../acl/caller.ts";
@@ -46,12 +52,12 @@ export function aclReadRoutes(context: Context): readonly Route[] {
       // The caller may have lost the permission while it waited.
       const caller = await tokens.callerOf(call.caller.token);
       if (!isPublic) requireAccess(caller, "read", "acl");
-      const ageMillis = call.query.has("stale") ? Math.round(rows.mirror.ageMillis) : 0;
+      const ageMillis = call.query.has("stale") ? Math.round(context.catalog.ageMillis) : 0;
       call.response
         .setHeader("X-Consul-Index", indexOf(tokens))
         .setHeader("X-Consul-KnownLeader", String(ageMillis < 5_000))
         .setHeader("X-Consul-LastContact", ageMillis < 5_000 ? 0 : Math.min(ageMillis, 2 ** 31));
-      respondWithJson(call.response, 200, read({ ...call, caller }));
+      respondWithJson(call.response, 200, await rows.read(() => read({ ...call, caller })));
     });
   const named = (kind: Kind, { rest }: ApiCall): string => rows.idOf(kind, rest) ?? "";
   return [
@@ -102,13 +108,13 @@ export function aclWriteRoutes(context: Context, writer: AclWriter): readonly Ro
   const change = (
     method: "PUT" | "DELETE",
     path: string,
-    make: (call: ApiCall, apply: (plan: () => Change) => Promise<void>) => Promise<unknown>,
+    make: (call: ApiCall, apply: (plan: () => Change) => Promise<void>) => Promise<() => unknown>,
   ): Route =>
     api(context, method, `/acl/${path}`, async (call) => {
       requireAccess(call.caller, "write", "acl");
       const apply = async (plan: () => Change): Promise<void> =>
         writer.change(await manager(tokens, call), plan);
-      respondWithJson(call.response, 200, await make(call, apply));
+      respondWithJson(call.response, 200, await rows.read(await make(call, apply)));
     });
   /** The id in the path, which must exist, or a new one. */
   const idFor = (kind: Kind, { rest }: ApiCall, given: string): string => {
@@ -123,27 +129,30 @@ export function aclWriteRoutes(context: Context, writer: AclWriter): readonly Ro
     const body = await readFields(call.request, policyBody);
     let id = "";
     await apply(() => planPolicy((id = idFor("policies", call, body.id)), body));
-    return policyShape(find(tokens, "policies", id));
+    return () => policyShape(find(tokens, "policies", id));
   };
   const putRole: Parameters<typeof change>[2] = async (call, apply) => {
     const body = await readFields(call.request, roleBody);
     let id = "";
     await apply(() => planRole(rows, (id = idFor("roles", call, body.id)), body));
-    return roleShape(rows, find(tokens, "roles", id));
+    return () => roleShape(rows, find(tokens, "roles", id));
   };
   const putToken: Parameters<typeof change>[2] = async (call, apply) => {
     const body = await readFields(call.request, tokenBody);
     const [, original] = /^(.*)\/clone$/.exec(call.rest) ?? [];
     if (call.rest !== "" && original === undefined) {
       await apply(() => planTokenUpdate(rows, idFor("tokens", call, body.id), body));
-      const token = find(tokens, "tokens", call.rest);
-      return body.secret === ""
-        ? showToken(tokens, call, token)
-        : tokenShape(rows, token, body.secret);
+      return () => {
+        const token = find(tokens, "tokens", call.rest);
+        return body.secret === ""
+          ? showToken(tokens, call, token)
+          : tokenShape(rows, token, body.secret);
+      };
     }
     const given = original === undefined ? body : { id: "", secret: "" };
     const [id, secret] = [given.id || randomUUID(), given.secret || randomUUID()];
     await apply(() => {
+      checkChosenSecret(rows, given.secret);
       if (original === undefined) return planNewToken(rows, { ...body, id, secret });
       const source = parseWith(tokenBody, tokenShape(rows, find(tokens, "tokens", original), ""));
       return planNewToken(rows, {
@@ -153,7 +162,7 @@ export function aclWriteRoutes(context: Context, writer: AclWriter): readonly Ro
         description: body.description || source.description,
       });
     });
-    return tokenShape(rows, find(tokens, "tokens", id), secret);
+    return () => tokenShape(rows, find(tokens, "tokens", id), secret);
   };
   return [
     bootstrapRoute(context, writer),
@@ -166,9 +175,13 @@ export function aclWriteRoutes(context: Context, writer: AclWriter): readonly Ro
     ).flatMap(([kind, put]) => [
       change("PUT", singular[kind], put),
       change("PUT", `${singular[kind]}/*`, put),
-      change("DELETE", `${singular[kind]}/*`, (call, apply) =>
-        apply(() => planDeletion(tokens, kind, call)).then(() => true),
-      ),
+      change("DELETE", `${singular[kind]}/*`, async (call, apply) => {
+        const plan = (): Change => planDeletion(tokens, kind, call);
+        if (kind === "tokens")
+          await writer.revoke(await manager(tokens, call), (await rows.read(plan)).id);
+        else await apply(plan);
+        return () => true;
+      }),
     ]),
   ];
 }
@@ -199,16 +212,16 @@ function bootstrapRoute({ tokens, isReady, catalog }: Context, writer: AclWriter
         Policies: [{ ID: managementId }],
       };
       await writer.change(actor, () => {
-        if (!rows.isBootstrapped) return planNewToken(rows, parseWith(tokenBody, body));
-        throw new HttpError(
-          403,
-          `Permission denied: ACL bootstrap no longer allowed (to allow it again, delete the key ${rows.root}bootstrapped in the store)`,
-        );
+        if (rows.isBootstrapped)
+          throw new HttpError(
+            403,
+            `Permission denied: ACL bootstrap no longer allowed (to allow it again, delete the key ${rows.root}bootstrapped in the store)`,
+          );
+        checkChosenSecret(rows, bootstrapsecret);
+        return planNewToken(rows, parseWith(tokenBody, body));
       });
-      respondWithJson(call.response, 200, {
-        ID: secret,
-        ...tokenShape(rows, find(tokens, "tokens", id), secret),
-      });
+      const shape = await rows.read(() => tokenShape(rows, find(tokens, "tokens", id), secret));
+      respondWithJson(call.response, 200, { ID: secret, ...shape });
     },
   });
 }
@@ -222,7 +235,7 @@ async function manager(tokens: Tokens, { request }: Pick<ApiCall, "request">): P
 }
 
 function planDeletion(tokens: Tokens, kind: Kind, { rest: id, caller }: ApiCall): Change {
-  if (!tokens.rows.all(kind).has(id))
+  if (tokens.rows.stored(kind, id) === undefined)
     throw new HttpError(404, `Cannot find ${singular[kind]} to delete`);
   if (kind === "tokens" && caller.kind === "token" && caller.user === id)
     throw new HttpError(400, "Deletion of the request's authorization token is not permitted");
@@ -237,7 +250,8 @@ async function awaitRows({ tokens, room }: Context, call: ApiCall): Promise<void
     const { millis, leave } = room.enter(call, wish);
     using deadline = new Deadline(rows.client.runtime.timers, millis);
     using over = new LinkedSignal(deadline.signal, clientLeft(call));
-    await rows.mirror.waitForChange(rows.mirror.changedRevision, over.signal).finally(leave);
+    const { version } = rows;
+    await rows.mirror.until(() => rows.version !== version, over.signal).finally(leave);
   }
   if (!call.query.has("stale") || rows.generation === 0) await rows.sync();
 }
