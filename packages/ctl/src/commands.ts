@@ -1,4 +1,5 @@
 import { type Group, command, CommandLineError, completionScript } from "@quorate/program";
+import { aclCommands } from "./acl/commands.ts";
 import { aggregatorCommands } from "./aggregator/commands.ts";
 import { authCommands } from "./auth/commands.ts";
 import { consoleCommand } from "./console/commands.ts";
@@ -67,6 +68,6 @@ export const program: Group<Context> = {
       recoverCommand,
       ...maintenanceCommands,
     ]),
-    ...under("Access", authCommands),
+    ...under("Access", [...authCommands, ...aclCommands]),
   ],
 };

@@ -21,7 +21,7 @@ const standIns = {
     find "$ROOT/\${3%:}" -type f ! -name '*.crt' ! -name '*.key' -exec sed -i "${localize}" {} +`,
   ssh: `if [ "$1" = -t ]; then shift; fi
     export ROOT=$BASE/$1 && cd "$ROOT" && shift
-    eval "$(echo "$*" | sed "${localize}; s/127.0.0.1 -p 8600/127.0.0.2 -p $(cat dns-port)/")"`,
+    eval "$(echo "$*" | sed "${localize}; s/127.0.0.1 -p 8600/127.0.0.2 -p $(cat dns-port)/; s/:8500/:$(cat http-port)/")"`,
   sudo: 'exec "$@"',
   id: '[ "$1" = -u ] && echo 0',
   useradd: ":",
@@ -115,11 +115,12 @@ export class Hosts implements AsyncDisposable {
   }
 
   async #create(name: string): Promise<Listed> {
-    const [client, peer, aggregator, router, dns] = await freePorts(5);
+    const [client, peer, aggregator, router, dns, http] = await freePorts(6);
     mkdirSync(join(this.directory, name, "etc/systemd/system"), { recursive: true });
     writeFileSync(join(this.directory, name, "dns-port"), String(dns));
+    writeFileSync(join(this.directory, name, "http-port"), String(http));
     // `freePorts` holds the UDP port on 127.0.0.1.
-    const agent = { "http-address": "127.0.0.1:0", "dns-address": `127.0.0.2:${dns}` };
+    const agent = { "http-address": `127.0.0.1:${http}`, "dns-address": `127.0.0.2:${dns}` };
     const listed = { ports: { client, peer, aggregator, router }, settings: { agent } };
     this.#listed.set(name, listed);
     return listed;

@@ -102,6 +102,11 @@ test("a service is found by DNS", () => {
   return eventually(block("service"), (output) => /^127\.0\.0\.1$/m.test(output));
 });
 
+test("a service is registered with a new token", async () => {
+  await succeed(block("token"));
+  await eventually("quoratectl services list", (output) => /^cache /m.test(output));
+});
+
 test("a rule is in force, for senders with the token", async () => {
   // Both replicas must get the same samples, or the doctor rightly finds that they differ.
   for (const host of ["a1", "a2"]) {
