@@ -59,8 +59,8 @@ interface Known {
 }
 
 const pollMillis = 2_000;
-/** The time between two questions to the store, if a watch brings all that matters. */
-const restMillis = 30_000;
+/** The time between two comparisons of the rows with the store's. Every other also asks for users. */
+const restMillis = 16_000;
 const maxCallers = 10_000;
 
 /** The callers of one agent. */
@@ -90,8 +90,9 @@ export class Tokens {
   #isFollowing = false;
   #problem: string | undefined;
   #lastIdentity = 1;
-  /** When the rows are next compared with the store's; monotonic. */
+  /** When the rows are next compared with the store's; monotonic. 0: at once, and users too. */
   #dueMillis = 0;
+  #comparisons = 0;
 
   constructor(client: Client, layout: Layout, options: TokenOptions = {}) {
     const unnamed = { user: "", token: "", store: client };
@@ -177,7 +178,10 @@ export class Tokens {
     this.#revision = revision;
     // Whatever else fails, users close the agent.
     if (this.hasUsers) this.#isOpen = false;
-    if (this.#isFollowing && this.#isOpen && !this.#isDue) return;
+    if (!this.#isFollowing || !this.#isOpen || this.#isDue) await this.#sync();
+  }
+
+  async #sync(): Promise<void> {
     try {
       await this.rows.sync();
       this.#isFollowing = true;
@@ -237,7 +241,9 @@ export class Tokens {
     // No watch tells of users. They matter to callers that are users, and if they would close the agent.
     const needsUsers = this.hasUsers ? this.#users.size > 0 : this.defaultPolicy !== "deny";
     try {
-      if (isDue || needsUsers) await this.refresh(signal);
+      const asksUsers = isDue && (this.#dueMillis === 0 || ++this.#comparisons % 2 === 0);
+      if (asksUsers || needsUsers) await this.refresh(signal);
+      else if (isDue) await this.#sync();
       await this.#shareDefaultPolicy();
       if (isDue) {
         this.#dueMillis = clock.monotonicMillis() + restMillis;

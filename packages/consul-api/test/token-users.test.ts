@@ -205,7 +205,7 @@ test("a token of 0.2.0 is found without an index, and the next change gives it a
   await assert.rejects(agent.callerOf("forged"), { status: 403 });
 });
 
-test("an agent holds the tokens that it was sent, asks twice in 30 s, and knows them in an outage", async () => {
+test("an agent holds the tokens that it was sent, asks three times in 32 s, and knows them in an outage", async () => {
   const { apply, startAgent } = open();
   await apply(policy("p", keyRule("", "read")));
   await apply(policy("q", keyRule("secret/", "deny")));
@@ -253,8 +253,8 @@ test("an agent holds the tokens that it was sent, asks twice in 30 s, and knows 
   await agent.rows.sync();
   await pass(60);
   calls = 0;
-  await pass(90);
-  assert.equal(calls, 6);
+  await pass(96);
+  assert.equal(calls, 9);
   for (const name of ["tokens/other", `secrets/${hashOfSecret("wrong")}`])
     assert.throws(() => agent.rows.mirror.get(name), NotHeld);
 
