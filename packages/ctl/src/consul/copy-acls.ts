@@ -111,7 +111,7 @@ export async function copyAcls(job: Job): Promise<void> {
           Object.entries(change.record ?? {}).every(([field, value]) =>
             isDeepStrictEqual(Reflect.get(present ?? {}, field), value),
           ) &&
-          !rows.pending.has(`${kind}/${id}`) &&
+          ![kind, "grants"].some((folder) => rows.pending.has(`${folder}/${id}`)) &&
           (kind !== "tokens" || users.has(userNameOf(rows, id)));
         if (!isSame) changes.push(change);
         counts[isSame ? "same" : present === undefined ? "added" : "changed"] += 1;
