@@ -206,16 +206,17 @@ export class CheckReports {
     for (const id of this.#reports.keys()) this.#unsaved.add(id);
   }
 
-  /** Renews the leases of probed checks. Must be called every second. */
-  renew(): void {
-    for (const lease of this.#probeLeases.keys()) this.#renewer.renew(lease, graceSeconds);
+  /** The leases of probed checks, which the agent must keep alive. Must be called every second. */
+  leasesToKeep(): bigint[] {
+    const leases = [...this.#probeLeases.keys()];
     // With a distant store, the first row of a lease may take longer than the TTL to show in the
     // catalog.
     const sinceMillis = this.#now() - 4 * this.#catalog.client.responseMillis;
     for (const [ttlSeconds, { id, untilMillis }] of this.#shared)
       if (untilMillis > sinceMillis) {
-        if (id !== noLease) this.#renewer.renew(id, graceSeconds);
+        if (id !== noLease) leases.push(id);
       } else if (!this.#probeLeases.has(id)) this.#shared.delete(ttlSeconds);
+    return leases;
   }
 
   /** Writes the results that the store lacks. @throws The first error of the store. */

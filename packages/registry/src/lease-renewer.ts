@@ -13,6 +13,8 @@ const batchLeases = 2_000;
 const overlapMillis = 1_000;
 /** The deadline of a batch. After a quarter of it, the client also sends the batch to another member. */
 const deadlineMillis = 6_000;
+/** A kept lease is renewed after a quarter of its TTL, and after this time at the latest. */
+const maxKeptSeconds = 3;
 
 interface Renewal {
   readonly lease: bigint;
@@ -36,6 +38,8 @@ export class LeaseRenewer {
   readonly #due: Renewal[] = [];
   /** Batches of leases that were just renewed, each with the monotonic time at which its spacing ends. */
   readonly #rests = new Set<{ readonly untilMillis: number; readonly renewals: Renewal[] }>();
+  /** The leases that are kept alive, each with the monotonic time at which it is due. */
+  #kept = new Map<bigint, number>();
   #timer: Timer | undefined;
   #isRenewing = false;
 
@@ -49,8 +53,20 @@ export class LeaseRenewer {
     this.#want(lease, Math.min(Math.max(ttlSeconds, 1) * 100, maxSpacingMillis));
   }
 
-  /** Sends all requested renewals now, for a process that is about to end. */
-  async flush(): Promise<void> {
+  /**
+   * Keeps leases alive, and must be called every second. When one is due, all are renewed, by one call to the store.
+   * A new lease is due at once: it may be a predecessor's, and about to end.
+   */
+  keep(leases: readonly bigint[]): void {
+    const nowMillis = this.#client.runtime.clock.monotonicMillis();
+    this.#kept = new Map(leases.map((lease) => [lease, this.#kept.get(lease) ?? nowMillis]));
+    if ([...this.#kept.values()].some((dueMillis) => dueMillis <= nowMillis))
+      for (const lease of leases) this.#want(lease, 0);
+  }
+
+  /** Sends all requested renewals now, and those of `kept`, for a process that is about to end. */
+  async flush(kept: readonly bigint[]): Promise<void> {
+    for (const lease of kept) this.#want(lease, 0);
     const wanted = [...this.#renewals.values()].filter(({ isWanted }) => isWanted);
     await this.#send(wanted, { deadlineMillis: 1_000 });
   }
@@ -110,6 +126,13 @@ export class LeaseRenewer {
 
   async #send(renewals: readonly Renewal[], options: CallOptions): Promise<void> {
     const leases = renewals.map(({ lease }) => lease);
-    if (leases.length > 0) await this.#client.lease.keepAliveAll(leases, options);
+    if (leases.length === 0) return;
+    const sentMillis = this.#client.runtime.clock.monotonicMillis();
+    const ttls = await this.#client.lease.keepAliveAll(leases, options);
+    for (const lease of this.#kept.keys()) {
+      const seconds = Math.min(Math.floor((ttls.get(lease) ?? 0) / 4), maxKeptSeconds);
+      // Half a second early, so that it is not missed by a millisecond.
+      if (seconds > 0) this.#kept.set(lease, sentMillis + 1_000 * seconds - 500);
+    }
   }
 }

@@ -170,7 +170,7 @@ export class LocalNode {
     if (refusal !== undefined) throw refusal;
     // Each task has a loop of its own: a write that waits for the store must not hold up the renewals.
     this.#loops = [
-      this.#repeat(() => this.#renew()),
+      this.#repeat(() => this.#renewer.keep(this.#keptLeases())),
       this.#repeat(() => this.#repair()),
       this.#repeat(() => this.#unlessDisplaced(() => this.#reports.saveLost())),
       this.#repeat(() => this.#unlessDisplaced(() => this.#reports.revokeUnused())),
@@ -251,10 +251,9 @@ export class LocalNode {
   /** Stops. The node and its checks stay as they are until their leases end. */
   async close(): Promise<void> {
     if (!this.#closed.signal.aborted) {
-      // A last renewal gives a restart all the time that the leases allow.
-      this.#renew();
       this.#closed.abort();
-      await this.#renewer.flush().catch(() => undefined);
+      // A last renewal gives a restart all the time that the leases allow.
+      await this.#renewer.flush(this.#keptLeases()).catch(() => undefined);
     }
     await this.#directory?.close();
   }
@@ -286,11 +285,10 @@ export class LocalNode {
     if (this.#claim.problem === undefined) return task();
   }
 
-  #renew(): void {
-    if (this.#claim.problem !== undefined) return;
-    this.#reports.renew();
-    const { lease } = this.#claim;
-    if (lease !== noLease) this.#renewer.renew(lease, 1);
+  /** The leases of the node and of its probed checks. */
+  #keptLeases(): readonly bigint[] {
+    if (this.#claim.problem !== undefined) return [];
+    return [...this.#reports.leasesToKeep(), this.#claim.lease].filter((each) => each !== noLease);
   }
 
   async #repair(): Promise<void> {

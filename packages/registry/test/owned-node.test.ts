@@ -29,6 +29,8 @@ class Site {
   readonly catalog = new Catalog(this.client);
   readonly files = new SimFileSystem();
   isFull = false;
+  /** How many calls for renewals the agents have made. */
+  renewals = 0;
 
   /** Like a store over its quota, it refuses grants, and transactions with a put. */
   readonly #channel: ChannelFactory = (...given) => {
@@ -41,6 +43,10 @@ class Site {
           .success.some((step) => step.request?.case === "requestPut"));
     return {
       ...channel,
+      bidiStream: (path, settings, listener) => {
+        if (path === services.lease.leaseKeepAlive.path) this.renewals += 1;
+        return channel.bidiStream(path, settings, listener);
+      },
       unary: (path, request, settings, onOutcome) => {
         if (!this.isFull || !needsSpace(path, request))
           return channel.unary(path, request, settings, onOutcome);
@@ -112,6 +118,28 @@ testSite("a clone is refused while its original lives", async (site) => {
     await assert.rejects(site.start({ address: "clone", ...host }), message);
   assert.equal(await site.found(), "a/x@a:80");
 });
+
+testSite(
+  "an idle agent renews its leases every three seconds, and short ones sooner",
+  async (site) => {
+    const node = await site.start();
+    for (const [id, intervalMillis, renewals] of [
+      ["x", 10_000, 20],
+      ["y", 1_000, 60],
+    ] as const) {
+      const probe = { kind: "tcp", address: "a:80" } as const;
+      await add(node, id, { checks: [checkOf(id, { probe, intervalMillis })] });
+      await site.wait(2_000);
+      const [before, { lease } = {}] = [site.renewals, site.catalog.check("a", id)?.check];
+      await site.wait(60_000);
+      assert.ok(
+        Math.abs(site.renewals - before - renewals) <= 1,
+        `${site.renewals - before} calls`,
+      );
+      assert.ok(lease !== 0n && site.catalog.check("a", id)?.check.lease === lease);
+    }
+  },
+);
 
 testSite("a host keeps its services under a new name, and at a new address", async (site) => {
   const first = await site.start();

@@ -31,7 +31,7 @@ export const discoveryMutants: readonly Mutant[] = [
     row: "H3",
     fault: "revokes the lease of its node when an agent stops",
     file: "packages/registry/src/local-node.ts",
-    find: "      await this.#renewer.flush().catch(() => undefined);\n",
+    find: "      await this.#renewer.flush(this.#keptLeases()).catch(() => undefined);\n",
     replace: "      await this.#claim.release(this.name);\n",
   },
   {
