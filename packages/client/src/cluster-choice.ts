@@ -141,8 +141,13 @@ export class ClusterChoice {
     for (const listener of [...this.#listeners]) listener(isReplaced);
   }
 
-  /** Looks at all endpoints: for a second cluster, and for a recovery while the former cluster still serves. */
-  async survey(): Promise<void> {
+  /**
+   * Looks at all endpoints: for a second cluster, and for a recovery while the former cluster still serves.
+   *
+   * @param isAnew - Whether to ask on new connections, which a load balancer may lead elsewhere. Otherwise the
+   *   client's own are opened and asked, and a member is spared the handshake from then on.
+   */
+  async survey(isAnew: boolean = true): Promise<void> {
     const ids = new Set<bigint>();
     const visit = async (probe: Probe, found: StoreState): Promise<void> => {
       ids.add(found.clusterId);
@@ -150,7 +155,12 @@ export class ClusterChoice {
       if (isOtherCluster(found, known) && isRecoveryOf(found, known))
         await this.#decide(probe, found);
     };
-    await Promise.allSettled(this.#owner.endpoints.names.map((name) => this.#visit(name, visit)));
+    const { endpoints } = this.#owner;
+    const look = async (name: string): Promise<void> => {
+      const anew = (): Promise<void> => this.#visit(name, visit);
+      await (isAnew ? anew() : this.#visit(name, visit, endpoints.find(name)?.channel).catch(anew));
+    };
+    await Promise.allSettled(endpoints.names.map(look));
     if (ids.size > 1 && !this.isSplit)
       this.#owner.runtime.logger?.error(
         'The endpoints lead to several clusters; correct them, or run "quoratectl recover"',
@@ -245,13 +255,14 @@ export class ClusterChoice {
     return isServed;
   }
 
-  /** Asks an endpoint for its cluster on a connection of its own. @throws If it does not say. */
+  /** Asks an endpoint for its cluster on the given connection, or else on a new one. @throws If it does not say. */
   async #visit(
     name: string,
     use: (probe: Probe, found: StoreState) => Promise<void> | void,
+    given?: Channel,
   ): Promise<void> {
     const { options, runtime, closedSignal, responseTimes } = this.#owner;
-    const channel = runtime.createChannel(name, options, runtime);
+    const channel = given ?? runtime.createChannel(name, options, runtime);
     const waitMillis = options.connectMillis + 3 * responseTimes.usualMillis;
     try {
       const probe = this.#probe(name, channel, true);
@@ -260,7 +271,7 @@ export class ClusterChoice {
       if (found === undefined) throw new Error(`Cannot tell the cluster of ${name}`);
       await use(probe, found);
     } finally {
-      channel.close();
+      if (given === undefined) channel.close();
     }
   }
 

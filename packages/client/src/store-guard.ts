@@ -25,6 +25,8 @@ const guards = new WeakMap<Client, StoreGuard>();
 
 const pollMillis = 5_000;
 const pollsPerSurvey = 6;
+/** One survey in so many makes new connections. Handshakes are what a large fleet costs the members most. */
+const surveysPerHandshake = 20;
 /** The revision on disk only has to tell a wiped store, and a recovery, from the known one. */
 const maxUnsavedRevisions = 1_000_000;
 
@@ -71,11 +73,14 @@ export class StoreGuard implements StoreJudge {
     const { runtime, closed } = this.#client;
     const { signal } = this.#closed;
     void (async () => {
-      for (let polls = 0; !closed.aborted; polls += 1) {
+      // Programs that have started together do not survey together.
+      for (let polls = runtime.random.nextInt(pollsPerSurvey); !closed.aborted; polls += 1) {
         if (runtime.clock.monotonicMillis() - this.#askedMillis >= pollMillis)
           await askAuthRevision(this.#client, signal).catch(() => undefined);
         if (!(await sleep(runtime.timers, pollMillis, signal))) return;
-        if (polls % pollsPerSurvey === 0 || this.#choice.isSplit) await this.#choice.survey();
+        if (this.#choice.isSplit) await this.#choice.survey();
+        else if (polls % pollsPerSurvey === 0)
+          await this.#choice.survey(runtime.random.nextInt(surveysPerHandshake) === 0);
       }
     })();
   }

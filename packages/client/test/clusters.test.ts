@@ -11,6 +11,7 @@ import { createHttp2Channel, StoreReplacedError } from "@quorate/client";
 import { askAuthRevision, StoreGuard } from "@quorate/client/internal";
 import { NodeFileSystem } from "@quorate/platform";
 
+import { TcpProxy } from "../../../test/support/tcp-proxy.ts";
 import { connectTo, Refusal, ScriptedServer } from "./scripted-server.ts";
 
 const { auth, kv, lease, watch } = services;
@@ -70,6 +71,21 @@ test("A recovery ends watches and leases, and the client never returns to the fo
   const endpoint = { endpoint: former.endpoint };
   assert.equal((await client.auth.authStatus({}, endpoint)).header?.clusterId, 1n);
   assert.equal(former.count(kv.put), 0);
+  assert.equal(client.clusterChoice.known.state.clusterId, 2n);
+});
+
+test("Surveys on the client's own connections find a recovery, and connect only once", async () => {
+  await using own = await startCluster(1n, 5_000);
+  await using other = await startCluster(1n, 5_000);
+  await using proxy = await TcpProxy.start(Number(/\d+$/.exec(other.endpoint)?.[0]));
+  await using client = connectTo([own], patient);
+  await client.get("a");
+  client.setEndpoints([own.endpoint, proxy.endpoint]);
+  await client.clusterChoice.survey(false);
+  await client.clusterChoice.survey(false);
+  assert.equal(proxy.accepted, 1);
+  Object.assign(other.state, { clusterId: 2n, revision: 1_000_000_040 });
+  await client.clusterChoice.survey(false);
   assert.equal(client.clusterChoice.known.state.clusterId, 2n);
 });
 
