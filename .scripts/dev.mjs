@@ -62,7 +62,7 @@ const commands = {
   bench: async (given) => {
     const { buildEtcd } = await import("./etcd.mjs");
     const isAlone =
-      /(^| )(--vs[= ]none|--help|--list|--group[= ](discovery|aggregator|replicas|console)( --quick)?$)/.test(
+      /(^| )(--vs[= ]none|--help|--list|--group[= ]fleet|--group[= ](discovery|aggregator|replicas|console)( --quick)?$)/.test(
         given.join(" "),
       );
     const etcd = process.env["ETCD_BINARY"] ?? (isAlone ? undefined : await buildEtcd());

@@ -11,6 +11,7 @@ import { measureAggregator } from "./aggregator/aggregator-bench.ts";
 import { measureReplicas } from "./aggregator/replicas-bench.ts";
 import { measureConsole } from "./console/console-bench.ts";
 import { measureDiscovery } from "./discovery/discovery-bench.ts";
+import { measureFleet } from "./fleet/fleet-bench.ts";
 import { runBench } from "./bench.ts";
 import { questions } from "./catalogue.ts";
 import { helpText, parseOptions, type BenchOptions } from "./options.ts";
@@ -39,6 +40,7 @@ switch (parsed.kind) {
         `${"".padEnd(20)}aggregator  metrics aggregated, beside the vmagent that VMAGENT_BINARY names\n` +
         `${"".padEnd(20)}replicas    one aggregator and a pair, beside release 0.2.0\n` +
         `${"".padEnd(20)}discovery   an agent and its member, beside Consul\n` +
+        `${"".padEnd(20)}fleet       discovery for many hosts\n` +
         `${"".padEnd(20)}console     its pages on a large store, in Chromium\n`,
     );
     break;
@@ -81,11 +83,16 @@ async function run(options: BenchOptions): Promise<void> {
   if (hasDiscovery)
     for await (const line of measureDiscovery(options.versus !== "none"))
       process.stdout.write(`${line}\n`);
+  const hasFleet = groups.includes("fleet");
+  const profileFolder = options.isProfiled ? `${cacheFolder}/profiles` : undefined;
+  if (hasFleet)
+    for await (const line of measureFleet({ ...options, restMillis: 20_000, profileFolder }))
+      process.stdout.write(`${line}\n`);
   const hasConsole = groups.includes("console");
   if (hasConsole) for await (const line of measureConsole()) process.stdout.write(`${line}\n`);
   if (
     chosen.length === 0 &&
-    (hasRules || hasAggregator || hasReplicas || hasDiscovery || hasConsole)
+    (hasRules || hasAggregator || hasReplicas || hasDiscovery || hasFleet || hasConsole)
   )
     return;
   if (chosen.length === 0) {

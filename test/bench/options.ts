@@ -14,6 +14,8 @@ export interface BenchOptions {
   /** Sizes of clusters; empty for those of each question. */
   readonly members: readonly number[];
   readonly scale: Scale;
+  /** The size of the fleet. */
+  readonly hosts: number;
   readonly jsonPath: string | undefined;
   readonly isProfiled: boolean;
   readonly hasH2load: boolean;
@@ -32,6 +34,7 @@ export const helpText = `usage: npm run bench -- [options]
   --repeat N        measurements of each peer, in turns; default 5
   --seconds S       how long one measurement lasts; default 3
   --keys N          keys of the questions "many-keys" and "gigabytes"; default 1000000
+  --hosts N         hosts of the group "fleet"; default 5000
   --rate N          Puts in a second of "put-open-loop"; default half of the first peer's best
   --tls             measure everything a second time with TLS, and compare the ratios
   --auth            the same with users: all calls are those of root
@@ -95,6 +98,7 @@ export function parseOptions(argv: readonly string[]): ParsedOptions {
         repeat: { type: "string" },
         seconds: { type: "string" },
         keys: { type: "string" },
+        hosts: { type: "string" },
         rate: { type: "string" },
         tls: { type: "boolean", default: false },
         auth: { type: "boolean", default: false },
@@ -122,6 +126,7 @@ export function parseOptions(argv: readonly string[]): ParsedOptions {
           manyKeys: positive("keys", values.keys) ?? base.manyKeys,
           rate: positive("rate", values.rate),
         },
+        hosts: Math.ceil(positive("hosts", values.hosts) ?? (values.quick ? 10 : 5_000)),
         jsonPath: values.json,
         isProfiled: values.profile,
         hasH2load: !values["no-h2load"],
@@ -151,6 +156,7 @@ const groups = [
   "aggregator",
   "replicas",
   "discovery",
+  "fleet",
   "console",
 ] as const;
 

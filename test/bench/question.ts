@@ -60,6 +60,7 @@ export type QuestionGroup =
   | "aggregator"
   | "replicas"
   | "discovery"
+  | "fleet"
   | "console";
 
 /** Questions of scale take long, and their stalls are no matter of a percent. */

@@ -13,6 +13,8 @@ export class TcpProxy implements AsyncDisposable {
   #port = 0;
   /** Connections accepted so far. */
   accepted = 0;
+  /** Bytes that the target has sent so far. */
+  returnedBytes = 0;
 
   private constructor(targetPort: number) {
     this.#targetPort = targetPort;
@@ -82,6 +84,7 @@ export class TcpProxy implements AsyncDisposable {
     const target = connect(this.#targetPort, "127.0.0.1");
     const pair = [client, target] as const;
     this.#pairs.add(pair);
+    target.on("data", ({ length }) => (this.returnedBytes += length));
     const drop = (): void => {
       this.#pairs.delete(pair);
       client.destroy();
