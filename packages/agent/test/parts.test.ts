@@ -21,7 +21,7 @@ test("an agent that holds parts of the catalog", async (t) => {
   const put = async (path: string, body: object, { url } = agent) => {
     const response = await fetch(url + path, { method: "PUT", body: JSON.stringify(body) });
     assert.equal(response.status, 200, await response.clone().text());
-    return await response.json();
+    return (await response.json()) as { readonly ID?: string };
   };
   const register = (Node: string, Address: string, Service: string, at = deputies[0]) =>
     put("/v1/catalog/register", { Node, Address, Service: { Service, Tags: ["v1"] } }, at);

@@ -83,6 +83,7 @@ export const discoveryMutants: readonly Mutant[] = [
     replace: "    this.#sizeBytes += bytes.length;\n",
   },
   {
+    name: "part-taken-for-unchanged",
     row: "H7",
     fault: "takes a part for unchanged after every reconnection",
     file: "packages/server/src/services/catalog/follow-stream.ts",
@@ -90,6 +91,7 @@ export const discoveryMutants: readonly Mutant[] = [
     replace: "known !== 0",
   },
   {
+    name: "shared-row-dropped",
     row: "H7",
     fault: "drops a row that another part still has",
     file: "packages/client/src/parts/part-table.ts",
@@ -97,6 +99,7 @@ export const discoveryMutants: readonly Mutant[] = [
     replace: "if (isGained) entry.holders = 1;",
   },
   {
+    name: "instance-without-node",
     row: "H7",
     fault: "sends an instance without its node",
     file: "packages/server/src/services/catalog/indexed-row.ts",
