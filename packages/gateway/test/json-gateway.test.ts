@@ -143,7 +143,7 @@ test("a stream takes several messages and answers line by line", async () => {
     const lines = [
       '{"result":{"watch_id":"1"}}',
       '{"result":{"watch_id":"2"}}',
-      `{"error":${error}}`,
+      '{"error":{"code":14,"message":"etcdserver: no leader","grpc_code":14}}',
     ];
     assert.deepEqual(await post(`${url}watch`, body), [200, `${lines.join("\n")}\n`]);
   });
@@ -201,7 +201,7 @@ test("over a WebSocket, each request and each response is a message", async () =
   await withGateway(serve, async (url) => {
     const create = '{"create_request":{"key":"YQ=="}}';
     const [first, second] = [create.slice(0, 9), create.slice(9)];
-    const error = '{"error":{"code":14,"message":"etcdserver: no leader"}}';
+    const error = '{"error":{"code":14,"message":"etcdserver: no leader","grpc_code":14}}';
     const results = [1, 2, 3].map((id) => `{"result":{"watch_id":"${id}"}}`);
     assert.deepEqual(await converse(`${url}watch`, [create, Buffer.from(create), first, second]), [
       [...results, error],
@@ -224,7 +224,7 @@ test("a WebSocket says what is wrong with a request, and ends", async () => {
         [
           "watch",
           "hello",
-          '{"error":{"code":3,"message":"the request is not JSON: expected an object, got \\"hello\\""}}',
+          '{"error":{"code":3,"message":"the request is not JSON: expected an object, got \\"hello\\"","grpc_code":3}}',
           1000,
         ],
         [
@@ -312,7 +312,10 @@ test("an exception ends only its own call, over HTTP and over a WebSocket", asyn
   for (const serve of failures) {
     await withGateway(serve, async (url) => {
       assert.deepEqual(await post(`${url}kv/put`, "{}"), [500, error]);
-      assert.deepEqual(await converse(`${url}watch`, ["{}"]), [[`{"error":${error}}`], 1000]);
+      assert.deepEqual(await converse(`${url}watch`, ["{}"]), [
+        [`{"error":${error.slice(0, -1)},"grpc_code":13}}`],
+        1000,
+      ]);
     });
   }
 });

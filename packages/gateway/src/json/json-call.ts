@@ -170,7 +170,12 @@ export class JsonCall {
       } else if (this.#method.kind === "unary") {
         respondWithError(this.#connection, error);
       } else {
-        this.#connection.write(`{"error":${bodyOf(error)}}`, error);
+        // Patroni retries a renewal only by `grpc_code`, the name that the code has up to etcd 3.5.
+        const { code, message } = error;
+        this.#connection.write(
+          JSON.stringify({ error: { code, message, grpc_code: code } }),
+          error,
+        );
         this.#connection.end();
       }
       this.#connection.resume();
