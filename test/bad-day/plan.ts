@@ -63,6 +63,8 @@ interface Scenario {
   readonly setting?: ReturnType<typeof distance>;
   /** Whether the platform is set up for disasters; see `DayOptions`. */
   readonly facesDisasters?: boolean;
+  /** Whether members sign their tokens, which then outlive a restart. */
+  readonly signsTokens?: boolean;
   readonly steps: readonly Step[];
   /** @default those of `witnesses/index.ts` */
   readonly witnesses?: Readonly<Record<string, Witness>>;
@@ -129,6 +131,7 @@ export const scenarios: Readonly<Record<string, (random: SeededRandom) => Scenar
     return {
       hosts,
       steps,
+      signsTokens: true,
       witnesses: { "patroni-consul": patroni("consul"), "patroni-etcd": patroni("etcd3") },
     };
   },
