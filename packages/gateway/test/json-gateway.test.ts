@@ -139,7 +139,6 @@ test("a stream takes several messages and answers line by line", async () => {
   };
   await withGateway(serve, async (url) => {
     const body = '{"create_request":{"key":"YQ=="}}\n{"cancel_request":{"watch_id":0}}';
-    const error = '{"code":14,"message":"etcdserver: no leader"}';
     const lines = [
       '{"result":{"watch_id":"1"}}',
       '{"result":{"watch_id":"2"}}',
