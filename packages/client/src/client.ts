@@ -164,7 +164,7 @@ export class Client implements AsyncDisposable {
     return this.#core.transport.runtime;
   }
 
-  /** For streams that other modules of this package open. @internal */
+  /** The transport and the namespace, for streams that other modules open. @internal */
   get wire(): { readonly transport: Transport; readonly namespace: Uint8Array } {
     return { transport: this.#core.transport, namespace: this.#namespace };
   }

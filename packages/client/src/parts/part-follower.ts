@@ -60,10 +60,10 @@ export class PartFollower {
   readonly #closer = new AbortController();
   readonly #closed: LinkedSignal;
   readonly #parts = new Map<string, Part>();
-  /** For each part, the requests to add it that await their first response. What comes before is of an earlier one. */
+  /** The number of requests to add each part that await their first response. What comes before is of an earlier one. */
   readonly #adding = new Map<string, number>();
   readonly #waiters = new Set<() => void>();
-  /** While a new stream catches up: the parts that it has yet to complete, and its responses so far. */
+  /** The parts that a new stream has yet to complete, and its responses so far; undefined once it has caught up. */
   #resuming: { readonly awaited: Set<string>; readonly responses: Received[] } | undefined;
   /** The monotonic times at which the unconfirmed probes were sent, by their numbers. */
   readonly #probes = new Map<number, number>();

@@ -5,7 +5,7 @@ import type { MirrorChange, MirrorUpdate } from "../mirror.ts";
 /** A key that parts have. */
 interface Entry {
   holders: number;
-  /** Of the encoded pair. A revision would not do: a restored store may give it to another write. */
+  /** The checksum of the encoded pair. A revision would not do: a restored store may give it to another write. */
   checksum: number;
 }
 
