@@ -22,7 +22,7 @@ function serviceAt(place: number, hosts: number): string {
   return `service-${place % Math.ceil(count)}`;
 }
 
-export const popularService: string = serviceAt(0, 1);
+const popularService: string = serviceAt(0, 1);
 
 /** An instance with an HTTP check. Each `release` has other ids. */
 export function instanceOf(
