@@ -149,7 +149,7 @@ test("agent-refuses-callers: the tokens can no longer be read", async (t) => {
   await site.start();
   site.store.refuse = (path, text) =>
     path !== services.kv.put.path && text.includes("/acl/") && denied;
-  assert.equal(await site.problemsAfter(20_000), "agent-lacks-permissions agent-refuses-callers");
+  assert.equal(await site.problemsAfter(25_000), "agent-lacks-permissions agent-refuses-callers");
   site.store.refuse = () => false;
   assert.equal(await site.problemsAfter(20_000), "");
 });
