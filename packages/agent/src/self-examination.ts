@@ -21,7 +21,7 @@ export interface ExaminedParts {
 const incidentMillis = 10 * 60_000;
 /** A start or a write that takes longer is a problem. A start may wait 15 s for its predecessor's lease. */
 const patienceMillis = 30_000;
-/** The time between two tests of the permissions, while something is amiss. */
+/** The time between two tests of the permissions, until one has passed and while something is amiss. */
 const permissionsMillis = 10_000;
 const writtenParts = ["catalog/", "registry/", "consul/sessions/"];
 
@@ -31,7 +31,8 @@ export class SelfExamination {
   readonly #incidents = new Map<Incident, number>();
   #wellMillis: number;
   #testedMillis: number;
-  #denied: readonly string[] = [];
+  /** The permissions that were missing at the last test; undefined before the first. */
+  #denied: readonly string[] | undefined;
   #failure: readonly [AgentProblemCode, string] | undefined;
 
   constructor(parts: ExaminedParts) {
@@ -65,19 +66,22 @@ export class SelfExamination {
     const isStarting = this.#parts.isStarting();
     const isBehind = local.unsyncedCount > 0 || local.catalog.ageMillis > patienceMillis / 2;
     const isAmiss = isStarting || isBehind || api.problem !== undefined;
-    if (!isAmiss) [this.#wellMillis, this.#denied] = [this.#now(), []];
-    else if (this.#now() - this.#testedMillis >= permissionsMillis)
+    if (!isAmiss) this.#wellMillis = this.#now();
+    // An agent starts without touching the sessions, so only a test shows that it may.
+    const isInDoubt = isAmiss || this.#denied?.length !== 0;
+    if (isInDoubt && this.#now() - this.#testedMillis >= permissionsMillis)
       [this.#denied, this.#testedMillis] = [await this.#findDenied(signal), this.#now()];
+    const denied = this.#denied ?? [];
     const isStuck =
       this.#now() - this.#wellMillis > patienceMillis &&
-      this.#denied.length === 0 &&
+      denied.length === 0 &&
       (local.problem ?? api.problem) === undefined;
     const isClosed = !isAmiss && this.#isDnsClosed();
     const isDenying = !isAmiss && this.#had("denied");
     const found: Record<AgentProblemCode, string | false | undefined> = {
       "agent-cannot-start":
         isStuck && isStarting && "it has not read the catalog or written its node",
-      "agent-lacks-permissions": this.#denied.length > 0 && `it needs ${this.#denied.join(", ")}`,
+      "agent-lacks-permissions": denied.length > 0 && `it needs ${denied.join(", ")}`,
       "agent-refuses-callers": api.problem,
       "node-name-taken": local.problem,
       "agent-not-in-sync": isStuck && !isStarting && "it cannot read or write the catalog",
