@@ -110,7 +110,7 @@ function createLessor() {
   const lessor = new Lessor(
     {
       timing: { electionTicks: 10, tickMillis: 100, requestTimeoutMillis: 7_000 },
-      state: { leases: { get: (id) => leases.get(id), records: () => leases.values() } },
+      state: { leases: Object.assign(leases, { records: () => leases.values() }) },
       clock: { monotonicMillis: () => scheduler.nowMillis + pause.millis, wallMillis: () => 0 },
       timers: new SimTimers(scheduler),
       meter: noopMemberMeter,
@@ -201,6 +201,21 @@ test("a new leader's Lessor schedules leases in several turns, with full TTL and
   assert.deepEqual(expiries, [], "nothing ends early");
   scheduler.advance(6_000);
   assert.equal(BigInt(new Set(expiries.flatMap(({ ids }) => ids)).size), count);
+});
+
+test("when a cluster starts, the holders of many leases get time to connect, and at a later election they do not", () => {
+  const { scheduler, leases, lessor, grant } = createLessor();
+  for (let id = 1n; id <= 8_000n; id += 1n) leases.set(id, record(id, 10));
+  scheduler.advance(100_000);
+  lessor.handleLeader({ role: "leader", leader: 1n });
+  lessor.promote(1);
+  grant(9_000n, 10);
+  assert.deepEqual([lessor.deadlineMillis(1n), lessor.deadlineMillis(9_000n)], [150_000, 110_000]);
+  lessor.handleLeader({ role: "follower", leader: 2n });
+  scheduler.advance(50_000);
+  lessor.handleLeader({ role: "leader", leader: 1n });
+  lessor.promote(3);
+  assert.equal(lessor.deadlineMillis(1n), 161_000);
 });
 
 /** A cluster with a leader, another member, and leases 1 to `count` of ten seconds. */

@@ -28,6 +28,7 @@ export interface LessorDependencies {
   /** The replicated half. */
   readonly state: {
     readonly leases: {
+      readonly size: number;
       get(id: bigint): LeaseRecord | undefined;
       records(): Iterable<LeaseRecord>;
     };
@@ -48,6 +49,13 @@ const looksPerScan = 20_000;
  * Most leases scheduled in one turn after an election: a million at once would delay heartbeats.
  */
 const promotionsPerTurn = 10_000;
+
+/**
+ * When a cluster starts, as after a restore, the holders of all leases connect at once. For each lease they get this
+ * much time, up to the limit, before one that was granted earlier expires.
+ */
+const connectMillisPerLease = 5;
+const maxConnectMillis = 120_000;
 
 /** Proposes to expire leases, and says whether that was applied. */
 type ProposeExpiry = (
@@ -71,6 +79,8 @@ export class Lessor implements MemberPart {
   #scannedMillis = 0;
   /** No lease expires before this time. Undefined once a scan has run after it. */
   #recoveredMillis: number | undefined;
+  /** When this member first knew a leader since its start. */
+  #servingMillis: number | undefined;
   #promotion: Iterator<LeaseRecord> | undefined;
 
   /** @param proposeExpiry - Proposes to expire leases; the proposal must be void in other terms. */
@@ -110,7 +120,8 @@ export class Lessor implements MemberPart {
     this.#scan();
   }
 
-  handleLeader({ role }: SoftState): void {
+  handleLeader({ role, leader }: SoftState): void {
+    if (leader !== undefined) this.#servingMillis ??= this.#now();
     if (role !== "leader") this.demote();
   }
 
@@ -240,7 +251,10 @@ export class Lessor implements MemberPart {
     const { ttlSeconds, remainingTtlSeconds } = record;
     const remaining = remainingTtlSeconds > 0 ? remainingTtlSeconds : ttlSeconds;
     const shortened = (remaining - ttlSeconds) * 1000;
-    const extension = shortened + this.#promotionExtensionMillis;
+    const { size } = this.#dependencies.state.leases;
+    const connectMillis = Math.min(size * connectMillisPerLease, maxConnectMillis);
+    const leftMillis = (this.#servingMillis ?? -Infinity) + connectMillis - this.#now();
+    const extension = shortened + Math.max(this.#promotionExtensionMillis, leftMillis);
     this.#schedule.add(record, this.#now(), extension);
   }
 
