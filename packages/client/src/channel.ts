@@ -78,6 +78,8 @@ export interface Channel {
    * Why the last {@link Channel.connect} returned false, such as `connection refused`, if known.
    */
   readonly connectFailure?: string | undefined;
+  /** Whether a server has accepted the connection, and has yet to finish the handshake. */
+  readonly isShakingHands?: boolean;
   /** Changes before each new connection, which may lead to another server. */
   readonly connections?: number;
   /**

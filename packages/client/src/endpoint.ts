@@ -252,8 +252,10 @@ export class Endpoint {
   /**
    * Begins a new attempt to connect and keeps the oldest. The oldest is the first to reach a distant
    * server. The new one is the first after an outage, since TCP repeats its handshake ever more rarely.
+   * A server that has accepted the spare one is there but busy, and each further handshake would slow it more.
    */
   #redial(): void {
+    if (this.#spare?.channel.isShakingHands === true) return;
     const nowMillis = this.#now();
     if (nowMillis - (this.#spare?.dialedMillis ?? -Infinity) < redialMillis) return;
     const isStale = nowMillis - (this.#dialedMillis ?? nowMillis) > maxDialMillis;

@@ -181,6 +181,31 @@ test("A read without a response is repeated on a new connection", async () => {
   assert.deepEqual(sent, ["1 Range", "1 Range", "2 Range"]);
 });
 
+test("A busy server that has accepted a connection is not dialed again and again", async () => {
+  const dials = [];
+  for (const isShakingHands of [true, false]) {
+    const scheduler = new SimScheduler();
+    const timers = new SimTimers(scheduler);
+    let count = 0;
+    const createChannel = (): Channel => {
+      count += 1;
+      const never = () => assert.fail("no such call");
+      return {
+        ...{ isShakingHands, unary: never, serverStream: never, bidiStream: never },
+        connect: (millis) => new Promise((end) => timers.setTimer(millis, () => end(false))),
+        close: () => undefined,
+      };
+    };
+    const runtime = { clock: new SimClock(scheduler), timers, random, createChannel };
+    await using client = connect({ endpoints: "a:1", runtime });
+    const failed = assert.rejects(client.get("a", { deadlineMillis: 15_000 }));
+    await scheduler.advanceAndDrain(16_000);
+    await failed;
+    dials.push(count);
+  }
+  assert.ok(dials[0] === 2 && (dials[1] ?? 0) > 3, dials.join());
+});
+
 test("An idle connection is tested before a write, once for all waiting writes", async () => {
   const { client, scheduler, sent, forget } = forgetful();
   await client.put("a", "1");

@@ -60,6 +60,10 @@ class Http2Channel implements Channel {
     this.#runtime = runtime;
   }
 
+  get isShakingHands(): boolean {
+    return this.#connection?.isShakingHands === true;
+  }
+
   async connect(waitMillis: number, signal: AbortSignal | undefined): Promise<boolean> {
     if (this.#connection?.isUsable === true) return true;
     const { clock, timers } = this.#runtime;

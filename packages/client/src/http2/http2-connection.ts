@@ -63,6 +63,11 @@ export class Http2Connection {
     });
   }
 
+  /** Whether the server has accepted the socket, and has not sent its settings yet. */
+  get isShakingHands(): boolean {
+    return this.#state === "opening" && !this.#socket.connecting && !this.#socket.destroyed;
+  }
+
   /** Whether it takes calls. */
   get isUsable(): boolean {
     return this.#state === "open" && !this.#session.closed && !this.#session.destroyed;

@@ -30,7 +30,7 @@ export class PartStream {
   #patience: Timer | undefined;
   /** When the last wait for a response began. */
   #waitingMillis = 0;
-  /** Streams in a row that were given up without a response. */
+  /** Streams in a row that were given up before they had caught up. Each such stream has to begin anew. */
   #silentStreams = 0;
 
   constructor(transport: Transport, listener: PartStreamListener) {
@@ -89,8 +89,8 @@ export class PartStream {
       if (!transport.clusterChoice.accepts(response.header, endpoint))
         return giveUp("The response is of another cluster");
       transport.store.note(response.header);
-      this.#silentStreams = 0;
       this.#listener.onResponse(response);
+      if (!this.#listener.isWaiting()) this.#silentStreams = 0;
       // A member that is cut off from the quorum has no changes to send either.
       this.#stopWaiting();
       this.#awaitResponse();
