@@ -1,5 +1,5 @@
 // For other packages and for tests. These names may change or go in any release.
-export { PartFollower, type PartListener } from "./parts/part-follower.ts";
+export { type CarriedLeases, PartFollower, type PartListener } from "./parts/part-follower.ts";
 export { PartTable } from "./parts/part-table.ts";
 export { catalogParts, deputyCount } from "@quorate/api/internal";
 export { withJsonForm } from "./json-form.ts";

@@ -214,6 +214,11 @@ export async function askAuthRevision(
   return users === "some" ? Math.floor(runtime.clock.monotonicMillis() / 30_000) : users;
 }
 
+/** Spares the client's {@link StoreGuard} its next poll, because a member has said that it has users. */
+export function noteUsers(client: Client): void {
+  guards.get(client)?.noteUsers(true);
+}
+
 /** The auth revision, or `some` if the store has users and does not tell it. */
 async function usersOf(calls: {
   status(): Promise<{ readonly enabled: boolean; readonly authRevision: number }>;

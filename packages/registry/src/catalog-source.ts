@@ -3,7 +3,12 @@
  * of everything. The mirrors serve whole catalogs, and stores that serve no parts, such as etcd.
  */
 import { type Client, EtcdError, type KeyValue, Mirror, type MirrorUpdate } from "@quorate/client";
-import { catalogParts, PartFollower, PartTable } from "@quorate/client/internal";
+import {
+  type CarriedLeases,
+  catalogParts,
+  PartFollower,
+  PartTable,
+} from "@quorate/client/internal";
 import { deferred, LinkedSignal, messageOf, onAbort, sleep, within } from "@quorate/platform";
 import { FailureLog } from "@quorate/platform/internal";
 import { CatalogError, MissingPartError } from "./errors.ts";
@@ -149,6 +154,11 @@ export class CatalogSource {
       if (isAsked) wanted.idleMinutes = 0;
       if (wanted.pins === 0 && wanted.idleMinutes === Infinity) this.#drop([part]);
     };
+  }
+
+  /** Has the follower's probes renew leases. Mirrors cannot. */
+  carry(leases: CarriedLeases): void {
+    if (this.#follower !== undefined) this.#follower.carried = leases;
   }
 
   async waitFor(revision: number, signal: AbortSignal): Promise<void> {

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { Mirror, type Client, type KeyValue, type MirrorUpdate } from "@quorate/client";
-import { catalogParts } from "@quorate/client/internal";
+import { type CarriedLeases, catalogParts } from "@quorate/client/internal";
 import { Deadline } from "@quorate/platform";
 import { CatalogSource } from "./catalog-source.ts";
 import {
@@ -196,8 +196,9 @@ export class Catalog implements Disposable {
     return this.#source.keep(part, false);
   }
 
-  /** Follows an agent's own node. Call it before the start. @internal */
-  keepOwnNode(name: string): void {
+  /** Follows an agent's own node, and renews its leases on the way. Call it before the start. @internal */
+  keepOwnNode(name: string, leases: CarriedLeases): void {
+    this.#source.carry(leases);
     this.#ownNode = name;
     this.keep(catalogParts.node(name));
   }

@@ -1,4 +1,5 @@
 import type { CallOptions, Client } from "@quorate/client";
+import type { CarriedLeases } from "@quorate/client/internal";
 import { type Timer, within } from "@quorate/platform";
 
 /** Renewals that are requested within this time are sent in one batch. */
@@ -29,8 +30,11 @@ interface Renewal {
  *
  * One lease is renewed at most once in a tenth of its TTL, or in two seconds. A request that comes
  * sooner is carried out when that time is over, so a lease may end a little late, but never early.
+ *
+ * Kept leases are renewed by the probes of the catalog's stream, so they come due here only if that falls behind, if
+ * their TTL is a few seconds, or on etcd.
  */
-export class LeaseRenewer {
+export class LeaseRenewer implements CarriedLeases {
   readonly #client: Client;
   readonly #signal: AbortSignal;
   /** The leases that are due for a renewal, or are waiting out their spacing after the last one. */
@@ -62,6 +66,17 @@ export class LeaseRenewer {
     this.#kept = new Map(leases.map((lease) => [lease, this.#kept.get(lease) ?? nowMillis]));
     if ([...this.#kept.values()].some((dueMillis) => dueMillis <= nowMillis))
       for (const lease of leases) this.#want(lease, 0);
+  }
+
+  leases(): readonly bigint[] {
+    return this.#signal.aborted ? [] : [...this.#kept.keys()];
+  }
+
+  onRenewed(lease: bigint, sentMillis: number, ttlSeconds: number): void {
+    const dueMillis = this.#kept.get(lease);
+    const seconds = Math.min(Math.floor(ttlSeconds / 3), maxKeptSeconds + 1);
+    if (dueMillis !== undefined && seconds > 0)
+      this.#kept.set(lease, Math.max(dueMillis, sentMillis + 1_000 * seconds - 500));
   }
 
   /** Sends all requested renewals now, and those of `kept`, for a process that is about to end. */

@@ -87,13 +87,13 @@ export class LocalNode {
       locality,
       isExternal: false,
     };
-    catalog.keepOwnNode(name);
+    const renewer = new LeaseRenewer(catalog.client, this.#closed.signal);
+    catalog.keepOwnNode(name, renewer);
     if (directory !== undefined) catalog.keep(catalogParts.id(directory.id));
     const deputy = new Deputy(catalog, name);
     let repairs: Repairs | undefined;
     // Repairs are written before any other change, because they would undo a change that came first.
     const writer = new CatalogWriter(catalog, () => repairs?.write(), { isRequesting: false });
-    const renewer = new LeaseRenewer(catalog.client, this.#closed.signal);
     const reports = new CheckReports({ name, isSole: !!directory }, { catalog, writer, renewer });
     const claim = new NodeClaim(catalog, { name, address, ttlSeconds, directory });
     const parts = { catalog, writer, reports };

@@ -93,6 +93,14 @@ export class LeaseTable {
     return typeof keys === "string" ? [keys] : [...keys].sort();
   }
 
+  /** Whether all keys of a lease pass a test. Unlike {@link LeaseTable.keysOf}, it neither copies nor sorts them. */
+  everyKey(id: bigint, test: (key: Key) => boolean): boolean {
+    const keys = this.#leases.get(id)?.keys ?? [];
+    if (typeof keys === "string") return test(keys);
+    for (const key of keys) if (!test(key)) return false;
+    return true;
+  }
+
   /** Lease of a key, 0n when it has none. */
   leaseOf(key: Key): bigint {
     return this.#leaseOfKey.get(key)?.id ?? 0n;

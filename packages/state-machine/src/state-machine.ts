@@ -510,7 +510,7 @@ export class StateMachine {
 /** The leases, without methods that change them. */
 export type LeaseView = Pick<
   LeaseTable,
-  "size" | "attachedKeys" | "has" | "get" | "records" | "keysOf" | "leaseOf"
+  "size" | "attachedKeys" | "has" | "get" | "records" | "keysOf" | "everyKey" | "leaseOf"
 >;
 
 /** The alarms, without methods that change them. */

@@ -454,6 +454,7 @@ export const messageFields: Readonly<Record<string, readonly MessageField[]>> = 
     { number: 3, name: "remove", type: "string", cardinality: "repeated" },
     { number: 4, name: "probe", type: "int64" },
     { number: 5, name: "is_routine", type: "bool" },
+    { number: 6, name: "lease", type: "int64", cardinality: "repeated" },
   ],
   WantedPart: [
     { number: 1, name: "name", type: "string" },
@@ -463,6 +464,8 @@ export const messageFields: Readonly<Record<string, readonly MessageField[]>> = 
     { number: 1, name: "header", type: { message: "ResponseHeader" } },
     { number: 2, name: "changes", type: { message: "PartChange" }, cardinality: "repeated" },
     { number: 3, name: "probe", type: "int64" },
+    { number: 4, name: "ttls", type: "int64", cardinality: "repeated" },
+    { number: 5, name: "has_users", type: "bool" },
   ],
   PartChange: [
     { number: 1, name: "name", type: "string" },

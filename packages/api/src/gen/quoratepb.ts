@@ -1,5 +1,5 @@
 // Generated from packages/api/proto by `npm run generate -w @quorate/api`. Do not edit.
-import { bytesSize, int64Size, stringSize, Writer } from "../writer.ts";
+import { bytesSize, int64ExactSize, int64Size, stringSize, Writer } from "../writer.ts";
 import {
   createResponseHeader,
   mergeResponseHeader,
@@ -23,6 +23,7 @@ export interface FollowRequest {
   remove: string[];
   probe: number;
   isRoutine: boolean;
+  lease: bigint[];
 }
 
 /** {@link FollowRequest} to encode: what is absent has its default. */
@@ -32,6 +33,7 @@ export interface FollowRequestInit {
   readonly remove?: readonly string[] | undefined;
   readonly probe?: number | undefined;
   readonly isRoutine?: boolean | undefined;
+  readonly lease?: readonly bigint[] | undefined;
 }
 
 function mergeFollowRequest(reader: Reader, message: FollowRequest): void {
@@ -58,8 +60,17 @@ function mergeFollowRequest(reader: Reader, message: FollowRequest): void {
       case 40:
         message.isRoutine = reader.bool();
         break;
+      case 48:
+        message.lease.push(reader.int64Exact());
+        break;
+      case 50: {
+        const outerEnd = reader.enterPacked();
+        while (reader.offset < reader.end) message.lease.push(reader.int64Exact());
+        reader.leave(outerEnd);
+        break;
+      }
       default:
-        reader.skipUnknown(tag, tag >>> 3 <= 5);
+        reader.skipUnknown(tag, tag >>> 3 <= 6);
     }
   }
 }
@@ -98,6 +109,13 @@ function sizeFollowRequest(message: FollowRequestInit, lengths: number[]): numbe
   if (probe !== undefined && probe !== 0) size += 1 + int64Size(probe);
   const isRoutine = message.isRoutine;
   if (isRoutine === true) size += 1 + 1;
+  const lease = message.lease;
+  if (lease !== undefined && lease.length > 0) {
+    let length = 0;
+    for (const item of lease) length += int64ExactSize(item);
+    lengths.push(length);
+    size += 1 + bytesSize(length);
+  }
   return size;
 }
 
@@ -132,6 +150,14 @@ function writeFollowRequest(writer: Writer, message: FollowRequestInit): void {
     writer.byte(40);
     writer.byte(isRoutine ? 1 : 0);
   }
+  const lease = message.lease;
+  if (lease !== undefined && lease.length > 0) {
+    writer.byte(50);
+    writer.nestedLength();
+    for (const item of lease) {
+      writer.varintExact(item);
+    }
+  }
 }
 
 /** Encodes `quoratepb.FollowRequest`. */
@@ -149,6 +175,7 @@ function createFollowRequest(): FollowRequest {
     remove: [],
     probe: 0,
     isRoutine: false,
+    lease: [],
   };
 }
 
@@ -240,6 +267,8 @@ export interface FollowResponse {
   header: ResponseHeader | undefined;
   changes: PartChange[];
   probe: number;
+  ttls: number[];
+  hasUsers: boolean;
 }
 
 /** {@link FollowResponse} to encode: what is absent has its default. */
@@ -247,6 +276,8 @@ export interface FollowResponseInit {
   readonly header?: ResponseHeaderInit | undefined;
   readonly changes?: readonly PartChangeInit[] | undefined;
   readonly probe?: number | undefined;
+  readonly ttls?: readonly number[] | undefined;
+  readonly hasUsers?: boolean | undefined;
 }
 
 function mergeFollowResponse(reader: Reader, message: FollowResponse): void {
@@ -271,8 +302,20 @@ function mergeFollowResponse(reader: Reader, message: FollowResponse): void {
       case 24:
         message.probe = reader.int64();
         break;
+      case 32:
+        message.ttls.push(reader.int64());
+        break;
+      case 34: {
+        const outerEnd = reader.enterPacked();
+        while (reader.offset < reader.end) message.ttls.push(reader.int64());
+        reader.leave(outerEnd);
+        break;
+      }
+      case 40:
+        message.hasUsers = reader.bool();
+        break;
       default:
-        reader.skipUnknown(tag, tag >>> 3 <= 3);
+        reader.skipUnknown(tag, tag >>> 3 <= 5);
     }
   }
 }
@@ -308,6 +351,15 @@ function sizeFollowResponse(message: FollowResponseInit, lengths: number[]): num
   }
   const probe = message.probe;
   if (probe !== undefined && probe !== 0) size += 1 + int64Size(probe);
+  const ttls = message.ttls;
+  if (ttls !== undefined && ttls.length > 0) {
+    let length = 0;
+    for (const item of ttls) length += int64Size(item);
+    lengths.push(length);
+    size += 1 + bytesSize(length);
+  }
+  const hasUsers = message.hasUsers;
+  if (hasUsers === true) size += 1 + 1;
   return size;
 }
 
@@ -331,6 +383,19 @@ function writeFollowResponse(writer: Writer, message: FollowResponseInit): void 
     writer.byte(24);
     writer.varint(probe);
   }
+  const ttls = message.ttls;
+  if (ttls !== undefined && ttls.length > 0) {
+    writer.byte(34);
+    writer.nestedLength();
+    for (const item of ttls) {
+      writer.varint(item);
+    }
+  }
+  const hasUsers = message.hasUsers;
+  if (hasUsers === true) {
+    writer.byte(40);
+    writer.byte(hasUsers ? 1 : 0);
+  }
 }
 
 /** Encodes `quoratepb.FollowResponse`. */
@@ -346,6 +411,8 @@ function createFollowResponse(): FollowResponse {
     header: undefined,
     changes: [],
     probe: 0,
+    ttls: [],
+    hasUsers: false,
   };
 }
 

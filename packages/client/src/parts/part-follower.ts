@@ -15,6 +15,7 @@ import { concatBytes, toBytes } from "../bytes.ts";
 import type { Client } from "../client.ts";
 import { KeyValue } from "../key-value.ts";
 import { keyOf } from "../mirror.ts";
+import { noteUsers } from "../store-guard.ts";
 import { PartStream } from "./part-stream.ts";
 import type { PartTable } from "./part-table.ts";
 
@@ -30,6 +31,13 @@ export interface PartListener {
   onError(error: unknown): void;
 }
 
+/** Leases that are renewed by the routine probes, so that an idle agent needs no other message. @internal */
+export interface CarriedLeases {
+  leases(): readonly bigint[];
+  /** @param ttlSeconds - Counts from `sentMillis` or later; 0 if the lease was not renewed. */
+  onRenewed(lease: bigint, sentMillis: number, ttlSeconds: number): void;
+}
+
 type Table = Pick<PartTable<never>, "prefix" | "put" | "release" | "commit">;
 
 interface Part {
@@ -39,7 +47,7 @@ interface Part {
 }
 
 /** A response, with the parts that its changes were meant for. */
-type Received = Omit<FollowResponse, "changes"> & {
+type Received = Pick<FollowResponse, "header" | "probe"> & {
   readonly changes: readonly (readonly [Part, PartChange])[];
 };
 
@@ -52,6 +60,7 @@ const progressMillis = 50;
 export class PartFollower {
   /** The rows hold all changes up to this revision; 0 before the first response. */
   revision = 0;
+  carried: CarriedLeases | undefined;
   readonly #client: Client;
   readonly #prefix: Uint8Array;
   readonly #tables: readonly Table[];
@@ -65,8 +74,8 @@ export class PartFollower {
   readonly #waiters = new Set<() => void>();
   /** The parts that a new stream has yet to complete, and its responses so far; undefined once it has caught up. */
   #resuming: { readonly awaited: Set<string>; readonly responses: Received[] } | undefined;
-  /** The monotonic times at which the unconfirmed probes were sent, by their numbers. */
-  readonly #probes = new Map<number, number>();
+  /** The unconfirmed probes by their numbers, each with the monotonic time at which it was sent. */
+  readonly #probes = new Map<number, { sentMillis: number; lease: readonly bigint[] }>();
   #lastProbe = 0;
   #confirmedProbe = 0;
   #asOfMillis = -Infinity;
@@ -156,8 +165,7 @@ export class PartFollower {
     this.#adding.clear();
     for (const { name } of add) this.#adding.set(name, 1);
     this.#probes.clear();
-    this.#probes.set(++this.#lastProbe, this.#now());
-    return { prefix: this.#prefix, add, probe: this.#lastProbe };
+    return { prefix: this.#prefix, add, ...this.#nextProbe(true) };
   }
 
   #probeSoon(): void {
@@ -168,12 +176,19 @@ export class PartFollower {
   }
 
   #probe(isRoutine: boolean): void {
-    if (!this.#stream.isOpen) return;
-    this.#probes.set(++this.#lastProbe, this.#now());
-    this.#stream.write({ probe: this.#lastProbe, isRoutine });
+    if (this.#stream.isOpen) this.#stream.write({ ...this.#nextProbe(isRoutine), isRoutine });
   }
 
-  #receive({ header, probe, changes: all }: FollowResponse): void {
+  #nextProbe(isRenewing: boolean): FollowRequestInit {
+    const lease = (isRenewing && this.carried?.leases()) || [];
+    this.#probes.set(++this.#lastProbe, { sentMillis: this.#now(), lease });
+    return { probe: this.#lastProbe, lease };
+  }
+
+  #receive({ header, probe, changes: all, ttls, hasUsers }: FollowResponse): void {
+    if (hasUsers) noteUsers(this.#client);
+    const { lease = [], sentMillis = 0 } = this.#probes.get(probe) ?? {};
+    lease.forEach((id, index) => this.carried?.onRenewed(id, sentMillis, ttls[index] ?? 0));
     const changes = all.flatMap((change) => {
       const left = (this.#adding.get(change.name) ?? 0) - Number(change.isFirst);
       if (left > 0) this.#adding.set(change.name, left);
@@ -231,7 +246,7 @@ export class PartFollower {
   }
 
   #confirm(probe: number): void {
-    const askedMillis = this.#probes.get(probe);
+    const askedMillis = this.#probes.get(probe)?.sentMillis;
     if (askedMillis === undefined) return;
     [this.#asOfMillis, this.#confirmedProbe] = [askedMillis, probe];
     for (const earlier of this.#probes.keys()) if (earlier <= probe) this.#probes.delete(earlier);

@@ -21,7 +21,7 @@ const rowsPerSlice = 500;
 /** How often a feed looks whether its watch has caught up, as after the installation of a snapshot. */
 const catchUpMillis = 20;
 /** Routine probes within this time share the confirmation of a quorum. */
-const gatherMillis = 100;
+const gatherMillis = 200;
 /** A catalog that changes after it has had no follower for this long is dropped. */
 const idleMillis = 60_000;
 
@@ -38,7 +38,7 @@ export class CatalogFeed {
   readonly #parts = new Map<string, { digest: number; readonly followers: Set<Follower> }>();
   readonly #events: Uint8Array[] = [];
   #waiters: { readonly revision: number; readonly callback: () => void }[] = [];
-  readonly #routine: (() => void)[] = [];
+  readonly #gathered: (() => void)[] = [];
   #followedMillis: number;
   #isScheduled = false;
   #isClosed = false;
@@ -86,17 +86,17 @@ export class CatalogFeed {
     return this.#parts.get(part)?.digest ?? 0;
   }
 
+  /** Calls back in a moment, together with others, so that they share one round of the quorum. */
+  gather(callback: () => void): void {
+    if (this.#gathered.push(callback) > 1) return;
+    this.#context.timers.setTimer(gatherMillis, () => {
+      for (const each of this.#gathered.splice(0)) each();
+    });
+  }
+
   /** Calls back once the index has all that was committed before this call; never, if no quorum says so. */
-  whenCurrent(callback: () => void, isRoutine: boolean = false): void {
+  whenCurrent(callback: () => void): void {
     const context = this.#context;
-    if (isRoutine) {
-      if (this.#routine.push(callback) > 1) return;
-      context.timers.setTimer(gatherMillis, () => {
-        const callbacks = this.#routine.splice(0);
-        if (!this.#isClosed) this.whenCurrent(() => callbacks.forEach((each) => each()));
-      });
-      return;
-    }
     const wait = (): void => {
       this.#waiters.push({ revision: context.member.state.store.currentRevision, callback });
       this.#schedule(0);

@@ -5,7 +5,7 @@
 import { type FollowRequest, services, unknownMethod } from "@quorate/api";
 import type { BidiStream, RpcMethod } from "@quorate/grpc";
 import { type Key, keyFromBytes, prefixRangeEnd } from "@quorate/mvcc";
-import { checkRangeAccess } from "@quorate/state-machine";
+import { checkRangeAccess, type KeyAccess } from "@quorate/state-machine";
 import { failCall } from "../calls.ts";
 import type { OpenStreams } from "../open-streams.ts";
 import type { ServiceContext } from "../service-context.ts";
@@ -60,14 +60,22 @@ class CatalogService {
       const prefix = keyFromBytes(request.prefix);
       const roots = { catalog: `${prefix}catalog/`, registry: `${prefix}registry/` };
       const user = context.access.identityOf(stream)?.user;
-      this.#checkPermission(user, roots);
+      this.#checkPermission(user, "read", roots);
+      let mayWrite = this.#mayWrite(user, roots);
       const feed = this.#feedOf(prefix, roots);
       if (feed === undefined) {
         this.#streams.delete(stream);
         return stream.fail(unknownMethod("Follow", "quoratepb.Catalog"));
       }
-      const own = (follower = new FollowStream(context, stream, feed, fail));
-      const check = (): void => attempt(() => this.#checkPermission(user, roots));
+      const isOfCatalog = (key: Key): boolean =>
+        key.startsWith(roots.catalog) || key.startsWith(roots.registry);
+      const mayRenew = (lease: bigint): boolean =>
+        mayWrite && context.member.state.leases.everyKey(lease, isOfCatalog);
+      const own = (follower = new FollowStream(context, stream, feed, { mayRenew, fail }));
+      const check = (): void => {
+        mayWrite = this.#mayWrite(user, roots);
+        attempt(() => this.#checkPermission(user, "read", roots));
+      };
       this.#checks.add(check);
       release = () => {
         this.#checks.delete(check);
@@ -102,11 +110,20 @@ class CatalogService {
     return this.#feeds.get(prefix);
   }
 
-  #checkPermission(user: string | undefined, roots: Roots): void {
+  #mayWrite(user: string | undefined, roots: Roots): boolean {
+    try {
+      this.#checkPermission(user, "write", roots);
+      return true;
+    } catch {
+      return false;
+    }
+  }
+
+  #checkPermission(user: string | undefined, kind: KeyAccess, roots: Roots): void {
     const { access, member } = this.#context;
     if (!access.isEnabled) return;
     if (user === undefined) throw new ServiceError("user-empty");
     for (const key of [roots.catalog, roots.registry])
-      checkRangeAccess(member.state, user, "read", { key, rangeEnd: prefixRangeEnd(key) });
+      checkRangeAccess(member.state, user, kind, { key, rangeEnd: prefixRangeEnd(key) });
   }
 }

@@ -1,5 +1,7 @@
 import { encodeFollowResponse, type FollowRequest, type PartChangeInit } from "@quorate/api";
 import type { BidiStream } from "@quorate/grpc";
+import { LeaseRenewal } from "@quorate/member";
+import { highOfId, lowOfId } from "@quorate/state-machine";
 import type { ServiceContext } from "../service-context.ts";
 import type { SlicedTask } from "../slice-scheduler.ts";
 import { ServiceError } from "../status.ts";
@@ -7,9 +9,17 @@ import type { CatalogFeed, Follower } from "./catalog-feed.ts";
 import { isNodePart } from "./part-index.ts";
 
 const maxParts = 50_000;
+/** The leases that one probe renews. A client renews further ones by `LeaseKeepAlive`. */
+const maxLeases = 256;
 const bytesPerSlice = 128 * 1024;
 /** A client that leaves more changes than this unread is disconnected, and reads its parts again. */
 const maxUnreadBytes = 16 * 1024 * 1024;
+
+/** What a {@link FollowStream} asks of its service. */
+export interface FollowOwner {
+  mayRenew(lease: bigint): boolean;
+  fail(error: unknown): void;
+}
 
 /**
  * One stream of `Catalog.Follow`. A new part is sent group by group, each as it is at that moment, between the changes
@@ -21,7 +31,7 @@ export class FollowStream implements Follower, SlicedTask {
   readonly #context: ServiceContext;
   readonly #stream: BidiStream;
   readonly #feed: CatalogFeed;
-  readonly #onError: (error: unknown) => void;
+  readonly #owner: FollowOwner;
   readonly #parts = new Set<string>();
   /** The parts that are not complete, each with the groups that are still to be sent. */
   readonly #unsent = new Map<string, Set<string>>();
@@ -29,13 +39,8 @@ export class FollowStream implements Follower, SlicedTask {
   /** The bytes of changes since the transport's buffer filled up; undefined while it has room. */
   #unreadBytes: number | undefined;
 
-  constructor(
-    context: ServiceContext,
-    stream: BidiStream,
-    feed: CatalogFeed,
-    onError: (error: unknown) => void,
-  ) {
-    [this.#context, this.#stream, this.#feed, this.#onError] = [context, stream, feed, onError];
+  constructor(context: ServiceContext, stream: BidiStream, feed: CatalogFeed, owner: FollowOwner) {
+    [this.#context, this.#stream, this.#feed, this.#owner] = [context, stream, feed, owner];
     feed.followers.add(this);
     stream.onDrain(() => {
       this.#unreadBytes = undefined;
@@ -44,7 +49,7 @@ export class FollowStream implements Follower, SlicedTask {
   }
 
   /** The feed must be current. @throws ServiceError */
-  handle({ add, remove, probe, isRoutine }: FollowRequest): void {
+  handle({ add, remove, probe, isRoutine, lease }: FollowRequest): void {
     for (const part of remove) this.#remove(part);
     if (this.#parts.size + add.length > maxParts) throw new ServiceError("too-many-requests");
     const changes = add.map(({ name, digest: known }): PartChangeInit => {
@@ -58,7 +63,9 @@ export class FollowStream implements Follower, SlicedTask {
     if (changes.length > 0) this.#send([encodeFollowResponse({ changes })]);
     if (this.#unsent.size > 0) this.#context.slices.add(this);
     if (probe === 0) return;
-    this.#feed.whenCurrent(() => this.#send([encodeFollowResponse({ probe })]), isRoutine);
+    const confirm = (): void => this.#confirm(probe, lease.slice(0, maxLeases));
+    if (isRoutine) this.#feed.gather(confirm);
+    else confirm();
   }
 
   collect(part: string, group: string, change: Uint8Array): void {
@@ -70,7 +77,7 @@ export class FollowStream implements Follower, SlicedTask {
   }
 
   fail(error: unknown): void {
-    this.#onError(error);
+    this.#owner.fail(error);
   }
 
   /** Sends rows of new parts: first those of nodes, because an agent needs its own to keep it alive. */
@@ -102,6 +109,26 @@ export class FollowStream implements Follower, SlicedTask {
     this.isCancelled = true;
     for (const part of this.#parts) this.#remove(part);
     this.#feed.followers.delete(this);
+  }
+
+  /** Responds to a probe when the feed is current and the leases are renewed. */
+  // Hot: all that an idle host costs; test/bench/fleet.
+  #confirm(probe: number, leases: readonly bigint[]): void {
+    if (this.isCancelled) return;
+    const { member, access } = this.#context;
+    let pending = leases.length + 1;
+    const handleRenewed = (): void => {
+      if (--pending > 0) return;
+      const ttls = renewals.map(({ ttlSeconds = 0 }) => ttlSeconds);
+      this.#send([encodeFollowResponse({ probe, ttls, hasUsers: access.isEnabled })]);
+    };
+    const renewals = leases.map(
+      (id) => new LeaseRenewal(highOfId(id), lowOfId(id), 0, { handleRenewed }),
+    );
+    for (const [index, renewal] of renewals.entries())
+      if (this.#owner.mayRenew(leases[index] ?? 0n)) member.leases.renew(renewal);
+      else renewal.finish(0);
+    this.#feed.whenCurrent(handleRenewed);
   }
 
   #remove(part: string): void {
