@@ -265,6 +265,68 @@ test("an agent holds the tokens that it was sent, asks three times in 32 s, and 
   await assert.rejects(agent.callerOf("secret-other"), /away/);
 });
 
+test("an agent hears only of its own rows, and unknown secrets add few", async () => {
+  const { writer, apply, startAgent } = open();
+  await apply(policy("p", ""));
+  await apply(token("a", ["p"]));
+  const watches = new Map<unknown, AbortSignal | undefined>();
+  const watch: Client["watch"] = (range, options) => {
+    watches.set(range, options?.signal);
+    return store.watch(range, options);
+  };
+  let isAway = false;
+  const range: Client["range"] = (...given) =>
+    isAway ? Promise.reject(new Error("away")) : store.range(...given);
+  const agent = await startAgent(replacing(store, { watch, range }));
+  const { mirror, root } = agent.rows;
+  const eventually = (what: string, isSo: () => Promise<boolean> | boolean) =>
+    until(60_000, what, async () => (await isSo()) || undefined);
+  const mayRead = async () => (await agent.callerOf("secret-a")).can("read", "key", "k");
+  assert.equal(await mayRead(), false);
+  for (let at = 0; at < 50; at++) await assert.rejects(agent.callerOf(`${at}`), { status: 403 });
+  const watched = [...watches].flatMap(([key, signal]) => (signal?.aborted ? [] : [key]));
+  assert.ok(watched.length < 40 && watched.includes(`${root}tokens/a`));
+  assert.ok(watched.every((key) => typeof key === "string" && key !== `${root}version`));
+  await apply(policy("p", keyRule("", "read")));
+  await eventually("the new rules", mayRead);
+
+  // A blocking query hears of everything while it waits.
+  const changed = mirror.waitForChange(closed.signal);
+  await apply(token("b", []));
+  await changed;
+  watches.clear();
+  mirror.forgetUnused();
+  await eventually("watches of single rows", () => watches.has(`${root}tokens/a`));
+
+  isAway = true;
+  await writer.revoke({ store, user: "" }, "a");
+  await eventually("the revocation", () => agent.rows.get("tokens", "a") === undefined);
+  mirror.close();
+});
+
+test("a store that goes away in the middle of a comparison is an outage, and no refusal", async () => {
+  const { apply, rows: ofWriter } = open();
+  await apply(token("a", []));
+  let callsLeft = Infinity;
+  const away = () => Promise.reject(new Error("away"));
+  const get: Client["get"] = (...given) => (callsLeft-- > 0 ? store.get(...given) : away());
+  const range: Client["range"] = (...given) => (callsLeft > 0 ? store.range(...given) : away());
+  const { timers } = store.runtime;
+  const setTimer = (millis: number, wake: () => void) =>
+    timers.setTimer(callsLeft === 0 && millis >= 2_000 ? 0 : millis, wake);
+  const runtime = { ...store.runtime, timers: replacing(timers, { setTimer }) };
+  const { root } = ofWriter;
+  const rows = new AclRows(replacing(store, { get, range, runtime }), root, "", {
+    isPartial: true,
+  });
+  using _following = rows.mirror;
+  rows.start();
+  await rows.read(() => rows.get("tokens", "a"));
+  await apply(token("b", []));
+  callsLeft = 1;
+  await assert.rejects(rows.sync(), /away/);
+});
+
 test("a copy whose watch is silent is read again, and loses a token that was revoked", async () => {
   const { writer, apply, startAgent } = open();
   await apply(token("a", []));
@@ -277,7 +339,15 @@ test("a copy whose watch is silent is read again, and loses a token that was rev
   const agent = await startAgent(replacing(store, { watch, runtime }));
   await agent.callerOf("secret-a");
   await writer.revoke({ store, user: "" }, "a");
-  hastyTimers = 1;
   await agent.refresh();
   await assert.rejects(agent.callerOf("secret-a"), { status: 403 });
+
+  // With a folder, it watches the whole prefix.
+  await apply(token("b", []));
+  await agent.rows.read(() => agent.rows.all("tokens"));
+  await agent.callerOf("secret-b");
+  await writer.revoke({ store, user: "" }, "b");
+  hastyTimers = 1;
+  await agent.refresh();
+  await assert.rejects(agent.callerOf("secret-b"), { status: 403 });
 });

@@ -1,17 +1,18 @@
 /**
  * A copy of those rows below a prefix that have been asked for.
  *
- * One watch covers the whole prefix, and the events of other rows are dropped. So changes arrive in
- * the order in which they were made: a watch for each row could show a policy's new rules together
- * with a token that had lost the policy before.
+ * The copy is always of one revision, or it could show a policy's new rules together with a token that
+ * had lost the policy before. A few rows have a watch each. Those watches keep no order among them, so an
+ * event only has all rows read again. Folders or many rows share one watch of the whole prefix, whose
+ * events apply in order.
  *
  * Rows have names without the prefix. A name that ends at its first slash stands for all rows of
  * that folder, and the empty name for all rows. Every change writes the row `version`, which shows
  * whether the copy is current.
  */
-import type { Client, KeyValue, Watcher } from "@quorate/client";
+import { type Client, type KeyValue, op } from "@quorate/client";
 import { HttpError } from "@quorate/http";
-import { Backoff, Deadline, LinkedSignal, onAbort, sleep } from "@quorate/platform";
+import { Backoff, Deadline, deferred, LinkedSignal, onAbort, sleep } from "@quorate/platform";
 
 /** A row that has been read or written, or is gone. */
 export interface RowChange {
@@ -36,6 +37,11 @@ export class NotHeld extends Error {
   }
 }
 
+/** The most rows that have a watch each. */
+const fewRows = 500;
+/** The most rows below `secrets/`, besides those being fetched. Anybody can ask for one, with any secret. */
+const maxSecrets = 32;
+
 /** The copy. */
 export class HeldRows implements Disposable {
   readonly #client: Client;
@@ -46,10 +52,21 @@ export class HeldRows implements Disposable {
   readonly #fetches = new Map<string, Promise<void>>();
   /** Called after each change, with the events if it came from the watch. */
   readonly #waiters = new Set<(events: readonly KeyValue[]) => void>();
+  /** The watches of single rows, each with the revision after which it began. */
+  readonly #watches = new Map<
+    string,
+    { readonly since: number; readonly ended: AbortController }
+  >();
   #held: Set<string>;
   #used = new Set<string>();
   #listener: Listener | undefined;
-  #watcher: Watcher | undefined;
+  /** Settled to have all rows read again. */
+  #outdated = deferred<void>();
+  /** Whether the whole prefix is watched. */
+  #isWide = false;
+  /** How many wait for any change. */
+  #followers = 0;
+  #revocations = 0;
   #reloads = 0;
   #revision = 0;
 
@@ -61,7 +78,7 @@ export class HeldRows implements Disposable {
     this.#held = new Set(this.#always);
   }
 
-  /** The revision of the last change; 0 if there was none. */
+  /** The revision of the last change that the copy knows of; 0 if there was none. */
   get version(): number {
     return this.#rows.get("version")?.modRevision ?? 0;
   }
@@ -98,10 +115,9 @@ export class HeldRows implements Disposable {
 
   /** Drops what has not been in use since the last call. */
   forgetUnused(): void {
-    this.#held = new Set([...this.#always, ...[...this.#used].filter((name) => this.#holds(name))]);
+    const kept = new Set([...this.#always, ...[...this.#used].filter((name) => this.#holds(name))]);
     this.#used = new Set();
-    const unused = [...this.#rows.keys()].filter((name) => !this.#holds(name));
-    this.#apply(unused.map((name) => ({ name, row: undefined })));
+    this.#holdOnly(kept);
   }
 
   /** Follows the store until it is closed. */
@@ -137,28 +153,31 @@ export class HeldRows implements Disposable {
     const isRestored = (): boolean => version < known && this.#reloads === reloads;
     const isCurrent = (): boolean =>
       !isRestored() && this.version >= version && this.#revision >= revision;
+    // No watch of a single row brings `version`.
+    if (!this.#needsAll() && !isCurrent()) this.#outdated.resolve();
     for (const millis of [isRestored() ? 0 : 2_000, 5_000]) {
       using deadline = new Deadline(runtime.timers, millis + 4 * responseMillis);
-      if (await this.until(isCurrent, deadline.signal)) return;
-      this.#watcher?.close();
+      if (await this.#until(isCurrent, deadline.signal)) return;
+      // A store that has gone away meanwhile is an outage, and must throw as one.
+      await this.#client.get(`${this.#root}version`);
+      this.#outdated.resolve();
     }
     throw new HttpError(503, "The copy of the tokens does not follow the store");
   }
 
-  /** Waits until the copy meets a condition. @returns False if the signal aborted or it was closed first. */
-  async until(isSo: () => boolean, signal: AbortSignal): Promise<boolean> {
-    if (isSo()) return true;
-    using ended = new LinkedSignal(signal, this.#closer.signal);
-    let check = (): void => undefined;
-    return await new Promise<boolean>((resolve) => {
-      this.#waiters.add((check = () => void (isSo() && resolve(true))));
-      onAbort(ended.signal, () => resolve(false));
-    }).finally(() => this.#waiters.delete(check));
+  /** Waits until any row changes, held or not, or until the signal aborts. */
+  async waitForChange(signal: AbortSignal): Promise<void> {
+    const { version } = this;
+    this.#followers += 1;
+    if (!this.#isWide) this.#outdated.resolve();
+    await this.#until(() => this.version !== version, signal);
+    this.#followers -= 1;
   }
 
   /** Stops following. The rows stay as they are. Idempotent. */
   close(): void {
     this.#closer.abort();
+    this.#outdated.resolve();
   }
 
   [Symbol.dispose](): void {
@@ -169,27 +188,68 @@ export class HeldRows implements Disposable {
     return this.#held.has(name) || this.#held.has(folderOf(name)) || this.#held.has("");
   }
 
+  #holdOnly(names: Set<string>): void {
+    this.#held = names;
+    this.#unwatch((name) => !names.has(name));
+    if (this.#isWide && !this.#needsAll()) this.#outdated.resolve();
+    const unused = [...this.#rows.keys()].filter((name) => !this.#holds(name));
+    this.#apply(unused.map((name) => ({ name, row: undefined })));
+  }
+
+  /** Whether the whole prefix should be watched. */
+  #needsAll(): boolean {
+    return this.#followers > 0 || this.#held.size > fewRows || [...this.#held].some(isFolder);
+  }
+
+  /** @returns False if the signal aborted or the copy was closed first. */
+  async #until(isSo: () => boolean, signal: AbortSignal): Promise<boolean> {
+    if (isSo()) return true;
+    using ended = new LinkedSignal(signal, this.#closer.signal);
+    let check = (): void => undefined;
+    return await new Promise<boolean>((resolve) => {
+      this.#waiters.add((check = () => void (isSo() && resolve(true))));
+      onAbort(ended.signal, () => resolve(false));
+    }).finally(() => this.#waiters.delete(check));
+  }
+
   /** Reads what is held at one revision, and watches from the next. Ends if that must be done again. */
   async #follow(signal: AbortSignal): Promise<void> {
     const client = this.#client;
-    const names = [...this.#held];
+    const outdated = (this.#outdated = deferred());
+    outdated.promise.catch(() => undefined);
+    const names = [...new Set([...this.#held, ...this.#fetches.keys()])];
+    const revocations = this.#revocations;
     const { revision } = await client.range(`${this.#root}version`, { signal });
     const { epoch } = client.clusterChoice;
-    const found: RowChange[] = [];
-    for (let at = 0; at < names.length; at += 100) {
-      const reads = names.slice(at, at + 100).map((name) => this.#load(name, { revision, signal }));
-      for (const { kvs } of await Promise.all(reads))
-        for (const kv of kvs) found.push(this.#changeOf(kv));
+    const pages: { readonly kvs: readonly KeyValue[] }[] = [];
+    for (const name of names.filter(isFolder))
+      pages.push(await this.#load(name, { revision, signal }));
+    const gets = names.flatMap((name) =>
+      isFolder(name) ? [] : [op.get(this.#root + name, { revision })],
+    );
+    for (let at = 0; at < gets.length; at += 100) {
+      const txn = client.txn().then(...gets.slice(at, at + 100));
+      pages.push(...(await txn.commit({ signal })).results);
     }
     // The client has changed over to a cluster in which this revision means something else.
     if (epoch !== client.clusterChoice.epoch) return;
+    // The read could bring back a token that has been revoked since.
+    if (revocations !== this.#revocations) return;
     this.#held = new Set(names);
     this.#reloads += 1;
     this.#revision = revision;
-    this.#apply([...Array.from(this.#rows.keys(), (name) => ({ name, row: undefined })), ...found]);
+    this.#isWide = this.#needsAll();
+    this.#unwatch((name, since) => this.#isWide || since > revision || !this.#held.has(name));
+    if (!this.#isWide) for (const name of names) void this.#watchRow(name, revision);
+    this.#apply([
+      ...Array.from(this.#rows.keys(), (name) => ({ name, row: undefined })),
+      ...pages.flatMap(({ kvs }) => kvs.map((kv) => this.#changeOf(kv))),
+    ]);
+    if (!this.#isWide) return await outdated.promise;
     const watching = { startRevision: revision + 1, signal };
     await using watcher = client.watch({ prefix: this.#root }, watching);
-    this.#watcher = watcher;
+    const close = (): void => watcher.close();
+    outdated.promise.then(close, close);
     for await (const batch of watcher.batches()) {
       if (batch.kind !== "events") continue;
       const events = batch.events.map(({ kv }) => kv);
@@ -206,8 +266,41 @@ export class HeldRows implements Disposable {
     }
   }
 
+  async #watchRow(name: string, since: number): Promise<void> {
+    if (name === "version" || this.#watches.has(name)) return;
+    const ended = new AbortController();
+    this.#watches.set(name, { since, ended });
+    using linked = new LinkedSignal(ended.signal, this.#closer.signal);
+    try {
+      const watching = { startRevision: since + 1, signal: linked.signal };
+      for await (const { type } of this.#client.watch(this.#root + name, watching)) {
+        // The end of a token is safe in any order, and so waits for no read.
+        if (type === "delete" && name.startsWith("tokens/")) {
+          this.#revocations += 1;
+          this.#apply([{ name, row: undefined }]);
+        }
+        this.#outdated.resolve();
+      }
+    } catch (error) {
+      if (linked.aborted) return;
+      this.#watches.delete(name);
+      this.#outdated.reject(error);
+    }
+  }
+
+  #unwatch(isOver: (name: string, since: number) => boolean): void {
+    for (const [name, { since, ended }] of this.#watches)
+      if (isOver(name, since) && this.#watches.delete(name)) ended.abort();
+  }
+
   /** Adds a name when the watch has reached the read, with what the watch has brought beyond it. */
   async #fetch(wanted: string): Promise<void> {
+    const secrets = isSecret(wanted) ? [...this.#held].filter(isSecret) : [];
+    if (secrets.length > maxSecrets) {
+      for (const name of secrets.slice(0, -maxSecrets / 2))
+        for (const names of [this.#held, this.#used]) names.delete(name);
+      this.#holdOnly(this.#held);
+    }
     const reloads = this.#reloads;
     const seen: (readonly KeyValue[])[] = [];
     const note = (events: readonly KeyValue[]): unknown => seen.push(events);
@@ -221,6 +314,8 @@ export class HeldRows implements Disposable {
         .filter(({ name }) => [name, folderOf(name)].includes(wanted) && !this.#holds(name));
       this.#held.add(wanted);
       this.#used.add(wanted);
+      if (!this.#isWide && this.#needsAll()) this.#outdated.resolve();
+      else if (!this.#isWide) void this.#watchRow(wanted, revision);
       this.#apply(changes);
     } finally {
       this.#waiters.delete(note);
@@ -229,7 +324,7 @@ export class HeldRows implements Disposable {
 
   #load(name: string, options: { readonly revision?: number; readonly signal?: AbortSignal }) {
     const key = this.#root + name;
-    return name === folderOf(name)
+    return isFolder(name)
       ? this.#client.getAll({ prefix: key }, options)
       : this.#client.range(key, options);
   }
@@ -247,6 +342,14 @@ export class HeldRows implements Disposable {
     this.#listener?.onChanges(changes);
     for (const waiter of this.#waiters) waiter(events);
   }
+}
+
+function isFolder(name: string): boolean {
+  return name === folderOf(name);
+}
+
+function isSecret(name: string): boolean {
+  return name.startsWith("secrets/");
 }
 
 function folderOf(name: string): string {

@@ -250,8 +250,7 @@ async function awaitRows({ tokens, room }: Context, call: ApiCall): Promise<void
     const { millis, leave } = room.enter(call, wish);
     using deadline = new Deadline(rows.client.runtime.timers, millis);
     using over = new LinkedSignal(deadline.signal, clientLeft(call));
-    const { version } = rows;
-    await rows.mirror.until(() => rows.version !== version, over.signal).finally(leave);
+    await rows.mirror.waitForChange(over.signal).finally(leave);
   }
   if (!call.query.has("stale") || rows.generation === 0) await rows.sync();
 }
