@@ -107,7 +107,7 @@ test("128 locks are taken at once, and their ended session leaves no row and no 
   assert.deepEqual(new Set(await root.lease.list()), new Set(leases));
 });
 
-test("an agent mirrors no sessions, then those that it has created, and all only for a list", async () => {
+test("an agent mirrors no sessions, then those of its node, and no more for a list", async () => {
   const host = await startAgent("user");
   const foreign = await createSession();
   await put(`kv/followed?acquire=${foreign}`);
@@ -124,11 +124,39 @@ test("an agent mirrors no sessions, then those that it has created, and all only
   assert.equal(await countOf(`sessions/${own}`), 0);
   const isEnded = async () => (await countOf(`sessions/${ofDeputy}`)) === 0 || undefined;
   await until(60_000, "the deputy to end a session", isEnded);
-  assert.deepEqual(host.mirrored(), [own.slice(0, 4)]);
+  assert.deepEqual(host.mirrored(), [own.slice(0, 13)]);
 
   const listed = await createSession();
   assert.match((await host.get("session/list?stale")).text, new RegExp(listed));
   await put(`session/destroy/${listed}`);
+  assert.equal(host.mirrored().length, 1);
+});
+
+test("a read of sessions waits for a change of its own result, also with ids of 0.2.0", async () => {
+  const id = await createSession({ Node: "two" });
+  const row = (await root.get(`/quorate/consul/sessions/${id}`))?.text() ?? "";
+  const older = ["0", "f"].map((digit) => id.replaceAll(/\w/g, digit));
+  for (const each of older) await root.put(`/quorate/consul/sessions/${each}`, row);
+  const paths = [`session/info/${id}`, "session/node/two", "session/info/none"];
+  const before = await Promise.all(paths.map((path) => other.get(path)));
+  const idsOf = (text = ""): string[] => JSON.parse(text).map(({ ID }: { ID: string }) => ID);
+  assert.deepEqual(idsOf(before[1]?.text), [older[0], id, older[1]]);
+  await put(`session/destroy/${await createSession()}`);
+  const again = (at: number, wait = "1m") =>
+    other.get(`${paths[at]}?index=${before[at]?.index}&wait=${wait}`);
+  for (const at of paths.keys()) assert.deepEqual(await again(at, "1ms"), before[at]);
+
+  const waiting = [again(0), again(1)];
+  await other.waiting(2);
+  await put(`session/destroy/${id}`);
+
+  for (const [at, left] of [[], older].entries())
+    for (const each of [await waiting[at], await again(at)])
+      assert.deepEqual(
+        [idsOf(each?.text), Number(each?.index) > Number(before[at]?.index)],
+        [left, true],
+      );
+  for (const each of older) await put(`session/destroy/${each}`);
 });
 
 test("sessions are listed by node, and show their checks as they were given", async () => {

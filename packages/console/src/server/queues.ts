@@ -182,7 +182,7 @@ async function describeLock(client: Client, { name, limit, contenders }: Lock): 
     .map(async ({ session, lease, value, modRevision, isHolding }): Promise<QueueEntry> => ({
       role: isHolding ? "holds" : "waits",
       value: shownValue(value),
-      session: `${session.name || "session"} ${session.id.slice(0, 8)} on ${session.node}`,
+      session: `${session.name || "session"} ${session.id.slice(-8)} on ${session.node}`,
       fencingToken: modRevision,
       lease: lease === 0n ? undefined : await leaseView(client, lease),
     }));

@@ -26,10 +26,8 @@ export class KeySpace {
       catalog,
       node,
       closed: this.#closed.signal,
-      onReload: () => {
-        this.sweeper.scanSoon();
-        onReload();
-      },
+      onReload: () => this.sweeper.scanSoon(),
+      onChange: (previous, next) => this.sweeper.noteSession(previous, next),
     });
     // The store may have been restored, and then a revision can come again with other content.
     catalog.listen({
@@ -42,10 +40,7 @@ export class KeySpace {
     this.#catalog = catalog;
     this.#rights = rights;
     this.sessions = sessions;
-    this.sweeper = new SessionSweeper(
-      { node, catalog, deputy, rows, sessions, rights },
-      this.#closed.signal,
-    );
+    this.sweeper = new SessionSweeper({ node, catalog, deputy, rows, sessions, rights });
     this.reads = new KeyReads(catalog, rows, sessions, rights);
     this.transactions = new KvTransactions(rows, sessions, rights);
   }

@@ -1,6 +1,6 @@
 /**
  * Ends sessions whose checks have failed, and frees the keys of ended ones. An agent does so at once
- * for those that it has created for its own node. The first deputy does so for all within a second.
+ * for those of its own node, once it has created one. The first deputy does so for all within a second.
  */
 import { EtcdError } from "@quorate/client";
 import { sleep } from "@quorate/platform";
@@ -42,9 +42,8 @@ export class SessionSweeper {
   #running: Promise<void> | undefined;
   #next: Promise<void> | undefined;
 
-  constructor(parts: SweeperParts, closed: AbortSignal) {
+  constructor(parts: SweeperParts) {
     this.#parts = parts;
-    parts.sessions.listen("", (previous, next) => this.#noteSession(previous, next), closed);
     parts.deputy.onChange(() => {
       parts.sessions.need("deputy", parts.deputy.isOwner);
       if (!parts.deputy.isOwner) return;
@@ -78,7 +77,7 @@ export class SessionSweeper {
     const { deputy, node, sessions } = this.#parts;
     sessions.need("deputy", deputy.isOwner);
     while (await sleep(timers, 1_000, signal)) {
-      // Other agents end a foreign session only within the request that has changed its node.
+      // The sessions of other nodes are the first deputy's.
       for (const id of deputy.isOwner ? [] : this.#suspects)
         if (sessions.known(id)?.node !== node) this.#suspects.delete(id);
       await this.#scan()
@@ -108,7 +107,8 @@ export class SessionSweeper {
     await this.#freeKeys(id, patience).catch(() => this.#ended.add(id));
   }
 
-  #noteSession(previous: StoredSession | undefined, next: StoredSession | undefined): void {
+  /** Must be told of each change of the sessions in memory. */
+  noteSession(previous: StoredSession | undefined, next: StoredSession | undefined): void {
     if (previous !== undefined) {
       const checks = this.#dependents.get(previous.node);
       for (const check of [registration, ...previous.checks])

@@ -1,17 +1,19 @@
 /**
  * Consul's sessions. One lives as long as its row: until it is destroyed, or its lease ends.
  *
- * An agent mirrors none until it needs some. The ids that it draws begin with a hash of its node's name,
- * so the sessions that it has created are one small range. Only the first deputy and lists need all.
+ * An id is a fixed mark, a hash of the session's node, and random digits. So a node's sessions are one small
+ * range, which its agent mirrors from the first one that it creates. Only the first deputy mirrors all.
+ * Ids of 0.2.0 and of an import are random throughout, and lie beside the mark.
  */
 import { createHash } from "node:crypto";
 import { type CallOptions, type KeyValue, LeaseLostError, Mirror } from "@quorate/client";
 import { HttpError } from "@quorate/http";
-import { onAbort, type Random } from "@quorate/platform";
+import type { Random } from "@quorate/platform";
 import type { Catalog } from "@quorate/registry";
 import { withParts } from "@quorate/registry/internal";
 import { z } from "zod";
-import { noQuorum, type Patience } from "../reads/patience.ts";
+import { type Span, spanBelow, spanOf } from "../acl/spans.ts";
+import type { Patience } from "../reads/patience.ts";
 import type { Holder, KvRows } from "./kv-rows.ts";
 import type { Snapshot } from "./snapshot.ts";
 
@@ -49,7 +51,10 @@ export interface SessionsParts {
   readonly closed: AbortSignal;
   /** Called whenever the memory has been read anew. */
   readonly onReload: () => void;
+  readonly onChange: SessionListener;
 }
+
+const idMark = "5e551040-";
 
 const stored: z.ZodType<Session> = z.object({
   name: z.string(),
@@ -61,51 +66,39 @@ const stored: z.ZodType<Session> = z.object({
   named: z.object({ checks: z.array(z.string()), serviceChecks: z.array(z.string()) }).optional(),
 });
 
-/** Sessions: in the store for decisions, and in memory for lists and for ending those whose checks fail. */
+/** Sessions: in the store for decisions and reads, and in memory for ending those whose checks fail. */
 export class Sessions {
   readonly #rows: KvRows;
   readonly #catalog: Catalog;
   readonly #closed: AbortSignal;
   readonly #onReload: () => void;
-  /** How the ids begin that this agent draws. Nodes that share it only mirror a few sessions more. */
-  readonly #ownStart: string;
-  /** Listeners by session id; those for all sessions are under the empty id. */
-  readonly #listeners = new Map<string, Set<SessionListener>>();
+  readonly #onChange: SessionListener;
+  readonly #node: string;
   readonly #byId = new Map<string, StoredSession>();
-  readonly #byNode = new Map<string, Set<StoredSession>>();
-  readonly #needs = { own: false, lists: false, deputy: false };
+  readonly #needs = { own: false, deputy: false };
   /** The mirror of the sessions whose ids begin with `#start`. */
   #mirror: Mirror<StoredSession | undefined> | undefined;
   #start: string | undefined;
 
-  constructor({ rows, catalog, node, closed, onReload }: SessionsParts) {
+  constructor({ rows, catalog, node, closed, onReload, onChange }: SessionsParts) {
     this.#rows = rows;
     this.#catalog = catalog;
     this.#closed = closed;
     this.#onReload = onReload;
-    this.#ownStart = createHash("sha256").update(node).digest("hex").slice(0, 4);
+    this.#onChange = onChange;
+    this.#node = node;
   }
 
   /** Whether the memory holds all sessions. */
   get isWhole(): boolean {
-    return this.#start === "" && this.changedRevision > 0;
-  }
-
-  /** The revision of the memory's last change. */
-  get changedRevision(): number {
-    return this.#mirror?.changedRevision ?? 0;
-  }
-
-  /** How long ago a quorum confirmed the memory. */
-  get ageMillis(): number {
-    return this.#mirror?.ageMillis ?? Infinity;
+    return this.#start === "" && this.#mirror?.changedRevision !== 0;
   }
 
   /** Says whether a use of the memory applies, and mirrors what all uses need. */
-  need(use: "own" | "lists" | "deputy", isNeeded: boolean = true): void {
+  need(use: "own" | "deputy", isNeeded: boolean = true): void {
     this.#needs[use] = isNeeded;
-    const { own, lists, deputy } = this.#needs;
-    const start = lists || deputy ? "" : own ? this.#ownStart : undefined;
+    const { own, deputy } = this.#needs;
+    const start = deputy ? "" : own ? startOf(this.#node) : undefined;
     if (start === this.#start) return;
     this.#mirror?.close();
     [this.#start, this.#mirror] = [start, undefined];
@@ -126,25 +119,26 @@ export class Sessions {
     });
   }
 
-  /** Tells of the changes of a session, or with an empty id of all, until the signal aborts. */
-  listen(id: string, listener: SessionListener, signal: AbortSignal): void {
-    if (signal.aborted) return;
-    const listeners = this.#listeners.get(id) ?? new Set();
-    this.#listeners.set(id, listeners.add(listener));
-    onAbort(signal, () => {
-      if (listeners.delete(listener) && listeners.size === 0) this.#listeners.delete(id);
-    });
-  }
-
   /** A session as the memory has it, which may be outdated. */
   known(id: string): StoredSession | undefined {
     return this.#byId.get(id);
   }
 
-  /** The sessions of a node, or all, as the memory has them; in the order of their ids. */
-  list(node?: string): readonly StoredSession[] {
-    const sets = node === undefined ? [...this.#byNode.values()] : [this.#byNode.get(node) ?? []];
-    return sets.flatMap((each) => [...each]).sort((a, b) => (a.id < b.id ? -1 : 1));
+  /** The row of a session, or all rows. */
+  spanOf(id?: string): Span {
+    const key = this.#rows.keyOf("sessions", id ?? "");
+    return id === undefined ? spanBelow(key) : spanOf(key);
+  }
+
+  /** The rows among which the sessions of a node are, in order. */
+  spansOfNode(node: string): readonly Span[] {
+    const below = (start: string): Span => spanBelow(this.#rows.keyOf("sessions", start));
+    const [all, marked] = [below(""), below(idMark)];
+    return [
+      { begin: all.begin, end: marked.begin },
+      below(startOf(node)),
+      { begin: marked.end, end: all.end },
+    ];
   }
 
   /** The session in a row; undefined if the row holds none. */
@@ -158,18 +152,6 @@ export class Sessions {
   /** Asks a quorum. */
   async read(id: string, call: CallOptions): Promise<StoredSession | undefined> {
     return this.parse(await this.#catalog.client.get(this.#rows.keyOf("sessions", id), call));
-  }
-
-  /** Waits until the memory holds all sessions, and keeps them from then on. */
-  async loadAll({ call }: Patience): Promise<void> {
-    this.need("lists");
-    if ((await this.#mirror?.waitForChange(0, call.signal)) !== true) throw noQuorum();
-  }
-
-  /** Waits until the memory holds all sessions, with everything written so far. */
-  async sync({ call }: Patience): Promise<void> {
-    this.need("lists");
-    if ((await this.#mirror?.sync(call)) !== true) throw noQuorum();
   }
 
   /** Finds which of the sessions that hold keys in a snapshot had ended at the snapshot's revision. */
@@ -191,13 +173,14 @@ export class Sessions {
     // Twice the TTL as in Consul, on which clients count.
     const seconds = Math.ceil((2 * ttlMillis) / 1_000);
     const lease = seconds === 0 ? 0n : (await client.lease.grant(seconds, call)).id;
-    const id = this.#ownStart + drawUuid(client.runtime.random).slice(this.#ownStart.length);
-    this.need("own");
+    const start = startOf(session.node);
+    const id = start + drawUuid(client.runtime.random).slice(start.length);
+    if (session.node === this.#node) this.need("own");
     const key = this.#rows.keyOf("sessions", id);
     try {
       const { revision } = await client.put(key, JSON.stringify(session), { ...call, lease });
       // From then on a failing check finds the session.
-      await this.#mirror?.waitFor(revision, call.signal);
+      if (id.startsWith(this.#start ?? id)) await this.#mirror?.waitFor(revision, call.signal);
       call.signal.throwIfAborted();
     } catch (error) {
       // Nobody learns its id.
@@ -253,23 +236,11 @@ export class Sessions {
   #update(sessions: ReadonlyMap<string, StoredSession | undefined>, isAll: boolean): void {
     const ids = new Set([...(isAll ? this.#byId.keys() : []), ...sessions.keys()]);
     const changes = [...ids].map((id) => [id, this.#byId.get(id), sessions.get(id)] as const);
-    for (const [, previous, next] of changes) this.#file(previous, next);
-    for (const [id, previous, next] of changes)
-      for (const topic of new Set(["", id]))
-        for (const listener of this.#listeners.get(topic) ?? []) listener(previous, next);
-  }
-
-  #file(previous: StoredSession | undefined, next: StoredSession | undefined): void {
-    if (previous !== undefined) {
-      this.#byId.delete(previous.id);
-      const others = this.#byNode.get(previous.node);
-      if (others?.delete(previous) === true && others.size === 0)
-        this.#byNode.delete(previous.node);
+    for (const [id, , next] of changes) {
+      if (next === undefined) this.#byId.delete(id);
+      else this.#byId.set(id, next);
     }
-    if (next === undefined) return;
-    this.#byId.set(next.id, next);
-    const others = this.#byNode.get(next.node) ?? new Set<StoredSession>();
-    this.#byNode.set(next.node, others.add(next));
+    for (const [, previous, next] of changes) this.#onChange(previous, next);
   }
 }
 
@@ -280,6 +251,11 @@ export function parseSession(json: string): Session | undefined {
   } catch {
     return undefined;
   }
+}
+
+/** How the ids of a node's sessions begin. Nodes that share it only read a few sessions more. */
+function startOf(node: string): string {
+  return idMark + createHash("sha256").update(node).digest("hex").slice(0, 4);
 }
 
 function drawUuid(random: Random): string {

@@ -1,13 +1,15 @@
 /** `/v1/session`. Every response rests on a quorum, unless the client says `stale`. */
-import { HttpError, respondWithJson, type Route } from "@quorate/http";
-import { parseDuration } from "@quorate/platform";
+import { createHash } from "node:crypto";
+import { HttpError, PreparedResponse, respondWithJson, type Route } from "@quorate/http";
+import { codeOf, parseDuration, sleep } from "@quorate/platform";
 import { agentCheckId } from "@quorate/registry";
 import { z } from "zod";
-import { requireAccess } from "../acl/caller.ts";
+import { type Caller, filteredHeader, noteFiltering, requireAccess } from "../acl/caller.ts";
+import type { Span } from "../acl/spans.ts";
 import { fields, readFields, text } from "../consul-json.ts";
 import type { StoredSession } from "../kv/sessions.ts";
-import type { Query } from "../queries.ts";
 import { type Patience, withPatience } from "../reads/patience.ts";
+import type { View } from "../reads/store-queries.ts";
 import { clientLeft } from "../reads/waiting.ts";
 import type { Shape } from "../shapes.ts";
 import { api, type ApiCall, type Context } from "./context.ts";
@@ -27,6 +29,14 @@ export function sessionRoutes(context: Context): readonly Route[] {
         respondWithJson(call.response, 200, await act(call.rest, session, patience));
       }),
     );
+  const get = (path: string, select: (rest: string) => Selection): Route =>
+    api(context, "GET", path, (call) => {
+      const selection = { ...select(call.rest), isStale: call.query.has("stale") };
+      return context.storeQueries.serve(call, call.caller, {
+        isStale: selection.isStale,
+        read: (caller, patience) => viewOf(context, selection, caller, patience),
+      });
+    });
   return [
     api(context, "PUT", "/session/create", async (call) =>
       respondWithJson(call.response, 200, { ID: await createSession(context, call) }),
@@ -39,80 +49,77 @@ export function sessionRoutes(context: Context): readonly Route[] {
       if (session !== undefined) await sweeper.end(id, patience);
       return true;
     }),
-    api(context, "GET", "/session/info/*", (call) => serveOne(context, call)),
-    api(context, "GET", "/session/list", (call) => serveList(context, call, () => sessions.list())),
-    api(context, "GET", "/session/node/*", (call) =>
-      serveList(context, call, () => sessions.list(call.rest)),
-    ),
+    get("/session/info/*", (id) => ({ spans: [sessions.spanOf(id)], isOne: true })),
+    get("/session/list", () => ({ spans: [sessions.spanOf()] })),
+    get("/session/node/*", (node) => ({ spans: sessions.spansOfNode(node), node })),
   ];
 }
 
-/** An agent reads the sessions when it is first asked about them. */
-async function serveStale(context: Context, call: ApiCall, query: Query): Promise<void> {
-  const { catalog, keySpace, queries } = context;
-  await withPatience(catalog, clientLeft(call), (patience) => keySpace.sessions.loadAll(patience));
-  queries.serve(call, call.caller, query);
+/** The sessions that a request asks for. */
+interface Selection {
+  readonly spans: readonly Span[];
+  readonly node?: string;
+  readonly isOne?: boolean;
+  readonly isStale?: boolean;
 }
 
-function serveList(
-  context: Context,
-  call: ApiCall,
-  select: () => readonly StoredSession[],
-): Promise<void> {
-  const { queries, storeQueries, keySpace } = context;
-  const query = queryOf(context, "", select);
-  if (call.query.has("stale")) return serveStale(context, call, query);
-  return storeQueries.serve(call, call.caller, {
-    isStale: false,
-    read: async (caller, patience) => {
-      await keySpace.sessions.sync(patience);
-      return queries.viewOf(call, caller, query);
-    },
-  });
-}
-
-function serveOne(context: Context, call: ApiCall): Promise<void> {
-  const { queries, storeQueries } = context;
-  const [{ sessions }, id] = [context.keySpace, call.rest];
-  const inMemory: Query = {
-    ...queryOf(context, id, () => [sessions.known(id) ?? []].flat()),
-    index: () => sessions.known(id)?.modRevision ?? sessions.changedRevision,
-  };
-  if (call.query.has("stale")) return serveStale(context, call, inMemory);
-  return storeQueries.serve(call, call.caller, {
-    isStale: false,
-    read: async (caller, patience) => {
-      await sessions.loadAll(patience);
-      const session = await sessions.read(id, patience.call);
-      // Only the memory knows when it ended.
-      if (session === undefined || sessions.known(id)?.modRevision !== session.modRevision)
-        await sessions.sync(patience);
-      return { ...queries.viewOf(call, caller, inMemory), showsLock: session !== undefined };
-    },
-  });
-}
-
-/** @param id - The session that it is about; empty for all. */
-function queryOf(
+/**
+ * Reads sessions from the store. That keeps no revision of a deletion, so only a single session has an index
+ * of its own. Otherwise a client's index stays if the result was the same at that revision.
+ */
+async function viewOf(
   { catalog, keySpace: { sessions } }: Context,
-  id: string,
-  select: () => readonly StoredSession[],
-): Query {
+  { spans, node, isOne = false, isStale = false }: Selection,
+  caller: Caller,
+  patience: Patience,
+): Promise<View> {
+  const { client } = catalog;
+  const read = async ({ call }: Patience, revision: number) => {
+    const found: StoredSession[] = [];
+    for (const span of spans) {
+      const page = await client.getAll(span, { ...call, revision, serializable: isStale });
+      revision ||= page.revision;
+      for (const session of page.kvs.map((row) => sessions.parse(row)))
+        if (session !== undefined && session.node === (node ?? session.node)) found.push(session);
+    }
+    const { value, isFiltered } = noteFiltering(caller, (each) =>
+      JSON.stringify(found.filter((one) => each.can("read", "session", one.node)).map(shapeOf)),
+    );
+    return { revision, json: value, isFiltered, only: isOne ? found[0] : undefined };
+  };
+  const { revision, json, isFiltered, only } = await read(patience, 0);
+  const index = only?.modRevision ?? revision;
+  const wasSameAt = (known: number): Promise<boolean> =>
+    withPatience(catalog, undefined, (again) => read(again, known)).then(
+      (then) => then.json === json,
+      (error: unknown) => {
+        if (codeOf(error) === "compacted" || codeOf(error) === "future-revision") return false;
+        throw error;
+      },
+    );
+  const headers = {
+    "Content-Type": "application/json",
+    ...(isFiltered && { [filteredHeader]: "true" }),
+  };
+  const prepared = new PreparedResponse(200, headers, Buffer.from(json));
   return {
-    index: () => sessions.changedRevision,
-    subscribe: (listener) => {
-      const ended = new AbortController();
-      sessions.listen(id, listener, ended.signal);
-      return () => ended.abort();
+    digest: createHash("sha256").update(json).digest("base64"),
+    showsLock: only !== undefined,
+    indexFor: async (known) =>
+      only === undefined && known > 0 && known < index && (await wasSameAt(known)) ? known : index,
+    indexAfter: () => index,
+    follow: (listener, signal) => {
+      for (const span of spans)
+        void client
+          .watch(span, { startRevision: revision + 1, signal })
+          .batches()
+          .next()
+          // The read that follows meets the same trouble, and reports it.
+          .catch(() => sleep(client.runtime.timers, 250, signal))
+          .then(listener);
     },
-    ageMillis: () => sessions.ageMillis,
-    responseMillis: catalog.client.responseMillis,
-    evaluate: (caller) =>
-      JSON.stringify(
-        select()
-          .filter(({ node }) => caller.can("read", "session", node))
-          .map(shapeOf),
-      ),
+    send: ({ response }, sent, more) =>
+      prepared.send(response, ["X-Consul-Index", String(sent), ...more]),
   };
 }
 
