@@ -11,7 +11,7 @@ import type { CatalogWriter, Plan } from "./catalog-writer.ts";
 import type { CheckState } from "./definitions.ts";
 import type { Deputy } from "./deputy.ts";
 import { noResult } from "./states.ts";
-import { agentCheckId, type Check } from "./views.ts";
+import { agentCheckId } from "./views.ts";
 
 /** A record has up to three conditions, and a transaction may have 128. */
 const recordsPerTransaction = 40;
@@ -34,17 +34,19 @@ export class Expiries {
     this.#catalog = catalog;
     this.#writer = writer;
     this.#name = name;
+    const noteDeath = (node: string): void =>
+      void this.#unrecorded.set(catalog.keys.state(node, agentCheckId), { node, id: agentCheckId });
+    // Nobody has seen the deaths from the time without a deputy.
+    deputy.onChange(() => {
+      for (const node of deputy.isOwner ? catalog.loaded.nodes() : [])
+        if (!node.isAlive) noteDeath(node.name);
+    });
     catalog.listen({
       onRows: ({ changes }) => {
         for (const { key, row, previous } of changes) {
           if (!deputy.isReady && (row ?? previous)?.node !== name) continue;
-          if (row === undefined && previous?.kind === "alive") {
-            const { node } = previous;
-            this.#unrecorded.set(catalog.keys.state(node, agentCheckId), {
-              node,
-              id: agentCheckId,
-            });
-          } else if (row === undefined && previous?.kind === "state")
+          if (row === undefined && previous?.kind === "alive") noteDeath(previous.node);
+          else if (row === undefined && previous?.kind === "state")
             this.#unrecorded.set(key, { node: previous.node, id: previous.checkId });
           else this.#unrecorded.delete(key);
         }
@@ -61,7 +63,7 @@ export class Expiries {
   }
 
   #plan(): Plan {
-    const { keys } = this.#catalog;
+    const { client, keys } = this.#catalog;
     const plans: Plan[] = [];
     for (const [key, { node: name, id }] of this.#unrecorded) {
       if (name !== this.#name && !this.#deputy.isReady) {
@@ -77,7 +79,9 @@ export class Expiries {
       else if (name === this.#name || (!node.isAlive && this.#deputy.isOwner)) {
         const { modRevision } = instance ?? node;
         const isThere = compare.modRevision(instance?.key ?? keys.node(name), "==", modRevision);
-        const operations = [op.put(key, JSON.stringify(stateOf(check)))];
+        const sinceMillis = check.sinceMillis || client.runtime.clock.wallMillis();
+        const state: CheckState = { ...noResult, output: check.output, sinceMillis };
+        const operations = [op.put(key, JSON.stringify(state))];
         const stillDead = isDeath ? [compare.missing(keys.alive(name))] : [];
         plans.push({ conditions: [compare.missing(key), isThere, ...stillDead], operations });
       }
@@ -88,8 +92,4 @@ export class Expiries {
       operations: plans.flatMap((plan) => plan.operations),
     };
   }
-}
-
-function stateOf({ output, sinceMillis }: Check): CheckState {
-  return { ...noResult, output, sinceMillis };
 }

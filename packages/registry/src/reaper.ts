@@ -3,7 +3,7 @@ import type { Catalog } from "./catalog.ts";
 import type { CatalogWriter } from "./catalog-writer.ts";
 import type { CheckReports } from "./check-reports.ts";
 import type { Deputy } from "./deputy.ts";
-import type { Check, Instance, Node } from "./views.ts";
+import { agentCheckId, type Check, type Instance, type Node } from "./views.ts";
 
 /**
  * How long the `reaped` row of a removal stays, so that an agent that was cut off learns of it. Rows for
@@ -60,9 +60,16 @@ export class Reaper {
     this.#removeDeadAfterMillis = own.removeDeadAfterMillis;
     this.#deregister = own.deregister;
     catalog.listen({
-      onRows: ({ isReload }) => {
+      onRows: ({ isReload, changes }) => {
         // A restore may have lost these leases.
         if (isReload) this.#noteLeases.clear();
+        // A node may have lived while this agent was cut off. Only the new record of its death shows that.
+        for (const { row, previous } of this.#dead.size > 0 ? changes : []) {
+          const each = row ?? previous;
+          if (each?.kind !== "state" || each.checkId !== agentCheckId) continue;
+          if (row?.modRevision !== previous?.modRevision && this.#dead.has(each.node))
+            this.#dead.set(each.node, this.#now() + this.#removeDeadAfterMillis);
+        }
       },
       onInstance: (previous, next) => this.#handleInstance(previous, next),
       onNode: (node) => this.#handleNode(node),

@@ -8,11 +8,11 @@
  * compares the stored copy with the wanted one, so several writers do no harm.
  */
 import { createHash } from "node:crypto";
-import { EtcdError, isServiceName, op, type Operation } from "@quorate/client";
+import { compare, EtcdError, isServiceName, op, type Operation } from "@quorate/client";
 import { sleep } from "@quorate/platform";
 import type { Catalog } from "./catalog.ts";
 import type { Deputy } from "./deputy.ts";
-import { isNoSpace } from "./errors.ts";
+import { CatalogError, isNoSpace } from "./errors.ts";
 import { noLease, noNode } from "./states.ts";
 import { agentCheckId, hostPortOf, type Instance } from "./views.ts";
 
@@ -153,8 +153,16 @@ export class RegistryCopies {
 
   async #commit(operations: readonly Operation<unknown>[]): Promise<void> {
     if (operations.length === 0) return;
-    const transaction = this.#catalog.client.txn().then(...operations);
-    await transaction.commit({ signal: this.#signal });
+    const { client, keys } = this.#catalog;
+    // A deputy that was frozen or cut off may have been replaced, and its plan be long outdated.
+    const alive = keys.alive(this.#own.name);
+    const inOffice = compare.modRevision(alive, "==", this.#catalog.revisionOf(alive));
+    const { succeeded } = await client
+      .txn()
+      .if(...(this.#own.deputy?.isOwner === true ? [inOffice] : []))
+      .then(...operations)
+      .commit({ signal: this.#signal });
+    if (!succeeded) throw new CatalogError("outdated", "This agent's node has been dead meanwhile");
   }
 
   /**
