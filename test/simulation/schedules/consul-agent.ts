@@ -4,7 +4,8 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { Readable } from "node:stream";
 import { ConsulApi } from "@quorate/consul-api";
 import { createRouter, guardOf } from "@quorate/http";
-import { Catalog, LocalNode } from "@quorate/registry";
+import { Catalog, LocalNode, type LocalNodeOptions } from "@quorate/registry";
+import type { ClientMachine } from "../world/client-machine.ts";
 import type { Machine } from "../world/machine.ts";
 import type { Stage } from "./stage.ts";
 
@@ -17,6 +18,7 @@ export interface Reply {
 
 /** A running agent. */
 export interface ConsulAgent {
+  readonly machine: ClientMachine;
   /** @param path - Below `/v1/`. @param body - Sent as JSON, unless it is text. */
   readonly call: (method: string, path: string, body?: unknown) => Promise<Reply>;
   /** Cuts it off from all members. @returns Ends that. */
@@ -29,18 +31,19 @@ const guard = guardOf({ listenHost: "127.0.0.1" });
 /** Starts an agent that knows these members. */
 export async function startConsulAgent(
   stage: Stage,
-  { name, ttlSeconds = 15 }: { readonly name: string; readonly ttlSeconds?: number },
+  options: Omit<LocalNodeOptions, "address">,
   members: readonly Machine[],
 ): Promise<ConsulAgent> {
   const machine = stage.client(...members);
   const catalog = new Catalog(machine.client, { isPartial: true });
-  const node = new LocalNode(catalog, { name, address: name, ttlSeconds });
+  const node = new LocalNode(catalog, { ...options, address: options.name });
   const api = new ConsulApi(node);
   const router = createRouter([api.table], { guard });
   await catalog.start();
   await node.start();
   await api.start();
   return {
+    machine,
     call: (method, path, body = "") =>
       new Promise((resolve) => {
         const text = typeof body === "string" ? body : JSON.stringify(body);

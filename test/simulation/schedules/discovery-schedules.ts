@@ -8,13 +8,13 @@ const timing = { ...plainPlan.timing, tickMillis: 200, electionTicks: 5 };
 const plan = { workloads: [], probeMillis: 0, timing };
 
 /** Nobody vanishes who lives, nobody stays who is dead. */
-export const discoverySchedules: readonly Schedule[] = [
+const schedulesOf = (isPartial: boolean): readonly Schedule[] => [
   {
     name: "agents restart, and one of a node's two agents dies",
     rows: ["H3"],
     plan,
     script: async (stage) => {
-      const { fleet, first, second } = await startFleet(stage);
+      const { fleet, first, second } = await startFleet(stage, isPartial);
       let [agent, owner] = [first, second];
       await fleet.steadily(async () => {
         for (const how of ["kill", "close"] as const) {
@@ -34,7 +34,7 @@ export const discoverySchedules: readonly Schedule[] = [
     rows: ["H2"],
     plan,
     script: async (stage) => {
-      const { fleet, second } = await startFleet(stage);
+      const { fleet, second } = await startFleet(stage, isPartial);
       await fleet.startAgent("a");
       for (const host of ["a", "b"]) {
         const own = fleet.services.filter((service) => service.host === host);
@@ -53,7 +53,7 @@ export const discoverySchedules: readonly Schedule[] = [
     rows: ["H3", "H4"],
     plan,
     script: async (stage) => {
-      const { fleet, first } = await startFleet(stage);
+      const { fleet, first } = await startFleet(stage, isPartial);
       const { present } = stage.world;
       await fleet.steadily(async () => {
         for (const machine of present) stage.kill(machine);
@@ -77,7 +77,7 @@ export const discoverySchedules: readonly Schedule[] = [
     rows: ["H1", "H4"],
     plan,
     script: async (stage) => {
-      const { fleet, ...agents } = await startFleet(stage);
+      const { fleet, ...agents } = await startFleet(stage, isPartial);
       const first = stage.random.pick([agents.first, agents.second]);
       const checked = fleet.services.filter(({ host }) => host === first.node.name);
       const reconnect = fleet.cutOff(first);
@@ -98,7 +98,7 @@ export const discoverySchedules: readonly Schedule[] = [
     rows: ["H6"],
     plan,
     script: async (stage) => {
-      const { fleet, second } = await startFleet(stage);
+      const { fleet, second } = await startFleet(stage, isPartial);
       const { present } = stage.world;
       let owner = second;
       let leaving: readonly Service[] = fleet.services.filter(({ host }) => host === "b");
@@ -123,7 +123,7 @@ export const discoverySchedules: readonly Schedule[] = [
     plan,
     script: async (stage) => {
       const { world, random } = stage;
-      const { fleet, first, second } = await startFleet(stage);
+      const { fleet, first, second } = await startFleet(stage, isPartial);
       const twin = await fleet.startAgent("a");
       const singles = [second, await fleet.addHost("c", false)];
       const addToSingles = () => Promise.all(singles.map((each) => fleet.addServices(each)));
@@ -153,10 +153,22 @@ export const discoverySchedules: readonly Schedule[] = [
   },
 ];
 
-/** Two hosts on which all is well: `a`, and `b` with a data directory. Two more are the deputies. */
-async function startFleet(stage: Stage): Promise<{ fleet: Fleet; first: Agent; second: Agent }> {
-  const fleet = new Fleet(stage);
-  for (const deputy of ["0", "1"]) await fleet.startAgent(deputy);
+/** The schedules with agents that hold only parts of the catalog. */
+export const discoverySchedules: readonly Schedule[] = schedulesOf(true);
+
+/** The schedules with agents that mirror everything, as on etcd. */
+export const mirrorSchedules: readonly Schedule[] = schedulesOf(false).map((each) => ({
+  ...each,
+  name: `with mirrors, ${each.name}`,
+}));
+
+/** Two hosts on which all is well: `a`, and `b` with a data directory. To hold parts, they must not be the deputies. */
+async function startFleet(
+  stage: Stage,
+  isPartial: boolean,
+): Promise<{ fleet: Fleet; first: Agent; second: Agent }> {
+  const fleet = new Fleet(stage, isPartial);
+  for (const deputy of isPartial ? ["0", "1"] : []) await fleet.startAgent(deputy);
   const [first, second] = [await fleet.addHost("a", false), await fleet.addHost("b", true)];
   await fleet.expectTruth("H1");
   return { fleet, first, second };

@@ -47,11 +47,14 @@ export class Fleet {
   readonly #cutOff = new Set<Agent>();
   /** The disks of the hosts whose agents have a data directory. */
   readonly #disks = new Map<string, SimFileSystem>();
+  readonly #isPartial: boolean;
   #isSteady = false;
 
-  constructor(stage: Stage) {
+  /** @param isPartial - Whether agents hold parts of the catalog, or mirror all of it as on etcd. */
+  constructor(stage: Stage, isPartial: boolean) {
     const { client } = stage.client(...stage.world.present);
     this.#stage = stage;
+    this.#isPartial = isPartial;
     this.#registry = new Registry(client);
     this.#witness = new Catalog(client);
     this.#witness.listen({
@@ -77,7 +80,7 @@ export class Fleet {
   /** Starts a process that knows nothing but the name of its node, and what is on its disk. */
   async startAgent(host: string): Promise<Agent> {
     const machine = this.#stage.client(...this.#stage.world.present);
-    const catalog = new Catalog(machine.client, { isPartial: true });
+    const catalog = new Catalog(machine.client, { isPartial: this.#isPartial });
     catalog.keep(catalogParts.service("web"));
     const files = this.#disks.get(host);
     const { random } = machine.client.runtime;

@@ -1,7 +1,8 @@
 import { backupSchedules } from "./backup-schedules.ts";
 import { consensusSchedules } from "./consensus-schedules.ts";
 import { consulSchedules } from "./consul-schedules.ts";
-import { discoverySchedules } from "./discovery-schedules.ts";
+import { deputySchedules } from "./deputy-schedules.ts";
+import { discoverySchedules, mirrorSchedules } from "./discovery-schedules.ts";
 import { joinSchedules } from "./join-schedules.ts";
 import type { Schedule } from "./schedule.ts";
 import { partSchedules } from "./part-schedules.ts";
@@ -20,6 +21,8 @@ export const schedules: readonly Schedule[] = [
   ...recoverySchedules,
   ...backupSchedules,
   ...discoverySchedules,
+  ...mirrorSchedules,
+  ...deputySchedules,
   ...partSchedules,
   ...consulSchedules,
   ...joinSchedules,
