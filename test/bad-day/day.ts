@@ -32,7 +32,6 @@ export interface DayOptions {
   readonly release: string;
   /** Whether hosts install their folders, members save backups often, and `backup.db` is saved before there are users. */
   readonly facesDisasters: boolean;
-  readonly signsTokens: boolean;
 }
 
 export class Day {
@@ -59,7 +58,7 @@ export class Day {
   /** Starts the platform, and returns when all of it is ready. */
   async begin(): Promise<void> {
     const { members, clients, aggregators, routers, balanced } = this.hosts;
-    await this.credentials.create(listOf(this, this.#options));
+    await this.credentials.create(listOf(this));
     await Promise.all(members.map((host) => this.#install(host, "member")));
     if (this.facesDisasters)
       await this.quoratectl(["snapshot", "save", this.credentials.file("backup.db")]);

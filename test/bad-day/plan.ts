@@ -63,8 +63,6 @@ interface Scenario {
   readonly setting?: ReturnType<typeof distance>;
   /** Whether the platform is set up for disasters; see `DayOptions`. */
   readonly facesDisasters?: boolean;
-  /** Whether members sign their tokens, which then outlive a restart. */
-  readonly signsTokens?: boolean;
   readonly steps: readonly Step[];
   /** @default those of `witnesses/index.ts` */
   readonly witnesses?: Readonly<Record<string, Witness>>;
@@ -131,7 +129,6 @@ export const scenarios: Readonly<Record<string, (random: SeededRandom) => Scenar
     return {
       hosts,
       steps,
-      signsTokens: true,
       witnesses: { "patroni-consul": patroni("consul"), "patroni-etcd": patroni("etcd3") },
     };
   },

@@ -1,8 +1,7 @@
 /** How the programs are started: with the settings of `quoratectl init`, and before the upgrade with flags. */
-import { generateKeyPairSync } from "node:crypto";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import type { Day, DayOptions } from "./day.ts";
+import type { Day } from "./day.ts";
 import {
   addressOf,
   aggregatorUrlOf,
@@ -28,7 +27,7 @@ export function receiverOf({ all }: Hosts) {
 }
 
 /** The list of hosts for `quoratectl init`. */
-export function listOf(day: Day, { signsTokens }: DayOptions): object {
+export function listOf(day: Day): object {
   const { all, members, clients, routers, balanced } = day.hosts;
   const describe = (host: string): object => {
     const as = (role: Role, settings: object) => {
@@ -54,19 +53,11 @@ export function listOf(day: Day, { signsTokens }: DayOptions): object {
         .map((host) => [host, describe(host)]),
     ),
     settings: {
-      member: { "quota-backend-bytes": quotaBytes, ...backups, ...(signsTokens && signing()) },
+      member: { "quota-backend-bytes": quotaBytes, ...backups },
       aggregator: explosions,
       router: explosions,
     },
   };
-}
-
-/** The setting for signed tokens that last longer than the day. */
-function signing(): object {
-  const file = `${tmpdir()}/tokens.key`;
-  const { privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
-  writeFileSync(file, privateKey.export({ type: "pkcs8", format: "pem" }));
-  return { "auth-token": `jwt,sign-method=ES256,priv-key=${file},ttl=24h` };
 }
 
 /** The command of a host's program. Unless it is installed, the folder that `init` has made stands for /etc/quorate. */

@@ -34,8 +34,7 @@ const network = await Network.create(hosts.all);
 mkdirSync((process.env["TMPDIR"] = "/run/day"));
 execFileSync("mount", ["-t", "tmpfs", "tmpfs", "/dev/shm"]);
 const release = beginsWithRelease ? await buildRelease(beginsWithRelease) : currentRelease;
-const { signsTokens = false } = plan;
-const day = new Day({ hosts, network, journal, logFolder, release, facesDisasters, signsTokens });
+const day = new Day({ hosts, network, journal, logFolder, release, facesDisasters });
 
 const waitedBefore = waitedMillis();
 const findings: Finding[] = [];

@@ -42,6 +42,7 @@ export async function prepare({ beginsWithRelease, hosts, witnesses = {} }: Plan
     throw new Error("Cannot make namespaces: run it as root on Linux (sudo --preserve-env=PATH)");
   }
   installPackages(Object.values(witnesses).flatMap((each) => each.packages ?? []));
+  for (const witness of Object.values(witnesses)) witness.install?.();
   const probe = [...unshareArguments, "ip", "tuntap", "add", "probe", "mode", "tun"];
   const { status, stderr } = spawnSync("unshare", probe, { encoding: "utf8" });
   if (status !== 0) {

@@ -3,13 +3,14 @@
  * no acknowledged row is lost, and no trouble that is shorter than `retry_timeout` demotes a primary.
  */
 import { execFileSync } from "node:child_process";
-import { cpSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Day } from "../day.ts";
 import { type History, silences } from "../history.ts";
 import { addressOf, siteOf } from "../hosts.ts";
 import { type Finding, groupBy } from "../journal.ts";
+import { cache } from "../prepare.ts";
 import type { Witness } from "./witness.ts";
 
 type Api = "consul" | "etcd3";
@@ -18,22 +19,40 @@ type Api = "consul" | "etcd3";
 export const retrySeconds = 40;
 const loopSeconds = 4;
 const ports = { consul: { sql: 5432, rest: 8008 }, etcd3: { sql: 5433, rest: 8009 } } as const;
+const python = "/usr/bin/python3";
+const release = "4.1.6";
+const installed = join(cache, `patroni-${release}`);
 
 /** A cluster of Patroni that reaches the store through its hosts' agents, or through the members' JSON API. */
 export function patroni(api: Api): Witness {
   return {
-    packages: ["patroni", "postgresql", "python3-consul", "python3-etcd"],
+    packages: ["postgresql", "python3-pip", "python3-psycopg2"],
+    install() {
+      if (existsSync(installed)) return;
+      console.log(`Installing Patroni ${release} from PyPI ...`);
+      const wanted = [
+        `patroni[consul,etcd3]==${release}`,
+        "py-consul==1.8.0",
+        "python-etcd==0.4.5",
+      ];
+      execFileSync(python, ["-m", "pip", "install", "--target", installed, ...wanted], {
+        stdio: "pipe",
+      });
+    },
     async start(day, name) {
+      // The user `postgres` may have no right to read the checkout.
+      const environment = { PYTHONPATH: `${tmpdir()}/${name}` };
+      cpSync(installed, environment.PYTHONPATH, { recursive: true, preserveTimestamps: true });
       for (const host of day.hosts.clients) {
         const file = writeSettings(day, api, host);
         // Patroni reaps a stopped PostgreSQL only as the first process of a namespace.
         const own = ["unshare", "--ipc", "--pid", "--mount-proc", "--kill-child"];
         const user = ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups"];
-        const command = [...own, "--wd=/", ...user, "patroni", file];
-        day.run({ host, name: `${name}-server`, command: () => command, environment: {} });
+        const command = [...own, "--wd=/", ...user, python, "-m", "patroni", file];
+        day.run({ host, name: `${name}-server`, command: () => command, environment });
         // One after the other, so that the primaries of both clusters are on the first host.
         await day.until(`PostgreSQL on ${host}`, () => ask(day, api, host, "health"));
-        const client = ["/usr/bin/python3", join(import.meta.dirname, "patroni-client.py")];
+        const client = [python, join(import.meta.dirname, "patroni-client.py")];
         client.push(addressOf(host), String(ports[api].sql), `${siteOf(host)}000000`);
         day.run({ host, name, command: () => client, environment: {} });
       }

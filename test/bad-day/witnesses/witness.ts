@@ -8,6 +8,8 @@ import type { Finding } from "../journal.ts";
 export interface Witness {
   /** The packages of Debian that only this witness needs. */
   readonly packages?: readonly string[];
+  /** Installs what Debian lacks, while there still is a network. */
+  install?(): void;
   /** @param name - The source of its entries in the journal. */
   start(day: Day, name: string): void | Promise<void>;
   check(history: History, name: string): Finding[] | Promise<Finding[]>;
