@@ -48,12 +48,12 @@ function consulWith(keys: readonly string[]): Record<string, unknown> {
   };
 }
 
-/** Serves Consul's API, and returns the command line that imports it. */
-async function startConsul(
+/** Serves Consul's API beside an empty store. `line` is the command line that imports it. */
+async function startBoth(
   context: TestContext,
   responses: () => Record<string, unknown>,
   pairOf: (key: string) => object | undefined,
-): Promise<string> {
+) {
   const consul = createServer(async (request, response) => {
     const path = request.url?.slice("/v1/".length) ?? "";
     const found = responses()[path];
@@ -70,19 +70,22 @@ async function startConsul(
   });
   await once(consul.listen(0, "127.0.0.1"), "listening");
   context.after(() => consul.close().closeAllConnections());
-  return `consul import 127.0.0.1:${(consul.address() as AddressInfo).port}`;
+  const cluster = await startTestCluster({ flags: ["--bcrypt-cost=4"] });
+  const { endpoints } = cluster;
+  const client = connect({ endpoints, defaultDeadlineMillis: 60_000 });
+  context.after(() => client[Symbol.asyncDispose]());
+  context.after(() => cluster[Symbol.asyncDispose]());
+  const line = `consul import 127.0.0.1:${(consul.address() as AddressInfo).port}`;
+  return { line, endpoints, client, ...atStore(() => endpoints.join()) };
 }
 
 test("consul import copies what it can, says what it cannot, and can be repeated", async (context) => {
   let responses = consulWith(["shop//a", ...Array.from({ length: 300 }, (_, at) => `k${at}`)]);
-  const line = await startConsul(
+  const { line, endpoints, client, ok } = await startBoth(
     context,
     () => responses,
     (key) => (key === "gone" ? undefined : {}),
   );
-  await using cluster = await startTestCluster({ flags: ["--bcrypt-cost=4"] });
-  await using client = connect({ endpoints: cluster.endpoints, defaultDeadlineMillis: 60_000 });
-  const { ok } = atStore(() => cluster.endpoints.join());
   const revision = async () => (await client.range("a")).revision;
 
   const dry = await ok(`${line} --dry-run`);
@@ -99,7 +102,7 @@ test("consul import copies what it can, says what it cannot, and can be repeated
   assert.match(await ok(line), /^keys +0 +0 +301 +0$/m);
   assert.equal(await revision(), before);
 
-  await using agent = await startAgent(cluster.endpoints, "--acl-default-policy=deny");
+  await using agent = await startAgent(endpoints, "--acl-default-policy=deny");
   const get = async (token: string, path: string) =>
     await (await fetch(`${agent.url}/v1/${path}`, { headers: { "x-consul-token": token } })).text();
   assert.match(
@@ -212,14 +215,11 @@ test("consul import copies no state without what kept it true, and no token with
     "b\ufffd": {},
   };
   let responses = { ...consulOfToday(), "kv/?keys": 403 } as Record<string, unknown>;
-  const line = await startConsul(
+  const { line, endpoints, client, ok, run } = await startBoth(
     context,
     () => responses,
     (key) => pairs[key],
   );
-  await using cluster = await startTestCluster({ flags: ["--bcrypt-cost=4"] });
-  await using client = connect({ endpoints: cluster.endpoints, defaultDeadlineMillis: 60_000 });
-  const { ok, run } = atStore(() => cluster.endpoints.join());
 
   assert.match((await run(line)).stderr, /Cannot read \S+kv\S+ 403/);
   assert.equal((await client.range("a")).revision, 1, "all is read before anything is written");
@@ -268,7 +268,7 @@ test("consul import copies no state without what kept it true, and no token with
     assert.deepEqual(await lockIndex(), [8]);
   }
 
-  await using agent = await startAgent(cluster.endpoints, "--acl-default-policy=deny");
+  await using agent = await startAgent(endpoints, "--acl-default-policy=deny");
   const call = (token: number, path: string, body?: object) =>
     fetch(`${agent.url}/v1/${path}`, {
       headers: { "x-consul-token": `secret-${token}` },
