@@ -3,6 +3,8 @@ import assert from "node:assert/strict";
 import { Resolver } from "node:dns/promises";
 import { test } from "node:test";
 import { connect } from "@quorate/client";
+import { Catalog } from "@quorate/registry";
+import { catalogParts } from "@quorate/registry/internal";
 import { startTestCluster } from "@quorate/server/testing";
 import { startAgent } from "../../../test/support/agent-process.ts";
 import { until } from "../../../test/support/deadline.ts";
@@ -65,4 +67,23 @@ test("an agent that holds parts of the catalog", async (t) => {
     assert.match(await text("/v1/catalog/services"), /"queue":\["v1"\]/);
     assert.match(await text("/metrics"), /^quorate_agent_catalog_whole 1$/m);
   });
+});
+
+test("a member serves parts of 16 catalogs; a further one is mirrored, or takes the place of one that nobody follows", async (t) => {
+  await using cluster = await startTestCluster();
+  await using client = connect({ endpoints: cluster.endpoints });
+  const open = async (prefix: string): Promise<Catalog> => {
+    const [root, registryRoot] = [`/${prefix}/catalog/`, `/${prefix}/registry/`];
+    const catalog = new Catalog(client, { root, registryRoot, isPartial: true });
+    t.after(() => catalog.close());
+    catalog.keep(catalogParts.deputies);
+    await catalog.start();
+    return catalog;
+  };
+  const served = await Promise.all(Array.from({ length: 16 }, (_, at) => open(`p${at}`)));
+  assert.ok(served.every(({ isWhole }) => !isWhole));
+  assert.ok((await open("mirrored")).isWhole);
+
+  served[0]?.close();
+  await until(120_000, "a free place", async () => !(await open("late")).isWhole || undefined);
 });
