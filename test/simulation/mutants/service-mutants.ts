@@ -83,7 +83,7 @@ export const serviceMutants: readonly Mutant[] = [
     row: "L1",
     fault: "counts the time of leases on from nothing when it begins to lead",
     file: "packages/member/src/leases/lessor.ts",
-    find: "const extension = shortened + this.#promotionExtensionMillis;",
+    find: "const extension = shortened + Math.max(this.#promotionExtensionMillis, leftMillis);",
     replace: "const extension = shortened - 800 * ttlSeconds;",
   },
   {
