@@ -34,7 +34,8 @@ function consulWith(keys: readonly string[]): Record<string, unknown> {
     "acl/token/self": tokens[0],
     "acl/policies": policies,
     "acl/roles": [role],
-    "acl/tokens": tokens,
+    "acl/tokens": [...tokens, { AccessorID: "", Legacy: true }],
+    "acl/token/": 400,
     [`acl/role/${role.ID}`]: role,
     ...Object.fromEntries(policies.map((each) => [`acl/policy/${each.ID}`, each])),
     ...Object.fromEntries(tokens.map((each) => [`acl/token/${each.AccessorID}`, each])),
@@ -97,6 +98,7 @@ test("consul import copies what it can, says what it cannot, and can be repeated
     first,
     /Left out: policy "broken": line 1.*\nLeft out: token \S+203: its policy "broken" was left out\nLeft out: 1 node with an agent/,
   );
+  assert.match(first, /^Left out: a token of the legacy API/m);
   assert.doesNotMatch(first, /secret-/);
   const before = await revision();
   assert.match(await ok(line), /^keys +0 +0 +301 +0$/m);

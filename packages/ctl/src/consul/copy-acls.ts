@@ -145,6 +145,10 @@ async function readItems(job: Job): Promise<Record<Kind, Item[]>> {
     for (const { ID, AccessorID, Name } of listed) {
       const id = AccessorID ?? ID ?? "";
       if (kind === "policies" && builtinPolicies.some((each) => each.id === id)) continue;
+      if (id === "") {
+        job.leaveOut("a token of the legacy API: Consul has yet to give it an accessor id");
+        continue;
+      }
       const body = await job.source.get(`acl/${singular[kind]}/${encodeURIComponent(id)}`);
       if (body !== undefined) await add(kind, id, Name, body);
     }
