@@ -206,7 +206,7 @@ test("a new leader's Lessor schedules leases in several turns, with full TTL and
 
 test("when a cluster starts, the holders of many leases get time to connect, and at a later election they do not", () => {
   const { scheduler, leases, lessor, grant } = createLessor();
-  for (let id = 1n; id <= 8_000n; id += 1n) leases.set(id, record(id, 10));
+  for (let id = 1n; id <= 2_000n; id += 1n) leases.set(id, record(id, 10));
   scheduler.advance(100_000);
   lessor.handleLeader({ role: "leader", leader: toMemberId(1n) });
   lessor.promote(1);

@@ -54,7 +54,7 @@ const promotionsPerTurn = 10_000;
  * When a cluster starts, as after a restore, the holders of all leases connect at once. For each lease they get this
  * much time, up to the limit, before one that was granted earlier expires.
  */
-const connectMillisPerLease = 5;
+const connectMillisPerLease = 20;
 const maxConnectMillis = 120_000;
 
 /** Proposes to expire leases, and says whether that was applied. */
