@@ -157,8 +157,10 @@ export class ClusterChoice {
     };
     const { endpoints } = this.#owner;
     const look = async (name: string): Promise<void> => {
-      const anew = (): Promise<void> => this.#visit(name, visit);
-      await (isAnew ? anew() : this.#visit(name, visit, endpoints.find(name)?.channel).catch(anew));
+      const own = isAnew ? undefined : endpoints.find(name)?.channel;
+      await this.#visit(name, visit, own).catch(async () => {
+        if (own !== undefined && own.isShakingHands !== true) await this.#visit(name, visit);
+      });
     };
     await Promise.allSettled(endpoints.names.map(look));
     if (ids.size > 1 && !this.isSplit)

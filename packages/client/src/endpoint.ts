@@ -252,10 +252,12 @@ export class Endpoint {
   /**
    * Begins a new attempt to connect and keeps the oldest. The oldest is the first to reach a distant
    * server. The new one is the first after an outage, since TCP repeats its handshake ever more rarely.
-   * A server that has accepted the spare one is there but busy, and each further handshake would slow it more.
+   * A server that has accepted a connection is there but busy, and each further handshake would slow it more. A sole
+   * endpoint still gets one spare, since it may be a load balancer with a frozen member behind it.
    */
   #redial(): void {
-    if (this.#spare?.channel.isShakingHands === true) return;
+    const newest = this.#spare?.channel ?? (this.#options.endpoints.length > 1 && this.#channel);
+    if (newest !== false && newest.isShakingHands === true) return;
     const nowMillis = this.#now();
     if (nowMillis - (this.#spare?.dialedMillis ?? -Infinity) < redialMillis) return;
     const isStale = nowMillis - (this.#dialedMillis ?? nowMillis) > maxDialMillis;

@@ -183,7 +183,11 @@ test("A read without a response is repeated on a new connection", async () => {
 
 test("A busy server that has accepted a connection is not dialed again and again", async () => {
   const dials = [];
-  for (const isShakingHands of [true, false]) {
+  for (const [isShakingHands, endpoints] of [
+    [true, "a:1"],
+    [true, "a:1,b:1,c:1"],
+    [false, "a:1"],
+  ] as const) {
     const scheduler = new SimScheduler();
     const timers = new SimTimers(scheduler);
     let count = 0;
@@ -197,13 +201,13 @@ test("A busy server that has accepted a connection is not dialed again and again
       };
     };
     const runtime = { clock: new SimClock(scheduler), timers, random, createChannel };
-    await using client = connect({ endpoints: "a:1", runtime });
+    await using client = connect({ endpoints, runtime });
     const failed = assert.rejects(client.get("a", { deadlineMillis: 15_000 }));
     await scheduler.advanceAndDrain(16_000);
     await failed;
     dials.push(count);
   }
-  assert.ok(dials[0] === 2 && (dials[1] ?? 0) > 3, dials.join());
+  assert.ok(dials[0] === 2 && dials[1] === 3 && (dials[2] ?? 0) > 3, dials.join());
 });
 
 test("An idle connection is tested before a write, once for all waiting writes", async () => {

@@ -5,7 +5,7 @@
  * for balancing and retries, which this client does itself. Hot: test/bench/discovery.
  */
 import { isIP, connect as connectTcp, type Socket } from "node:net";
-import { connect as connectTls, createSecureContext } from "node:tls";
+import { connect as connectTls, createSecureContext, type SecureContext } from "node:tls";
 import { deferred, within } from "@quorate/platform";
 import { checkServerIdentity, trustOptions } from "@quorate/platform/tls";
 
@@ -149,15 +149,22 @@ class Http2Channel implements Channel {
   }
 }
 
-function dialerOf({ target, host, secure }: EndpointAddress, { tls }: ResolvedOptions): Dialer {
+/** The channels of a client share a context, which takes milliseconds to make. */
+const contexts = new WeakMap<ResolvedOptions, () => SecureContext>();
+
+function dialerOf({ target, host, secure }: EndpointAddress, options: ResolvedOptions): Dialer {
+  const { tls } = options;
   const isUnix = target === `unix:${host}`;
   const where = isUnix ? { path: host } : { host, port: Number(/\d+$/.exec(target)?.[0]) };
   const authority = isUnix ? "localhost" : target;
   if (!(secure ?? tls !== undefined))
     return { origin: `http://${authority}`, dial: () => connectTcp(where) };
-  const contextOf = followingTls(tls, ({ ca, cert, key }) =>
-    createSecureContext({ ...trustOptions(ca), cert, key }),
-  );
+  const contextOf =
+    contexts.get(options) ??
+    followingTls(tls, ({ ca, cert, key }) =>
+      createSecureContext({ ...trustOptions(ca), cert, key }),
+    );
+  contexts.set(options, contextOf);
   const name = tls?.serverName ?? (isUnix ? "localhost" : host);
   return {
     origin: `https://${authority}`,
