@@ -57,6 +57,8 @@ export async function* measureFleet(options: FleetOptions): AsyncGenerator<strin
   yield `  it reads ${digits(full.startBytes / 1e3)} kB to start, and ${digits(full.askedBytes / 1e3)} kB for ten services`;
 
   await standIns.call("takeWronged");
+  // The members still collect the garbage of the start.
+  await delay(restMillis);
   const rest = await profiled("rest", () => delay(restMillis));
   const perHost = (count: number): string => digits(count / rest.seconds / (hosts + 2));
   const methods = ["Follow", "LeaseKeepAlive", "Range", "Txn", "Watch", "AuthStatus"];
