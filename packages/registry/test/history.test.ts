@@ -101,6 +101,19 @@ test("other agents record the death of a node, and the removal of its instances"
   );
 });
 
+test("an instance that a restore has lost is not recorded as removed by its agent", () => {
+  const [listeners, removed] = [[] as Parameters<Catalog["listen"]>[0][], [] as unknown[]];
+  const catalog = { client: start().client, listen: listeners.push.bind(listeners) };
+  const recorder = { recordInstance: ({ definition }: Instance) => removed.push(definition.id) };
+  const own = { name: "", deputy: {}, signal: AbortSignal.abort() };
+  followHistory(catalog as never, recorder as never, own as never);
+  for (const id of ["lost", "deregistered"]) {
+    listeners[0]?.onRows?.({ isReload: id === "lost", changes: [], revision: 1 });
+    listeners[0]?.onInstance?.(viewOf(id, "web", "passing", 1), undefined);
+  }
+  assert.deepEqual(removed, ["deregistered"]);
+});
+
 test("a check that flaps for an hour has one small row, written once a minute", async () => {
   const { world, client, wait, read } = start();
   const flap = async () => {

@@ -27,8 +27,14 @@ export function followHistory(
     if (previous !== undefined && isOurs(previous.node, next?.node))
       recorder.recordInstance(previous, next);
   };
+  let isReload = false;
   catalog.listen({
-    onInstance,
+    onRows: (update) => void (isReload = update.isReload),
+    onInstance: (previous, next) => {
+      // The agent writes its instances again that a restore has lost.
+      if (!isReload || next !== undefined || previous?.node.name !== name)
+        onInstance(previous, next);
+    },
     onRegistryInstance: onInstance,
     onNode: (node) => {
       const previous = nodes.get(node.name);
