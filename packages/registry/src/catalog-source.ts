@@ -223,12 +223,10 @@ export class CatalogSource {
 
   async #load(part: string, wanted: Wanted): Promise<void> {
     if (!this.has(part) && !this.#isAway) {
-      const { timers } = this.#client.runtime;
       if (wanted.loading === undefined) {
-        const { promise, resolve } = deferred();
-        const millis = limitsOf(part).loadMillis + 2 * this.#client.responseMillis;
-        const done = within(timers, Math.ceil(millis), promise, this.#client.closed);
-        wanted.loading = { done: done.finally(() => (wanted.loading = undefined)), end: resolve };
+        const { promise, resolve } = deferred<true>();
+        const done = this.#awaitPart(part, promise).finally(() => (wanted.loading = undefined));
+        wanted.loading = { done, end: () => resolve(true) };
       }
       await wanted.loading.done;
     }
@@ -237,6 +235,14 @@ export class CatalogSource {
         "outdated",
         "No cluster leader: this agent has not been asked for that lately, and the store does not send it",
       );
+  }
+
+  /** Waits until a part is loaded, its time is up, or the store turns out to be away. */
+  async #awaitPart(part: string, loaded: Promise<true>): Promise<void> {
+    const { runtime, closed, responseMillis } = this.#client;
+    const seconds = (limitsOf(part).loadMillis + 2 * responseMillis) / 1_000;
+    for (let second = 0; second < Math.round(seconds) && !this.#isAway; second += 1)
+      if ((await within(runtime.timers, 1_000, loaded, closed)) === true || closed.aborted) return;
   }
 
   #complete(parts: readonly string[]): void {

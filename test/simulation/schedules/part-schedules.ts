@@ -86,6 +86,24 @@ export const partSchedules: readonly Schedule[] = [
     },
   },
   {
+    name: "a question about everything fails soon if the store has just gone away",
+    rows: ["H7"],
+    plan,
+    script: async (stage) => {
+      const machine = stage.client();
+      const catalog = new Catalog(machine.client, { isPartial: true });
+      catalog.keep(catalogParts.deputies);
+      await catalog.start();
+      for (const each of stage.world.present) stage.kill(each);
+      const askedMillis = machine.monotonicMillis();
+      const outcome = await withParts(() => catalog.services()).catch(String);
+      const waitedMillis = machine.monotonicMillis() - askedMillis;
+      const isRight = /No cluster leader/.test(String(outcome)) && waitedMillis < 15_000;
+      stage.expect(isRight, `H7: a question got "${String(outcome)}" after ${waitedMillis} ms`);
+      stage.up(...stage.world.present);
+    },
+  },
+  {
     name: "a restore that changes none of an agent's parts is still reported as a reload",
     rows: ["H7"],
     plan,
