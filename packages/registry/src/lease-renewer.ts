@@ -74,9 +74,9 @@ export class LeaseRenewer implements CarriedLeases {
 
   onRenewed(lease: bigint, sentMillis: number, ttlSeconds: number): void {
     const dueMillis = this.#kept.get(lease);
-    const seconds = Math.min(Math.floor(ttlSeconds / 3), maxKeptSeconds + 1);
-    if (dueMillis !== undefined && seconds > 0)
-      this.#kept.set(lease, Math.max(dueMillis, sentMillis + 1_000 * seconds - 500));
+    // Half of the TTL outlasts an election, during which the calls of a whole fleet would only add load.
+    const untilMillis = sentMillis + 1_000 * Math.floor(ttlSeconds / 2) - 500;
+    if (dueMillis !== undefined) this.#kept.set(lease, Math.max(dueMillis, untilMillis));
   }
 
   /** Sends all requested renewals now, and those of `kept`, for a process that is about to end. */

@@ -58,7 +58,7 @@ test("a kept lease needs no call of its own while probes renew it", async () => 
     if (second % 2 === 1) renewer.onRenewed(1n, scheduler.nowMillis, second < 20 ? 15 : 0);
     await scheduler.advanceAndDrain(1_000);
   }
-  assert.deepEqual([calls, renewer.leases()], [[0, 23, 26, 29], [1n]]);
+  assert.deepEqual([calls, renewer.leases()], [[0, 26, 29], [1n]]);
   closed.abort();
   assert.deepEqual(renewer.leases(), []);
 });

@@ -115,7 +115,9 @@ export class PartStream {
     this.#stopWaiting();
     const { grpcCode = statusCode.unavailable, details = "The server has ended it" } = end ?? {};
     if (grpcCode === statusCode.unimplemented) return false;
-    if (details === silence) endpoint.noteSilence(this.#waitingMillis);
+    // One silent stream is usual in an election, and must not make a whole fleet open new connections.
+    const isSuspect = this.#silentStreams >= Math.min(2, transport.endpoints.size);
+    if (details === silence && isSuspect) endpoint.noteSilence(this.#waitingMillis);
     const failure = { grpcCode, details, method: follow.path, endpoint: endpoint.name };
     const { error, retry } = classifyError({ ...failure, safety: "read" });
     if (retry === "refresh-token" && transport.refuseToken(token)) return true;
