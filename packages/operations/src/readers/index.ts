@@ -1,0 +1,8 @@
+export {
+  forgetReaders,
+  foundOf,
+  loadReaders,
+  type ReaderSource,
+  saveReaders,
+  type StoredReaders,
+} from "./stored-readers.ts";
