@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
-import { readExpressions } from "../src/advice/read-expressions.ts";
+import { parseExpressions, readExpressions } from "../src/advice/read-expressions.ts";
 import { listingComment } from "../src/series/prometheus.ts";
 
 test("readExpressions reads query logs and what is compressed, and names what it cannot read", async (t) => {
@@ -32,4 +32,30 @@ test("readExpressions reads query logs and what is compressed, and names what it
     ["cut.json.gz:", "query.log.1.gz:2:"],
   );
   assert.match(warnings.join(), /^No expression was taken from \S+README.md, \S+scaler.yaml\.$/);
+});
+
+test("the logs of query frontends are read among their other lines, the most frequent query first", async () => {
+  const head = "level=info ts=2026-01-31T12:00:00.1Z caller=handler.go:430";
+  const json = { ts: "2026-01-31T12:00:00Z", caller: "handler.go:430", param_query: "c" };
+  const lines = [
+    `${head} msg="server listening, not param_query=no"`,
+    `${head} msg="query stats" status_code=200 param_query=a status=success`,
+    String.raw`${head} msg="slow query detected" param_query="sum(b{x=\"\\\\d\"})\n> 0" param_time=1`,
+    `${head} msg="query stats" status_code=400 param_query="sum("`,
+    `${head} msg="query stats" param_query="sum(cut`,
+    `2026-01-31T12:00:00Z stderr F ${JSON.stringify(json)}`,
+    JSON.stringify({ log: `${head} param_query=c\n`, stream: "stderr" }),
+  ];
+  const { expressions, problems } = await parseExpressions([
+    { name: "frontend.log", text: lines.join("\n") },
+    { name: "quiet.log", text: `${head} msg=started` },
+  ]);
+  assert.deepEqual(
+    expressions.map(({ text }) => text),
+    ["c", "a", 'sum(b{x="\\\\d"})\n> 0'],
+  );
+  assert.deepEqual(problems, [
+    "frontend.log:5: no entry of a query log (1 such line)",
+    "quiet.log: a log without queries",
+  ]);
 });

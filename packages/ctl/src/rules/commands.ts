@@ -97,6 +97,17 @@ const sources = {
   }),
 };
 
+const grafana = {
+  grafana: text({
+    placeholder: "URL",
+    help: "read the dashboards, library panels and alert rules of this Grafana",
+  }),
+  "grafana-token-file": text({
+    placeholder: "FILE",
+    help: "token of a service account with the role Viewer, for --grafana",
+  }),
+};
+
 const aggregatorSettings = {
   originals: choice(["drop", "send"], {
     placeholder: "WHAT",
@@ -268,7 +279,7 @@ export const rulesCommands: Group<Context> = {
       summary: "print rules that save series and keep what dashboards and alerts need",
       details:
         "Prints a file for apply, ordered by series saved. Its comments say what is left alone, and\n" +
-        "why. The rules that --prometheus has loaded count as expressions, too.",
+        "why. The stored readers, and the rules that --prometheus has loaded, count as expressions, too.",
       examples: [
         [
           "rules suggest --prometheus http://127.0.0.1:9090 --expressions dashboards > rules.yaml",
@@ -285,6 +296,7 @@ export const rulesCommands: Group<Context> = {
           placeholder: "PATH",
           help: "dashboards, rule files and query logs whose values must stay; can be repeated",
         }),
+        ...grafana,
         unread: choice(["keep", "aggregate", "drop"], {
           placeholder: "WHAT",
           help: "metrics that nothing reads: keep (default), aggregate over pods and instances, or drop",
@@ -304,7 +316,9 @@ export const rulesCommands: Group<Context> = {
         "rule-query-offset": queryOffset,
         ...aggregatorSettings,
         "ignore-unreadable": toggle({ help: "go on if some expressions cannot be read" }),
-        "ignore-stored": toggle({ help: "do not look at the stored rules, and so need no store" }),
+        "ignore-stored": toggle({
+          help: "do not look at the stored rules and readers, and so need no store",
+        }),
         environment,
       },
       load: async () => (await import("./suggest.ts")).suggest,
@@ -335,6 +349,7 @@ export const rulesCommands: Group<Context> = {
           placeholder: "FOLDER",
           help: "dashboards, alerts, recording rules and query logs to check",
         }),
+        ...grafana,
         "scrape-interval": duration({
           range: ["1ms", "1h"],
           help: "scrape interval set in Grafana's data source; used for $__rate_interval (default 15s)",
@@ -348,6 +363,59 @@ export const rulesCommands: Group<Context> = {
       },
       load: async () => (await import("./dry-run.ts")).dryRun,
     }),
+    {
+      name: "readers",
+      summary: "keep the dashboards, alerts and queries that rules must not break",
+      commands: [
+        command({
+          name: "refresh",
+          summary: "read sources of readers, store them, and show which rules break them",
+          details:
+            "Made for a timer. A source that cannot be read in full keeps its former readers, and the\n" +
+            "exit code is 1. Sources that are not named stay as they are. Credentials are not stored.",
+          examples: [
+            [
+              "rules readers refresh --grafana http://127.0.0.1:3000 --grafana-token-file token",
+              "from Grafana",
+            ],
+            ["rules readers refresh --expressions query.log", "from a query log"],
+          ],
+          flags: {
+            ...grafana,
+            prometheus: text({
+              placeholder: "URL",
+              help: "read the rules of this Prometheus, or of this ruler of Mimir or Thanos",
+            }),
+            tenant: text({ placeholder: "NAME", help: "X-Scope-OrgID for --prometheus" }),
+            "token-file": text({ placeholder: "FILE", help: "bearer token for --prometheus" }),
+            expressions: texts({
+              placeholder: "PATH",
+              help: "dashboards, rule files and query logs; can be repeated",
+            }),
+            "ignore-unreadable": toggle({
+              help: "store a source even if some of its files or panels cannot be read",
+            }),
+            environment,
+          },
+          load: async () => (await import("./readers.ts")).refresh,
+        }),
+        command({
+          name: "list",
+          summary: "list the stored sources of readers, with their age",
+          examples: [["rules readers list", "all sources"]],
+          flags: { environment },
+          load: async () => (await import("./readers.ts")).list,
+        }),
+        command({
+          name: "forget",
+          summary: "delete a stored source of readers",
+          operands: "SOURCE",
+          examples: [["rules readers forget http://127.0.0.1:3000", "by the name that list shows"]],
+          flags: { environment },
+          load: async () => (await import("./readers.ts")).forget,
+        }),
+      ],
+    },
     command({
       name: "history",
       summary: "list the changes of a namespace: who, when and why",

@@ -1,26 +1,25 @@
-import { dryRun as predictChange, readExpressions } from "@quorate/operations/advice";
+import { dryRun as predictChange } from "@quorate/operations/advice";
 import { readStoredRules } from "@quorate/operations/rules";
 import { counted } from "@quorate/operations/text";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { printDryRun, uncheckedText } from "./dry-run-text.ts";
 import { readRuleFile } from "./read-rule-file.ts";
+import { type ReaderFlags, readersOf } from "./readers.ts";
 import { openRules } from "./rule-access.ts";
 import { type SettingFlags, settingsOf } from "./setting-flags.ts";
 import { type SourceFlags, sourcesOf } from "./source-flags.ts";
 
 /** Flags of `quoratectl rules dry-run`. */
-export interface DryRunFlags extends SourceFlags, Omit<SettingFlags, "aggregator"> {
+export interface DryRunFlags extends SourceFlags, ReaderFlags, Omit<SettingFlags, "aggregator"> {
   readonly file: string | undefined;
   readonly namespace: string | undefined;
   readonly prune: boolean;
-  readonly expressions: readonly string[];
   /** The scrape interval of Grafana's data source, in milliseconds. */
   readonly "scrape-interval": number | undefined;
   /** Prometheus' `rule_query_offset`, in milliseconds. */
   readonly "rule-query-offset"?: number | undefined;
   readonly "exit-code": boolean;
-  readonly environment: string | undefined;
 }
 
 /** How many ids of each list of series are kept for the table format, which prints only a few. */
@@ -30,9 +29,9 @@ const keptExamples = 1_000;
 export async function dryRun(context: Context, flags: DryRunFlags): Promise<void> {
   const { output } = context;
   const files = await readRuleFile(context, flags.file, flags.namespace);
-  const found = flags.expressions.length > 0 ? await readExpressions(flags.expressions) : undefined;
-  for (const problem of found?.problems ?? []) output.note(problem);
   const sources = await sourcesOf(context, flags);
+  const { found, ages } = await readersOf(context, flags);
+  for (const line of [...ages, ...(found?.problems ?? [])]) output.note(line);
   const store = await openRules(context, flags);
   const result = await predictChange({
     stored: await readStoredRules(store),

@@ -86,9 +86,10 @@ function progressText(progress: Progress): string {
   }
 }
 
-async function readToken(
+/** Reads `--token-file`. @throws {@link Failure} */
+export async function readToken(
   { input }: Context,
-  { "token-file": path }: SourceFlags,
+  { "token-file": path }: Pick<SourceFlags, "token-file">,
 ): Promise<string | undefined> {
   if (path === undefined) return undefined;
   const token = (await readText(path, input)).text.trim();
@@ -96,7 +97,8 @@ async function readToken(
   throw new Failure("invalidInput", `Cannot use "${path}": expected one token in it`);
 }
 
-function checkSourceUrl(flag: string, url: string, examplePort: number): void {
+/** @throws {@link Failure} if the value of a flag is no HTTP URL. */
+export function checkSourceUrl(flag: string, url: string, examplePort: number): void {
   if (parseHttpUrl(url) !== undefined) return;
   const expected = `expected a URL: http://127.0.0.1:${examplePort}`;
   throw new Failure("badArguments", `--${flag} is "${redactUrl(url)}": ${expected}`);

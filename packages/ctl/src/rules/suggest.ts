@@ -1,7 +1,5 @@
 import {
   findReaders,
-  type FoundExpressions,
-  readExpressions,
   suggest as suggestRules,
   type SuggestRequest,
 } from "@quorate/operations/advice";
@@ -12,13 +10,13 @@ import { formatAdvice } from "@quorate/rule-tools";
 import { aggregateLimits, plainAggregationRule } from "@quorate/rules";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
+import { type ReaderFlags, readersOf } from "./readers.ts";
 import { openRules } from "./rule-access.ts";
 import { type SettingFlags, settingsOf } from "./setting-flags.ts";
 import { type SourceFlags, sourcesOf } from "./source-flags.ts";
 
 /** Flags of `quoratectl rules suggest`; durations in milliseconds. */
-export interface SuggestFlags extends SourceFlags, Omit<SettingFlags, "aggregator"> {
-  readonly expressions: readonly string[];
+export interface SuggestFlags extends SourceFlags, ReaderFlags, Omit<SettingFlags, "aggregator"> {
   readonly "ignore-unreadable": boolean;
   readonly "ignore-stored": boolean;
   readonly unread: "keep" | "aggregate" | "drop" | undefined;
@@ -27,20 +25,19 @@ export interface SuggestFlags extends SourceFlags, Omit<SettingFlags, "aggregato
   readonly interval: number | undefined;
   readonly "scrape-interval": number | undefined;
   readonly "rule-query-offset"?: number | undefined;
-  readonly environment: string | undefined;
 }
 
 /** Prints the rules that save the most series and change the value of no known expression. */
 export async function suggest(context: Context, flags: SuggestFlags): Promise<void> {
   const { output } = context;
   const options = optionsOf(flags);
-  const found = await expressionsOf(flags);
   const sources = await sourcesOf(context, flags);
+  const stored = await readStored(context, flags);
+  const { found, ages } = await expressionsOf(context, flags);
   const readers = await findReaders(found, {
     prometheus: sources.prometheus,
     ignoresUnreadable: flags["ignore-unreadable"],
   });
-  const stored = await readStored(context, flags);
   const settings = await settingsOf(context, flags, !flags["ignore-stored"]);
   const advice = await suggestRules({ readers, stored, settings, sources, options });
   const { series: count, seriesAfter, expressions } = advice;
@@ -49,7 +46,7 @@ export async function suggest(context: Context, flags: SuggestFlags): Promise<vo
   const summary =
     `${counted(advice.suggestions.length, "rule")} would save ${saved} of ${count} series ` +
     `(${((100 * saved) / count).toFixed(1)} %), checked against ${counted(expressions, "expression")}.`;
-  const remarks = [...timingText(advice), ...furtherSavingsText(advice)];
+  const remarks = [...ages, ...timingText(advice), ...furtherSavingsText(advice)];
   if (output.format === "json") {
     const suggestions = advice.suggestions.map((each) => ({
       ...each,
@@ -144,21 +141,20 @@ function optionsOf(flags: SuggestFlags): SuggestRequest["options"] {
   };
 }
 
-/** Reads `--expressions`. @throws If it has no PromQL, or is missing without `--unread aggregate`. */
-async function expressionsOf({
-  expressions: paths,
-  unread,
-}: SuggestFlags): Promise<FoundExpressions | undefined> {
-  if (paths.length === 0) {
-    if (unread === "aggregate") return undefined;
+/** The given and stored readers. @throws If they have no PromQL, or are missing without `--unread aggregate`. */
+async function expressionsOf(context: Context, flags: SuggestFlags): ReturnType<typeof readersOf> {
+  const readers = await readersOf(context, flags);
+  const { found } = readers;
+  if (found === undefined) {
+    if (flags.unread === "aggregate") return readers;
     throw new CommandLineError([
-      "--expressions is missing: expected dashboards, rule files or a query log, so that rules keep " +
-        "what those need; or --unread aggregate if nothing reads the series",
+      "--expressions is missing: expected dashboards, rule files or a query log, --grafana, or stored " +
+        "readers, so that rules keep what those need; or --unread aggregate if nothing reads the series",
     ]);
   }
-  const found = await readExpressions(paths);
-  if (found.expressions.length > 0 || found.problems.length > 0) return found;
-  throw new Failure("invalidInput", `There is no PromQL in "${paths.join('", "')}"`);
+  if (found.expressions.length > 0 || found.problems.length > 0) return readers;
+  const places = [...flags.expressions, ...(flags.grafana === undefined ? [] : ["Grafana"])];
+  throw new Failure("invalidInput", `There is no PromQL in "${places.join('", "')}"`);
 }
 
 async function readStored(context: Context, flags: SuggestFlags): Promise<StoredRules> {

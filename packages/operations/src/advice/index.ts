@@ -4,6 +4,8 @@ export { dryRun, type DryRunRequest, type DryRunResult, type Unchecked } from ".
 export { type ExplainedOutput, explainSeries, type SeriesExplanation } from "./explain.ts";
 export type { RuleVerdict } from "./explain-aggregations.ts";
 export { type FoundExpressions, parseExpressions, readExpressions } from "./read-expressions.ts";
+export { readGrafana } from "./grafana.ts";
+export { originName, type ReaderOrigin, refreshReaders } from "./refresh-readers.ts";
 export { compileFiles, compileStored, type RuleSource } from "./rule-source.ts";
 export { findReaders, suggest, type SuggestRequest } from "./suggest.ts";
 export { topMetrics } from "./top.ts";

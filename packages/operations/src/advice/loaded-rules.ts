@@ -1,8 +1,9 @@
 import { toFields } from "@quorate/platform";
 import type { PlacedExpression } from "@quorate/rule-tools";
 import { durationOf } from "@quorate/rule-tools/internal";
+import { OperationError } from "../io/index.ts";
 import { listOf } from "../series/prometheus-forms.ts";
-import { askIfServed, globalSettingsOf } from "../series/prometheus.ts";
+import { ask, askIfServed, globalSettingsOf } from "../series/prometheus.ts";
 import type { RemoteSource } from "../series/remote-source.ts";
 
 /** The `rule_query_offset` of a Prometheus, in milliseconds; 0 without a source, or if it has none. */
@@ -24,8 +25,34 @@ export async function loadedRules(
 ): Promise<readonly PlacedExpression[]> {
   if (source === undefined) return [];
   const { groups } = toFields(await askIfServed(source, "rules"));
+  return expressionsOf(groups, "loaded by Prometheus", given);
+}
+
+/**
+ * The expressions of all rules of a Prometheus, or of the ruler of Mimir or Thanos.
+ *
+ * @throws {@link OperationError} if the server has no such API, or warns of a partial response.
+ */
+export async function readRuler(
+  source: RemoteSource,
+  name: string,
+): Promise<readonly PlacedExpression[]> {
+  const { data, warnings } = await ask(source, "rules", [["exclude_alerts", "true"]]);
+  const [warning] = listOf(warnings);
+  if (warning === undefined) return expressionsOf(toFields(data)["groups"], name, []);
+  const problem = `it warns: ${JSON.stringify(warning)}`;
+  throw new OperationError("bad-response", `Cannot read all rules of ${name}: ${problem}`);
+}
+
+function expressionsOf(
+  groups: unknown,
+  file: string,
+  given: readonly PlacedExpression[],
+): readonly PlacedExpression[] {
   const twins = new Map(
-    given.flatMap(({ place, rule }) => (rule ? [[place.split(", ").slice(-2).join(), rule]] : [])),
+    given.flatMap(({ place, rule }) =>
+      rule?.queryOffsetMillis === undefined ? [] : [[place.split(", ").slice(-2).join(), rule]],
+    ),
   );
   return listOf(groups).flatMap((group) => {
     const { name: groupName, rules } = toFields(group);
@@ -39,7 +66,7 @@ export async function loadedRules(
         name: String(name),
         ...(queryOffsetMillis !== undefined && { queryOffsetMillis }),
       };
-      const where = { file: "loaded by Prometheus", line: 0, place };
+      const where = { file, line: 0, place };
       return { ...where, text: String(query), ...own, rule: evaluated };
     });
   });

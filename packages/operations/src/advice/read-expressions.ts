@@ -1,14 +1,14 @@
 import { readdir, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { createInterface } from "node:readline";
 import { pipeline, Readable } from "node:stream";
 import { createGunzip, gunzipSync } from "node:zlib";
-import { decodeText, parseFields, toFields } from "@quorate/platform";
+import { decodeText } from "@quorate/platform";
 import { ExpressionFinder, type PlacedExpression } from "@quorate/rule-tools";
 import { OperationError, reasonOf } from "../io/index.ts";
-import { counted } from "../text/index.ts";
-import { listingComment } from "../series/prometheus.ts";
 import { fileSource, type TextSource } from "../series/read-series.ts";
+import { isQueryLog, LoggedQueries } from "./query-log.ts";
+
+export { loggedPlace } from "./query-log.ts";
 
 /** The PromQL expressions in a set of dashboards, rule files and query logs. */
 export interface FoundExpressions {
@@ -19,18 +19,14 @@ export interface FoundExpressions {
   readonly warnings: readonly string[];
 }
 
-/** The `place` of the expressions from a query log. */
-export const loggedPlace = "query log";
-
 /** The size limit of a file that is parsed as a whole. A query log is streamed, and has no limit. */
 const maxFileBytes = 32 * 1024 * 1024;
-const maxLoggedQueries = 200_000;
 const shownFiles = 20;
 /** The files that are read from a folder. Jsonnet is included only to be reported as unreadable. */
 const knownFiles = /\.(?:ya?ml|json|jsonl|ndjson|jsonnet|rules?|log(?:[.-]\d+)?)(?:\.gz)?$/i;
 
 /**
- * Reads dashboards, rule files and query logs of Prometheus in and below folders.
+ * Reads dashboards, rule files and query logs in and below folders.
  *
  * @param paths - Folders or files.
  * @throws {@link OperationError} if a path does not exist, or a folder has no such files.
@@ -60,7 +56,7 @@ async function findExpressions(
   const finder = new ExpressionFinder((base64) =>
     gunzipSync(Buffer.from(base64, "base64"), { maxOutputLength: maxFileBytes }).toString(),
   );
-  const logged = new Map<string, PlacedExpression>();
+  const logged = new LoggedQueries();
   const problems: string[] = [];
   const empty = [...skipped];
   for (const { name: file, open } of sources) {
@@ -84,8 +80,8 @@ async function findExpressions(
   const names = empty.sort().slice(0, shownFiles).join(", ");
   return {
     warnings: empty.length === 0 ? [] : [`No expression was taken from ${names}${more}.`],
-    expressions: [...finder.expressions, ...logged.values()],
-    problems: [...problems, ...finder.problems],
+    expressions: [...finder.expressions, ...logged.expressions],
+    problems: [...problems, ...finder.problems, ...logged.problems],
   };
 }
 
@@ -94,7 +90,7 @@ async function readFile(
   file: string,
   stream: Readable,
   finder: ExpressionFinder,
-  logged: Map<string, PlacedExpression>,
+  logged: LoggedQueries,
 ): Promise<string | undefined> {
   const chunks: Buffer[] = [];
   let sizeBytes = 0;
@@ -105,48 +101,20 @@ async function readFile(
     if (sizeBytes > maxFileBytes) break;
   }
   const bytes = Buffer.concat(chunks);
-  // The first line of a rotated log may be incomplete, so the second line is tried too.
-  const firstLines = bytes.toString("utf8", 0, 1024 * 1024).split("\n", 2);
-  if (firstLines.some((line) => queryOf(line) !== undefined)) {
+  if (isQueryLog(bytes.toString("utf8", 0, 1024 * 1024))) {
     const all = async function* (): AsyncGenerator {
       yield* chunks;
       yield* stream;
     };
-    return await readQueryLog(file, Readable.from(all()), logged);
+    return await logged.read(file, Readable.from(all()));
   }
   if (sizeBytes > maxFileBytes) return `${file}: larger than 32 MiB, and no query log`;
-  if (sizeBytes > 0 && /\.log\b[^/]*$/.test(file)) return `${file}: no query log of Prometheus`;
+  if (sizeBytes > 0 && /\.log\b[^/]*$/.test(file))
+    return `${file}: no query log of Prometheus, Mimir or Thanos`;
   const decoded = decodeText(bytes);
   if ("wrongLine" in decoded) return `${file}:${decoded.wrongLine}: not text`;
   finder.read(file, decoded.text);
   return undefined;
-}
-
-/** Keeps the first occurrence of each query. The last line may be incomplete while Prometheus writes it. */
-async function readQueryLog(
-  file: string,
-  input: Readable,
-  logged: Map<string, PlacedExpression>,
-): Promise<string | undefined> {
-  let [line, firstWrong, lastWrong, wrongCount] = [0, 0, 0, 0];
-  for await (const record of createInterface({ input, crlfDelay: Infinity })) {
-    line += 1;
-    const text = queryOf(record);
-    if (text === undefined && record.trim() !== "")
-      [firstWrong, lastWrong, wrongCount] = [firstWrong || line, line, wrongCount + 1];
-    if (text === undefined || logged.has(text) || text.startsWith(listingComment)) continue;
-    if (logged.size >= maxLoggedQueries)
-      return `${file}:${line}: more than ${maxLoggedQueries} different queries; the rest is not read`;
-    logged.set(text, { file, line, place: loggedPlace, text });
-  }
-  if (lastWrong === line) wrongCount -= 1;
-  if (wrongCount <= 0) return undefined;
-  return `${file}:${firstWrong}: no entry of a query log (${counted(wrongCount, "such line")})`;
-}
-
-function queryOf(line: string): string | undefined {
-  const { query } = toFields(parseFields(line)["params"]);
-  return typeof query === "string" ? query : undefined;
 }
 
 async function filesOf(path: string): Promise<Record<"known" | "others", readonly string[]>> {

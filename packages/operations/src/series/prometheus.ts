@@ -79,7 +79,12 @@ export async function askIfServed(source: RemoteSource, path: string): Promise<u
   return status === 404 || status === 501 ? undefined : checked(source, status, body)["data"];
 }
 
-async function ask(source: RemoteSource, path: string, parameters: Parameters): Promise<Fields> {
+/** The response for a path below `/api/v1`. @throws {@link OperationError} */
+export async function ask(
+  source: RemoteSource,
+  path: string,
+  parameters: Parameters,
+): Promise<Fields> {
   const sent = requestTo(source, `api/v1/${path}`, parameters, timeoutMillis);
   const { status, body } = await request(sent);
   return checked(source, status, body);

@@ -1,0 +1,146 @@
+/** `quoratectl rules readers`, with a mock that gives the responses of Grafana's and Prometheus' APIs. */
+import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { connect } from "@quorate/client";
+import { readExpressions } from "@quorate/operations/advice";
+import { forgetReaders, foundOf, loadReaders, saveReaders } from "@quorate/operations/readers";
+import { startStore } from "../../../test/support/store.ts";
+import { atStore } from "./at-store.ts";
+
+const folder = mkdtempSync(join(tmpdir(), "quoratectl-"));
+const store = await startStore("quorate");
+const client = connect({ endpoints: store.endpoints });
+const { run, ok } = atStore(() => store.endpoints.join());
+
+function file(name: string, text: string): string {
+  writeFileSync(join(folder, name), text);
+  return join(folder, name);
+}
+
+const example = join(import.meta.dirname, "../../../examples/rules/dashboards/services.json");
+const dashboards = new Map<string, unknown>([
+  ["services", JSON.parse(readFileSync(example, "utf8"))],
+  ["shared", { title: "Shared", panels: [{ libraryPanel: { uid: "p1", name: "Open" } }] }],
+]);
+const panels = ["sum(other)", "sum by (zone) (open)"].map((expr, index) => {
+  return { uid: `p${index}`, kind: 1, model: { title: "Open", targets: [{ expr }] } };
+});
+const data = [{ relativeTimeRange: { from: 600, to: 0 }, model: { expr: "sum(queued)" } }];
+const alert = { expr: "", for: "5m", grafana_alert: { title: "Long", condition: "A", data } };
+const rules = [{ name: "Down", type: "alerting", query: "up == 0", duration: 60 }];
+/** Responses that take the place of the usual ones, by path. */
+const faults = new Map<string, readonly [number, unknown]>();
+
+/** Each page has one item, whatever size is asked for. */
+function respond({ pathname, searchParams }: URL): unknown {
+  const page = Number(searchParams.get("page"));
+  const uids = [...dashboards.keys()].slice(page - 1, page);
+  const elements = panels.slice(page - 1, page);
+  const responses: Record<string, unknown> = {
+    "/g/api/search": uids.map((uid) => ({ uid, type: "dash-db" })),
+    "/g/api/library-elements": { result: { totalCount: panels.length, page, elements } },
+    "/g/api/ruler/grafana/api/v1/rules": { Team: [{ name: "queues", rules: [alert] }] },
+    "/prometheus/api/v1/rules": { status: "success", data: { groups: [{ name: "g", rules }] } },
+  };
+  return responses[pathname] ?? { dashboard: dashboards.get(pathname.split("/")[5] ?? "") };
+}
+
+const server = createServer((request, response) => {
+  const url = new URL(request.url ?? "", "http://mock");
+  const isDenied =
+    url.pathname.startsWith("/g/") && request.headers.authorization !== "Bearer s3cret";
+  const [status, body] = isDenied ? [401, {}] : (faults.get(url.pathname) ?? [200, respond(url)]);
+  response.writeHead(status).end(JSON.stringify(body));
+}).listen(0, "127.0.0.1");
+await once(server, "listening");
+const host = `127.0.0.1:${Reflect.get(Object(server.address()), "port")}`;
+const grafana = `--grafana http://${host}/g/?key=s3cret --grafana-token-file ${file("token", "s3cret\n")}`;
+const refresh = `rules readers refresh ${grafana} --prometheus http://me:s3cret@${host}/prometheus --tenant a`;
+const lines = Array.from({ length: 40 }, (_, pod) => `open{zone="z${pod % 2}",pod="p${pod}"}`);
+const series = `--series ${file("series.txt", ["# TYPE open gauge", ...lines].join("\n"))}`;
+
+after(async () => {
+  server.close();
+  client.close();
+  await store[Symbol.asyncDispose]();
+  rmSync(folder, { recursive: true });
+});
+
+test("refresh stores all pages of Grafana, a ruler's rules and a query log, without credentials", async () => {
+  const log = file("query.log", '{"params":{"query":"sum(asked)"}}\n');
+  assert.match(await ok(`${refresh} --expressions ${log}`), /\/g +grafana +\d+ +0 minutes ago/);
+  const stored = await loadReaders(client);
+  assert.deepEqual(
+    stored.sources.map(({ kind, name }) => `${kind} ${name}`),
+    [`grafana http://${host}/g`, `query-log ${log}`, `rules http://${host}/prometheus (a)`],
+  );
+  const exported = (await readExpressions([example])).expressions.map(({ text }) => text);
+  const { expressions } = foundOf(stored);
+  assert.deepEqual(
+    expressions.map(({ text }) => text),
+    [...exported, "sum(other)", "sum by (zone) (open)", "sum(queued)", "sum(asked)", "up == 0"],
+  );
+  const { rule, timing } = expressions.at(-3) ?? {};
+  assert.deepEqual([rule?.name, timing], ["Long", { pendingMillis: 300_000 }]);
+  assert.doesNotMatch(JSON.stringify(stored), /s3cret/);
+  await ok(`rules readers forget ${log}`);
+  assert.equal((await run(`rules readers forget ${log}`)).code, 1);
+});
+
+test("suggest and dry-run use the stored readers and say their age, unless --grafana replaces them", async () => {
+  const stored = await ok(`rules suggest ${series}`);
+  assert.match(stored, /Stored readers: \d+ expressions of \S+\/g, read \d+ minutes? ago/);
+  assert.match(stored, /without: \[pod\]/);
+  const live = await ok(`rules suggest ${series} ${grafana}`);
+  assert.match(live, /without: \[pod\]/);
+  assert.doesNotMatch(live, /expressions of \S+\/g,/);
+  const input = stored.replace("[pod]", "[pod, zone]");
+  const { code, stderr } = await run(`rules dry-run -f - ${series} --exit-code`, { input });
+  assert.match(stderr, /Stored readers: .*1 expression would break/s);
+  assert.equal(code, 1);
+});
+
+test("a failed or partial fetch keeps the former readers", async () => {
+  const before = await loadReaders(client);
+  const cases = [
+    ["/g/api/dashboards/uid/shared", 500, {}, /uid\/shared: it responds with 500/],
+    ["/g/api/ruler/grafana/api/v1/rules", 403, {}, /the role Viewer/],
+    ["/g/api/search", 200, [{ uid: "shared" }], /pages repeat/],
+    ["/g/api/library-elements", 200, { result: { elements: [] } }, /"p1" is deleted, or hidden/],
+    ["/prometheus/api/v1/rules", 200, { status: "success", warnings: ["a store"] }, /it warns/],
+    ["/prometheus/api/v1/rules", 200, { status: "success", data: {} }, /no PromQL/],
+  ] as const;
+  for (const [path, status, body, message] of cases) {
+    faults.set(path, [status, body]);
+    const only = path.startsWith("/g/")
+      ? ` ${grafana}`
+      : ` --prometheus http://${host}/prometheus --tenant a`;
+    const { code, stderr } = await run(`rules readers refresh${only}`);
+    faults.clear();
+    assert.match(stderr, message);
+    assert.doesNotMatch(stderr, /s3cret/);
+    assert.equal(code, 1);
+  }
+  assert.deepEqual(await loadReaders(client), before);
+});
+
+test("past the limit a query log keeps its most frequent queries, and another source is refused", async () => {
+  const expressions = Array.from({ length: 300 }, (_, line) => {
+    return { file: "big", line, place: "", text: randomBytes(4_000).toString("hex") };
+  });
+  const source = { name: "big", readMillis: 1, expressions, problems: [] };
+  await assert.rejects(saveReaders(client, { ...source, kind: "files" }), /exceed the limit/);
+  const saved = await saveReaders(client, { ...source, kind: "query-log" });
+  assert.match(saved.problems.join(), /only the 2\d\d most frequent of 300 queries/);
+  assert.deepEqual(saved.expressions, expressions.slice(0, saved.expressions.length));
+  assert.ok(await forgetReaders(client, "big"));
+  await client.put("_kv/default_env/quorate-rules/@readers/files/big", "rubbish");
+  assert.match(foundOf(await loadReaders(client)).problems.join(), /damaged/);
+  await forgetReaders(client, "big");
+});
