@@ -22,6 +22,14 @@ export interface PartDelta {
 type Rows = ReadonlyMap<Key, IndexedRow>;
 type Move = readonly [key: Key, before: IndexedRow | undefined, after: IndexedRow | undefined];
 
+interface Group {
+  readonly rows: Map<Key, IndexedRow>;
+  /** For each part, the rows that name it. */
+  readonly named: Map<string, Set<IndexedRow>>;
+  /** For each identity the rows that have it, and for each key those whose companion it is. */
+  readonly linked: Map<string, Set<IndexedRow>>;
+}
+
 const noRows: Rows = new Map();
 
 /**
@@ -31,11 +39,7 @@ const noRows: Rows = new Map();
 export class PartIndex {
   readonly #alivePrefix: Key;
   readonly #rows = new Map<Key, IndexedRow>();
-  /** The rows of each group, and for each part those that name it. */
-  readonly #groups = new Map<
-    string,
-    { readonly rows: Map<Key, IndexedRow>; readonly named: Map<string, Set<IndexedRow>> }
-  >();
+  readonly #groups = new Map<string, Group>();
   readonly #groupsOfPart = new Map<string, Set<string>>();
   readonly #alive = new Set<Key>();
   #deputies: Rows = noRows;
@@ -59,13 +63,8 @@ export class PartIndex {
     const named = group?.named.get(part);
     if (group === undefined || named === undefined) return noRows;
     const piece = new Map<Key, IndexedRow>();
-    const identities = new Set<string | undefined>();
-    for (const row of named) {
-      piece.set(row.key, row);
-      identities.add(row.identity);
-    }
-    for (const row of group.rows.values())
-      if (row.identity !== undefined && identities.has(row.identity)) piece.set(row.key, row);
+    for (const row of named)
+      for (const each of group.linked.get(row.identity ?? "") ?? [row]) piece.set(each.key, each);
     // The iteration also visits the rows that it adds.
     for (const { companions } of piece.values())
       for (const key of companions) {
@@ -110,11 +109,8 @@ export class PartIndex {
     moves: readonly Move[],
     followed: { has(part: string): boolean },
   ): readonly PartDelta[] {
-    const present = this.#groups.get(name)?.named.keys() ?? [];
-    const parts = new Set([...present].filter((part) => followed.has(part)));
-    for (const [, , after] of moves)
-      for (const part of after?.parts ?? []) if (followed.has(part)) parts.add(part);
-    const pieces = [...parts].map((part) => [part, this.pieceOf(part, name)] as const);
+    const parts = this.#partsTouched(name, moves).filter((part) => followed.has(part));
+    const pieces = parts.map((part) => [part, this.pieceOf(part, name)] as const);
     for (const move of moves) this.#move(name, move);
     const containers = isNodePart(name) ? [catalogParts.whole, name] : [catalogParts.whole];
     return [
@@ -125,8 +121,24 @@ export class PartIndex {
     ];
   }
 
+  /** The parts whose pieces may change. A node can have thousands of instances, of which a change concerns one. */
+  #partsTouched(name: string, moves: readonly Move[]): readonly string[] {
+    const linked = this.#groups.get(name)?.linked;
+    const rows = new Set(moves.flatMap(([, before, after]) => [before ?? [], after ?? []].flat()));
+    // The iteration also visits the rows that it adds.
+    for (const { key, identity = "" } of rows)
+      for (const link of [key, identity]) for (const row of linked?.get(link) ?? []) rows.add(row);
+    return [...new Set([...rows].flatMap(({ parts }) => parts))];
+  }
+
   #move(name: string, [key, before, after]: Move): void {
-    const group = this.#groups.get(name) ?? { rows: new Map(), named: new Map() };
+    const group = this.#groups.get(name) ?? {
+      rows: new Map(),
+      named: new Map(),
+      linked: new Map(),
+    };
+    for (const link of linksOf(before)) removeFrom(group.linked, link, before);
+    for (const link of linksOf(after)) addTo(group.linked, link, after);
     for (const part of before?.parts ?? []) {
       removeFrom(group.named, part, before);
       if (!group.named.has(part)) removeFrom(this.#groupsOfPart, part, name);
@@ -159,6 +171,10 @@ export class PartIndex {
 /** Whether a part is that of a node, and so is a group. */
 export function isNodePart(part: string): boolean {
   return part.startsWith("node:");
+}
+
+function linksOf(row: IndexedRow | undefined): readonly string[] {
+  return row === undefined ? [] : row.companions.concat(row.identity ?? []);
 }
 
 function differences(before: Rows, after: Rows): readonly Move[] {
