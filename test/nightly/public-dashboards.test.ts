@@ -14,7 +14,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test, type TestContext } from "node:test";
 import { readExpressions } from "@quorate/operations/advice";
-import { parseMetric } from "@quorate/rules";
+import { ConflictCheck } from "@quorate/rule-tools/internal";
+import { parseMetric, parseRules } from "@quorate/rules";
 import { Harness } from "../../packages/aggregator/test/aggregate/harness.ts";
 import { quoratectl } from "../../packages/ctl/test/host.ts";
 import { type Matrix, Prometheus, prometheusBinaries, remoteWrite } from "../support/prometheus.ts";
@@ -78,6 +79,31 @@ test(
     );
     assert.deepEqual(failures, []);
     assert.ok(withValues >= 50);
+  },
+);
+
+test(
+  "suggested rules conflict with no expression, and mends end all conflicts",
+  { skip },
+  async () => {
+    const fleet = fleetOf(join(folder, "pages"), { services: 5, podsPerService: 10, nodes: 3 });
+    const text = JSON.stringify({
+      rules: (await suggest(fleet)).suggestions.map(({ rule }) => rule),
+    });
+    const check = new ConflictCheck(
+      (await readExpressions([join(folder, "expressions")])).expressions,
+    );
+    const suggested = parseRules(text)[0]?.aggregationRules ?? [];
+    assert.ok(suggested.length >= 50);
+    assert.deepEqual(check.find(new Map([["default", suggested]])), []);
+    for (const harm of ["without: [instance, pod]", "by: [job, le]", "outputs: []"]) {
+      const match = '{__name__=~"(istio|node|container)_.+"}';
+      const rules =
+        parseRules(`rules: [{ match: '${match}', ${harm} }]`)[0]?.aggregationRules ?? [];
+      const [conflict] = check.find(new Map([["default", rules]]));
+      assert.ok(conflict?.mend.rule, harm);
+      assert.deepEqual(check.find(new Map([["default", [conflict.mend.rule]]])), [], harm);
+    }
   },
 );
 

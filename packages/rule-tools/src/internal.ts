@@ -1,3 +1,4 @@
 export { DelayCheck, describeDelay, type ExpressionDelay } from "./delay/delay-check.ts";
 export { rawStream, type Stream } from "./delay/result-age.ts";
+export { type Conflict, ConflictCheck, type RulesByNamespace } from "./expressions/conflicts.ts";
 export { durationOf } from "./expressions/uses.ts";

@@ -27,6 +27,14 @@ export function union(one: LabelSet, other: LabelSet): LabelSet {
   return complement(intersection(complement(one), complement(other)));
 }
 
+export function difference(one: LabelSet, other: LabelSet): LabelSet {
+  return intersection(one, complement(other));
+}
+
+export function isEmpty({ kind, names }: LabelSet): boolean {
+  return kind === "only" && names.size === 0;
+}
+
 function complement({ kind, names }: LabelSet): LabelSet {
   return { kind: kind === "only" ? "except" : "only", names };
 }

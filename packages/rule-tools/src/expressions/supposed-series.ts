@@ -81,6 +81,15 @@ export class SupposedSeries {
   }
 }
 
+/** A hypothetical series that meets all matchers; undefined if none can be guessed. */
+export function seriesMatching(
+  matchers: readonly LabelMatcher[],
+  name: string | undefined,
+): Metric | undefined {
+  const metric = satisfying(matchers, bare(name ?? "x", []));
+  return matchers.every((each) => each.matches(labelOf(metric, each.label))) ? metric : undefined;
+}
+
 function bare(name: string, labels: Iterable<string>): Metric {
   return metricOf(new Map([...labels].map((label) => [label, "x"])).set(nameLabel, name));
 }

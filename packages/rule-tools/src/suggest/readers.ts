@@ -24,6 +24,8 @@ export class Readers {
   readonly count: number;
   /** Judges the alerts and recording rules among the expressions. */
   readonly delayCheck: DelayCheck;
+  /** The selectors of all distinct expressions. */
+  readonly all: Reader[] = [];
   readonly #byName = new Map<string, Reader[]>();
   readonly #others: Reader[] = [];
 
@@ -55,6 +57,7 @@ export class Readers {
   }
 
   #add(reader: Reader): void {
+    this.all.push(reader);
     const names = namesOf(reader.use);
     if (names === undefined) this.#others.push(reader);
     for (const name of names ?? []) {

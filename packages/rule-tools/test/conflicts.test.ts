@@ -1,0 +1,90 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { type AggregationDefinition, parseRules, validateRules } from "@quorate/rules";
+import { ConflictCheck } from "../src/expressions/conflicts.ts";
+import type { PlacedExpression } from "../src/expressions/find-expressions.ts";
+
+function rulesOf(text: string): readonly AggregationDefinition[] {
+  return parseRules(`rules: [${text}]`)[0]?.aggregationRules ?? [];
+}
+
+function placed(text: string, rule?: PlacedExpression["rule"]): PlacedExpression {
+  return { file: "f", line: 1, place: "", text, ...(rule && { rule }) };
+}
+
+const pods = "{ name: r, match: a, without: [node, pod] }";
+const jobs = "{ name: r, match: a, by: [job] }";
+const drop = (match: string): string => `{ name: d, match: '${match}', outputs: [] }`;
+const all = drop('{__name__=~"a.*"}');
+
+test("ConflictCheck finds what a reader needs of a rule, and the mend ends the conflict", () => {
+  const cases: readonly (readonly [rules: string, text: string, ...found: string[]])[] = [
+    [pods, "sum by (job) (a) / sum without (node, pod) (a) or absent(a) or b"],
+    [pods, 'sum(a{pod=~".*"}) + count({job="api"})'],
+    [pods, 'sum(a{pod="$pod"})', 'a labels pod: Let the rule "r" keep pod.'],
+    [pods, "a > 1", 'a labels node,pod: Delete the rule "r".'],
+    [pods, "max(a)", 'a labels node,pod: Delete the rule "r".'],
+    ["{ match: a, without: [pod], record: b }", "sum by (pod) (a)"],
+    ["{ match: a, without: [pod], labels: { pod: all } }", 'sum(a{pod="all"})'],
+    ["{ match: a, replicaLabel: replica }", "a"],
+    [`{ match: 'a{job="db"}', without: [pod] }`, 'a{job=~"api|web"}'],
+    [jobs, "sum by (job, pod) (a)", 'a labels pod: Let the rule "r" keep pod.'],
+    [jobs, "sum without (pod) (a)", 'a labels : Let the rule "r" keep the other labels.'],
+    ["{ name: r, match: a or b, by: [] }", "a", 'a labels : Let the rule "r" leave out a.'],
+    [drop("a"), 'a{code=~"5.."}', 'a metric : Delete the rule "d".'],
+    [drop('a{env="dev"}'), "sum(a)", 'a series : Delete the rule "d".'],
+    [drop('a{le=~"1|2"}'), 'a{le="0.5"}'],
+    [all, "ab", 'ab metric : Let the rule "d" leave out ab.'],
+    [all, '{__name__=~"ab.+"}', 'ab.+ metric : Let the rule "d" leave out ab.+.'],
+    [`${all}, { match: a, record: "\${name}:sum" }, ${pods}`, "a:sum + sum(a)"],
+    [`${all}, ${pods}`, "sum by (pod) (a)", 'a labels pod: Let the rule "r" keep pod.'],
+    [
+      `${all}, ${pods}`,
+      "a",
+      'a metric : Let the rule "d" leave out a.',
+      'a labels node,pod: Delete the rule "r".',
+    ],
+    [
+      "{ name: r, match: a, record: b, dropInputs: true }",
+      "a + b",
+      'a metric : Let the rule "r" pass its inputs on.',
+    ],
+  ];
+  for (const [text, expression, ...expected] of cases) {
+    const [rules, check] = [rulesOf(text), new ConflictCheck([placed(expression)])];
+    const conflicts = check.find(new Map([["default", rules]]));
+    assert.deepEqual(
+      conflicts.map((c) => `${c.metric} ${c.loss} ${c.labels.join()}: ${c.mend.sentence}`),
+      expected,
+      `${text} and ${expression}`,
+    );
+    const mended = rules.flatMap(
+      (rule) => (conflicts.find((each) => each.rule === rule)?.mend ?? { rule }).rule ?? [],
+    );
+    assert.deepEqual(check.find(new Map([["default", mended]])), [], `${text} mended`);
+    const problems = validateRules({ aggregationRules: mended });
+    assert.ok(!problems.some(({ severity }) => severity === "error"), `${text} mended`);
+  }
+});
+
+test("ConflictCheck names equal expressions, and the alerts behind recording rules", () => {
+  const text = "sum by (pod) (a)";
+  const check = new ConflictCheck([
+    placed(text),
+    placed(text, { kind: "record", name: "a:pods" }),
+    placed("a:pods > 1", { kind: "alert", name: "Busy" }),
+    placed("sum(a) > 1", { kind: "alert", name: "Unharmed" }),
+  ]);
+  const [conflict] = check.find(new Map([["default", rulesOf(pods)]]));
+  assert.deepEqual([conflict?.readers.length, conflict?.alerts], [2, ["Busy"]]);
+});
+
+test("ConflictCheck leaves out what was broken before, and the series of other namespaces", () => {
+  const check = new ConflictCheck([placed('sum by (pod) (a{namespace="shop"})')]);
+  const count = (namespace: string, after: string, before = ""): number =>
+    check.find(new Map([[namespace, rulesOf(after)]]), new Map([[namespace, rulesOf(before)]]))
+      .length;
+  assert.deepEqual([count("shop", pods), count("bank", pods)], [1, 0]);
+  assert.equal(count("default", pods, "{ match: a, without: [pod] }"), 0);
+  assert.deepEqual([count("default", drop("a"), pods), count("default", pods, drop("a"))], [1, 0]);
+});
