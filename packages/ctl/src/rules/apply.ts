@@ -39,7 +39,7 @@ export async function apply(context: Context, flags: ApplyFlags): Promise<void> 
   const results = [];
   for (const plan of plans) {
     output.write(output.format === "table" ? describePlan(context, plan) : "");
-    const cutOverEffects = await noteCutOver(context, flags, plan.differences);
+    const cutOverEffects = await noteCutOver(context, store, flags, plan.differences);
     await noteLayout(context, flags, plan.differences);
     const { namespace, version, kept, cutoverMillis, isWritten } = await applyPlan(
       store,

@@ -460,6 +460,21 @@ export const rulesCommands: Group<Context> = {
       load: async () => (await import("./create.ts")).create,
     }),
     command({
+      name: "mend",
+      summary: "bring back the labels and metrics that the stored readers need",
+      operands: "NAMESPACE [RULE...]",
+      examples: [
+        ["rules mend default --dry-run", "show the change for all rules"],
+        ["rules mend default http_requests_total", "one rule"],
+      ],
+      flags: {
+        "dry-run": toggle({ help: "show the change, and write nothing" }),
+        ...cutover,
+        ...change,
+      },
+      load: async () => (await import("./mend.ts")).mend,
+    }),
+    command({
       name: "delete",
       summary: "delete rules, or a namespace with all of its rules",
       operands: "NAMESPACE [RULE...]",

@@ -1,4 +1,5 @@
-import { type CutOverEffect, cutOverEffects } from "@quorate/operations/rules";
+import { type CutOverEffect, cutOverEffects, knownExpressions } from "@quorate/operations/rules";
+import type { RuleStore } from "@quorate/rule-store";
 import type { RuleDifference } from "@quorate/rules";
 import type { Context } from "../program/context.ts";
 
@@ -9,17 +10,19 @@ export interface AlertFlags {
 
 /** Prints, and returns, what queries will see at the cut-over of a change. */
 export async function noteCutOver(
-  { output }: Context,
+  { output, signal }: Context,
+  store: RuleStore,
   { expressions: paths = [] }: AlertFlags,
   differences: readonly RuleDifference[],
 ): Promise<readonly CutOverEffect[]> {
   let effects = cutOverEffects(differences);
-  if (paths.length > 0) {
+  const known = effects.length > 0 ? await knownExpressions(store, { signal }) : [];
+  if (paths.length > 0 || known.length > 0) {
     // The PromQL parser is slow to load.
     const { readExpressions, withConcernedAlerts } = await import("@quorate/operations/advice");
     const { expressions, problems } = await readExpressions(paths);
     for (const problem of problems) output.note(`Not checked: ${problem}`);
-    effects = withConcernedAlerts(effects, expressions);
+    effects = withConcernedAlerts(effects, [...expressions, ...known]);
   }
   for (const { message } of effects) output.note(message);
   return effects;

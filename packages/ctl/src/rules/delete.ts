@@ -1,4 +1,4 @@
-import { changeOptionsOf, versionOf } from "@quorate/operations/rules";
+import { brokenReaderEffects, changeOptionsOf, versionOf } from "@quorate/operations/rules";
 import { allRules, definitionsOf, diffRules, type RuleChange, type RuleSet } from "@quorate/rules";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
@@ -22,11 +22,10 @@ export async function deleteRules(
   const options = changeOptionsOf(store, changeRequestOf(context, flags), present.ruleSet);
   const { aggregationRules = [] } = definitionsOf(present.ruleSet);
   const deleted = aggregationRules.filter(({ name }) => flags.all || names.includes(name));
-  await noteCutOver(
-    context,
-    flags,
-    diffRules({ aggregationRules: deleted }, { aggregationRules: [] }),
-  );
+  const differences = diffRules({ aggregationRules: deleted }, { aggregationRules: [] });
+  for (const { message } of await brokenReaderEffects(store, [{ namespace, differences }]))
+    context.output.note(message);
+  await noteCutOver(context, store, flags, differences);
   const changed = flags.all
     ? await store.deleteNamespace(namespace, options)
     : await store.change(

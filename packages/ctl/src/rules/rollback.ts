@@ -25,7 +25,8 @@ export async function rollback(
     ifVersion: flags["if-version"],
   });
   const { to: version, differences } = plan;
-  const cutOverEffects = await noteCutOver(context, flags, differences);
+  for (const { message } of plan.sideEffects) output.note(message);
+  const cutOverEffects = await noteCutOver(context, store, flags, differences);
   await noteLayout(context, flags, differences);
   const effects = cutOverEffects.length > 0 && { cutOverEffects };
   await output.print({ namespace, version, changes: changeRecords(differences), ...effects }, () =>

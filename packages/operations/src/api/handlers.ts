@@ -217,6 +217,7 @@ export const handlers: Readonly<Record<EndpointId, Handler>> = {
         ...after,
         isWritten: after.version !== before.version,
         changes: changedRules(plan.differences),
+        sideEffects: plan.sideEffects,
         cutOverEffects: cutOverEffects(plan.differences),
       };
     },

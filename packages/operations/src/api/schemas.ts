@@ -11,6 +11,7 @@ import type { ChangedRule } from "../rules/diff.ts";
 import type { HistoryEntry } from "../rules/history.ts";
 import type { NamespaceSummary } from "../rules/namespaces.ts";
 import type { Validation } from "../rules/rule-file.ts";
+import type { SideEffect } from "../rules/side-effects.ts";
 import type { NamespaceVersion } from "../rules/versions.ts";
 import type { ErrorBody } from "./errors.ts";
 
@@ -150,6 +151,20 @@ const cutOverEffects = z
   )
   .describe("What queries see at the cut-over.");
 
+const sideEffects = z.array(
+  z.object({
+    kind: z.enum([
+      "ignored-by-m3",
+      "stops-default-rules",
+      "overlap",
+      "keeps-automatic-rule",
+      "breaks-readers",
+      "unknown",
+    ]),
+    message: z.string(),
+  }),
+);
+
 export const applied: z.ZodType<AppliedFile> = named(
   "Applied",
   z.object({
@@ -162,18 +177,7 @@ export const applied: z.ZodType<AppliedFile> = named(
     isNew: z.boolean().describe("Whether the namespace did not exist before."),
     changes,
     kept: strings.describe("Stored rules that stay although the file lacks them."),
-    sideEffects: z.array(
-      z.object({
-        kind: z.enum([
-          "ignored-by-m3",
-          "stops-default-rules",
-          "overlap",
-          "keeps-automatic-rule",
-          "unknown",
-        ]),
-        message: z.string(),
-      }),
-    ),
+    sideEffects,
     cutOverEffects,
   }),
 );
@@ -203,9 +207,13 @@ export const rolledBack: z.ZodType<
   NamespaceVersion & {
     isWritten: boolean;
     changes: readonly ChangedRule[];
+    sideEffects: readonly SideEffect[];
     cutOverEffects: readonly CutOverEffect[];
   }
-> = named("RolledBack", z.object({ ...namespaceVersion, isWritten, changes, cutOverEffects }));
+> = named(
+  "RolledBack",
+  z.object({ ...namespaceVersion, isWritten, changes, sideEffects, cutOverEffects }),
+);
 
 /** The body of a dry run. It has no field for a URL or a path, and unknown fields are rejected. */
 export interface DryRunBody {

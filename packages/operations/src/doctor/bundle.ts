@@ -73,7 +73,7 @@ export async function collectBundle(
 }
 
 function withoutValues(facts: Facts): Facts {
-  const { catalog, aggregators, ruleChanges } = facts;
+  const { catalog, aggregators, ruleChanges, readers } = facts;
   return {
     ...facts,
     deletions: facts.deletions.flatMap(({ range, ...rest }) => (range?.isBack ? [] : rest)),
@@ -100,6 +100,13 @@ function withoutValues(facts: Facts): Facts {
           },
     ruleChanges:
       "error" in ruleChanges ? ruleChanges : ruleChanges.map((each) => ({ ...each, reason: "" })),
+    ...(readers !== undefined &&
+      !("error" in readers) && {
+        readers: {
+          sources: readers.sources.map((each) => ({ ...each, name: hidden, problems: [] })),
+          conflicts: readers.conflicts.map((each) => ({ ...each, readers: [], alerts: [] })),
+        },
+      }),
   };
 }
 

@@ -10,6 +10,7 @@ import { checkBackups, checkDeletions, checkSpace } from "./checks/data.ts";
 import { checkExplosions } from "./checks/explosions.ts";
 import { checkCertificates, checkClocks, checkDisks } from "./checks/hosts.ts";
 import { checkMembers } from "./checks/members.ts";
+import { checkReaders } from "./checks/readers.ts";
 import { checkRefusals } from "./checks/refusals.ts";
 import { checkRouters } from "./checks/routers.ts";
 import { checkRuleChanges } from "./checks/rule-changes.ts";
@@ -33,6 +34,7 @@ const checks: readonly ((facts: Facts) => readonly Finding[])[] = [
   checkRouters,
   checkExplosions,
   checkBudgets,
+  checkReaders,
   checkRuleChanges,
   checkSettings,
 ];

@@ -2,6 +2,7 @@
 import type { RuleStore, StoredRuleSet } from "@quorate/rule-store";
 import { inSlice } from "@quorate/rule-store/internal";
 import { allRules, mergeRules, planChanges } from "@quorate/rules";
+import { brokenReaderEffects } from "./broken-readers.ts";
 import { type CutOverEffect, cutOverEffects } from "./cut-over-effects.ts";
 import { changeOptionsOf, type ChangeRequest, toMillis } from "./cutover.ts";
 import { type ChangedRule, changedRules, diffFiles } from "./diff.ts";
@@ -81,7 +82,9 @@ export async function planApply(
       await inSlice(store.client, () =>
         store.checkSize(changedRuleSet(ruleSet, changes, nowNanos, author), file.text),
       );
-  return { plans, sideEffects: await findSideEffects(store, plans) };
+  const changes = plans.map(({ file: { namespace }, differences }) => ({ namespace, differences }));
+  const sideEffects = await findSideEffects(store, plans);
+  return { plans, sideEffects: [...sideEffects, ...(await brokenReaderEffects(store, changes))] };
 }
 
 /**

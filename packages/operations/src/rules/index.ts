@@ -7,6 +7,7 @@ export {
   planApply,
 } from "./apply.ts";
 export { withAutomaticRules } from "./automatic-rules.ts";
+export { alertConflictFinder, brokenReaderEffects, knownExpressions } from "./broken-readers.ts";
 export { type CutOverEffect, cutOverEffects } from "./cut-over-effects.ts";
 export { changeOptionsOf, type ChangeRequest, toMillis } from "./cutover.ts";
 export { describeRule } from "./describe-rule.ts";

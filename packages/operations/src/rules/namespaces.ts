@@ -1,4 +1,5 @@
 /** Reads the stored rules of namespaces. */
+import type { CallOptions } from "@quorate/client";
 import { NamespaceNotFoundError, type RuleStore, type StoredRuleSet } from "@quorate/rule-store";
 import { definitionsOf } from "@quorate/rules";
 import { toMillis } from "./cutover.ts";
@@ -25,10 +26,13 @@ export async function listNamespaces(store: RuleStore): Promise<readonly Namespa
 }
 
 /** Reads the rules of all namespaces. */
-export async function readStoredRules(store: RuleStore): Promise<StoredRules> {
+export async function readStoredRules(
+  store: RuleStore,
+  call: CallOptions = {},
+): Promise<StoredRules> {
   const all = new Map<string, StoredRuleSet>();
-  for (const { name } of (await store.namespaces()).namespaces) {
-    const stored = await findNamespace(store, name);
+  for (const { name } of (await store.namespaces(call)).namespaces) {
+    const stored = await findNamespace(store, name, call);
     if (stored !== undefined) all.set(name, stored);
   }
   return all;
@@ -38,9 +42,10 @@ export async function readStoredRules(store: RuleStore): Promise<StoredRules> {
 export async function findNamespace(
   store: RuleStore,
   namespace: string,
+  call: CallOptions = {},
 ): Promise<StoredRuleSet | undefined> {
   try {
-    return await store.get(namespace);
+    return await store.get(namespace, call);
   } catch (error) {
     if (error instanceof NamespaceNotFoundError) return undefined;
     throw error;

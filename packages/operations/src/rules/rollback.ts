@@ -2,7 +2,9 @@
 import type { RuleStore, StoredRuleSet } from "@quorate/rule-store";
 import { definitionsOf, diffRules, type RuleDifference } from "@quorate/rules";
 import { OperationError } from "../io/index.ts";
+import { brokenReaderEffects } from "./broken-readers.ts";
 import { changeOptionsOf, type ChangeRequest } from "./cutover.ts";
+import type { SideEffect } from "./side-effects.ts";
 import { checkVersion, type NamespaceVersion, versionOf } from "./versions.ts";
 
 /** What a rollback would change. */
@@ -11,6 +13,7 @@ export interface RollbackPlan {
   /** The version whose rules are restored. */
   readonly to: number;
   readonly differences: readonly RuleDifference[];
+  readonly sideEffects: readonly SideEffect[];
 }
 
 /**
@@ -34,11 +37,9 @@ export async function planRollback(
     );
   }
   const earlier = await store.getAt(namespace, { version: to });
-  return {
-    present,
-    to,
-    differences: diffRules(definitionsOf(present.ruleSet), definitionsOf(earlier)),
-  };
+  const differences = diffRules(definitionsOf(present.ruleSet), definitionsOf(earlier));
+  const sideEffects = await brokenReaderEffects(store, [{ namespace, differences }]);
+  return { present, to, differences, sideEffects };
 }
 
 /** Stores the earlier rules as a new version. @throws {@link RuleConflictError} if the plan is outdated. */

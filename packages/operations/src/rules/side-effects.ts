@@ -25,6 +25,7 @@ export interface SideEffect {
    * - `stops-default-rules`: a new namespace takes series away from rules of `default`.
    * - `overlap`: a rule of the file overlaps with a stored rule.
    * - `keeps-automatic-rule`: what an aggregator wrote against an explosion stays, although the file lacks it.
+   * - `breaks-readers`: a stored dashboard, alert or query needs what the change removes or drops.
    * - `unknown`: another namespace cannot be read, so the effect on it is not known.
    */
   readonly kind:
@@ -32,6 +33,7 @@ export interface SideEffect {
     | "stops-default-rules"
     | "overlap"
     | "keeps-automatic-rule"
+    | "breaks-readers"
     | "unknown";
   readonly message: string;
 }

@@ -6,7 +6,7 @@ import { type ScrapedMember, scrapedMembers } from "./scraped-members.ts";
 
 /** Lists what the doctor examined, and what it could not examine and why. */
 export function coverageOf(facts: Facts): Pick<Diagnosis, "checked" | "unchecked"> {
-  const { cluster, catalog, agents, aggregators, ruleChanges, localDisk } = facts;
+  const { cluster, catalog, agents, aggregators, ruleChanges, readers, localDisk } = facts;
   if (cluster.members.length === 0)
     return {
       checked: [],
@@ -23,12 +23,15 @@ export function coverageOf(facts: Facts): Pick<Diagnosis, "checked" | "unchecked
   const routers = "error" in aggregators ? 0 : (aggregators.routers?.length ?? 0);
   if (routers > 0) checked.push(counted(routers, "router"));
   if (!("error" in ruleChanges)) checked.push("changes of rules");
+  const sources = readers === undefined || "error" in readers ? [] : readers.sources;
+  if (sources.length > 0) checked.push("readers of metrics");
   const unread = new Map<string, string[]>();
   for (const [what, part] of [
     ["agents and services", catalog],
     ["the agents' own reports", "error" in catalog ? {} : agents],
     ["aggregators", aggregators],
     ["changes of rules", ruleChanges],
+    ["readers of metrics", "error" in ruleChanges ? {} : (readers ?? {})],
     ["the disk of --data-dir", localDisk ?? {}],
   ] as const) {
     if ("error" in part) unread.set(part.error, [...(unread.get(part.error) ?? []), what]);
@@ -45,6 +48,9 @@ export function coverageOf(facts: Facts): Pick<Diagnosis, "checked" | "unchecked
       return [{ what: `disk, clock, space, certificates and backups of ${nameOf(member)}`, why }];
     }),
     ...unreportedBy(members),
+    ...sources.flatMap(({ name, problems: [why] }) =>
+      why === undefined ? [] : { what: `some readers in ${name}`, why },
+    ),
     ...Array.from(unread, ([why, whats]) => ({ what: whats.join(", "), why })),
     ...(denied === undefined
       ? []

@@ -13,6 +13,7 @@ import { type ClusterFacts, readMemberFacts } from "../../members/member-facts.t
 import { type AggregatorFacts, readAggregatorFacts } from "./aggregators.ts";
 import { type CatalogFacts, readCatalogFacts } from "./catalog.ts";
 import { type DeletionFacts, readDeletionFacts } from "./deletions.ts";
+import { type ReaderFacts, readReaderFacts } from "./readers.ts";
 import { readRuleChanges, type RuleChange } from "./rule-changes.ts";
 
 /** What the doctor examines, and how it connects. */
@@ -53,6 +54,7 @@ export interface Facts {
   readonly agents: readonly AgentReport[] | ReadFailure;
   readonly aggregators: AggregatorFacts | ReadFailure;
   readonly ruleChanges: readonly RuleChange[] | ReadFailure;
+  readonly readers?: ReaderFacts | ReadFailure;
   readonly localDisk:
     | { readonly path: string; readonly freeBytes: number }
     | ReadFailure
@@ -88,6 +90,8 @@ export async function gatherFacts(client: Client, options: DoctorOptions): Promi
       store?.auth.authStatus({}, call).catch(() => undefined),
     ],
   );
+  // Parsing PromQL holds the event loop, which must not count against the time limits of other reads.
+  const readers = await read(() => readReaderFacts(client, call));
   options.signal?.throwIfAborted();
   const own = readCertificate(options.tls?.cert);
   return {
@@ -100,6 +104,7 @@ export async function gatherFacts(client: Client, options: DoctorOptions): Promi
     agents,
     aggregators,
     ruleChanges,
+    readers,
     localDisk,
     ownExpiresAtMillis: own && Date.parse(own.validTo),
     isRoot: /^CN=root$/m.test(own?.subject ?? ""),

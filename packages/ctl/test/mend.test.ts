@@ -1,0 +1,56 @@
+/** Rules that break stored readers: what `apply`, `rollback` and `doctor` say, and `rules mend`. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { connect } from "@quorate/client";
+import { saveReaders } from "@quorate/operations/readers";
+import { startTestCluster } from "@quorate/server/testing";
+import { atStore } from "./at-store.ts";
+
+test("a reader that needs a removed label is named, and rules mend brings the label back", async () => {
+  await using cluster = await startTestCluster();
+  await using client = connect({ endpoints: cluster.endpoints });
+  const { run, ok } = atStore(() => cluster.endpoints.join());
+  const apply = async (without: string): Promise<string> => {
+    const input = `rules: [{ match: 'hits_total{job="api"}', without: [${without}] }]`;
+    const { code, stderr } = await run("rules apply -f -", { input });
+    assert.equal(code, 0, stderr);
+    return stderr;
+  };
+  assert.doesNotMatch(await apply("node, pod"), /break|lerts/);
+  assert.match((await run("rules mend default")).stderr, /no readers are stored/);
+
+  const rule = { kind: "alert", name: "Errors" } as const;
+  const expressions = [
+    { file: "web.json", line: 7, place: "Web, Pods", text: "sum by (pod) (rate(hits_total[5m]))" },
+    { file: "a.yaml", line: 1, place: "", text: 'sum(rate(hits_total{code="500"}[5m]))', rule },
+  ];
+  await saveReaders(client, {
+    kind: "files",
+    name: "old",
+    readMillis: 1,
+    expressions,
+    problems: [],
+  });
+  const { stdout } = await run("doctor");
+  assert.match(
+    stdout,
+    /WARNING: .* removes pod from hits_total\.\n {2}- "Web, Pods" \(web.json:7\)/,
+  );
+  assert.match(
+    stdout,
+    /keep pod\. .*\n +\$ quoratectl rules mend default 'hits_total\{job="api"\}'/,
+  );
+  assert.match(stdout, /NOTICE: The stored readers are old.*\n {2}- old was read \d+d ago/);
+
+  assert.match((await run("rules mend default typo")).stderr, /no such rule/);
+  await ok("rules mend default --dry-run");
+  assert.match(await ok("rules get default"), /\[node, pod\]/);
+  await ok(["rules", "mend", "default", 'hits_total{job="api"}']);
+  assert.match(await ok("rules get default"), /\[node\]/);
+  assert.doesNotMatch((await run("doctor")).stdout, /Known readers/);
+  assert.match((await run("rules rollback default")).stderr, /That breaks "Web, Pods"/);
+  assert.match(
+    await apply("code, node, pod"),
+    /removes code from hits_total\. That breaks the alert "Errors"\.\n.* metrics: Errors\.\n/,
+  );
+});

@@ -1,0 +1,51 @@
+import type { Conflict } from "../../advice/conflicts.ts";
+import { describeLoss, readerNames } from "../../rules/broken-readers.ts";
+import { shellWord } from "../../text/index.ts";
+import type { Facts } from "../facts/gather.ts";
+import { type Finding, findingIfAny, step } from "../finding.ts";
+import { firstOf, roughDuration } from "../wording.ts";
+
+/** A weekly timer keeps readers younger than this. */
+const oldMillis = 8 * 86_400_000;
+
+/** Findings about dashboards, alerts and queries that need what a rule removes or drops. */
+export function checkReaders({ readers, nowMillis }: Facts): readonly Finding[] {
+  if (readers === undefined || "error" in readers) return [];
+  const old = readers.sources
+    .filter(({ readMillis }) => nowMillis - readMillis > oldMillis)
+    .map(({ name, readMillis, problems }) =>
+      readMillis === 0
+        ? problems.join()
+        : `${name} was read ${roughDuration(nowMillis - readMillis)} ago`,
+    );
+  return [
+    ...readers.conflicts.map(toFinding),
+    ...findingIfAny(old, {
+      code: "readers-old",
+      severity: "notice",
+      summary: "The stored readers are old, so rules may break newer dashboards and alerts unseen.",
+      steps: [
+        step("Read them again, best from a timer:", "quoratectl rules readers refresh --help"),
+      ],
+    }),
+  ];
+}
+
+function toFinding(conflict: Conflict): Finding {
+  const { namespace, rule, loss, mend } = conflict;
+  const operands = `${shellWord(namespace, "NAMESPACE")} ${shellWord(rule.name, "RULE")}`;
+  // A rule that drops only some series, such as those of tests, is often meant to hide them from readers.
+  const isPartial = loss === "series";
+  return {
+    code: isPartial ? "reader-misses-series" : "rule-breaks-reader",
+    severity: isPartial ? "notice" : "warning",
+    summary: `Known readers need what a rule takes away: ${describeLoss(conflict)}.`,
+    details: firstOf(readerNames(conflict)),
+    steps: [
+      step(
+        `${mend.sentence} If you keep rules in a file, change it too.`,
+        `quoratectl rules mend ${operands}`,
+      ),
+    ],
+  };
+}

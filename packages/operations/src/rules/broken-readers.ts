@@ -1,0 +1,89 @@
+/** Says which of the stored readers a change of rules would break. The PromQL parser loads only if there are any. */
+import { type CallOptions, ServerError } from "@quorate/client";
+import { messageOf } from "@quorate/platform";
+import { type RuleStore, RuleStoreError } from "@quorate/rule-store";
+import type { PlacedExpression } from "@quorate/rule-tools";
+import type { Conflict, ConflictFinder, NamespaceDifferences } from "../advice/conflicts.ts";
+import { foundOf, loadReaders } from "../readers/index.ts";
+import { expressionSource, listed, oneLine } from "../text/index.ts";
+import { readStoredRules } from "./namespaces.ts";
+import type { SideEffect } from "./side-effects.ts";
+
+/** The expressions of the stored readers; none if the user may not read them. */
+export async function knownExpressions(
+  store: RuleStore,
+  call: CallOptions = {},
+): Promise<readonly PlacedExpression[]> {
+  try {
+    return foundOf(await loadReaders(store, call)).expressions;
+  } catch (error) {
+    if (isDenied(error)) return [];
+    throw error;
+  }
+}
+
+/** Finds the conflicts of changes with the known alerts and recording rules; undefined if there are none. */
+export async function alertConflictFinder(
+  store: RuleStore,
+  call: CallOptions,
+): Promise<ConflictFinder | undefined> {
+  return await finderOf((await knownExpressions(store, call)).filter(({ rule }) => rule));
+}
+
+/** One side effect for each rule and metric with which a change newly breaks known readers. */
+export async function brokenReaderEffects(
+  store: RuleStore,
+  changes: readonly NamespaceDifferences[],
+): Promise<readonly SideEffect[]> {
+  if (!changes.some(({ differences }) => differences.some(({ kind }) => kind === "aggregation")))
+    return [];
+  const find = await finderOf(await knownExpressions(store));
+  if (find === undefined) return [];
+  try {
+    const ruleSets = Array.from((await readStoredRules(store)).values(), ({ ruleSet }) => ruleSet);
+    return find(ruleSets, changes).map((conflict) => ({
+      kind: "breaks-readers",
+      message: oneLine(
+        `Warning: ${describeLoss(conflict)}. That breaks ${readerNames(conflict).join("; ")}.`,
+      ),
+    }));
+  } catch (error) {
+    if (!isDenied(error) && !(error instanceof RuleStoreError)) throw error;
+    const message = `The effect on dashboards and alerts is not known: ${messageOf(error)}`;
+    return [{ kind: "unknown", message }];
+  }
+}
+
+/** What the rule of a conflict does, as a phrase: `the rule "r" of "default" drops up`. */
+export function describeLoss({ namespace, rule, metric, loss, labels }: Conflict): string {
+  const removed = labels.length > 0 ? listed(labels) : "labels";
+  const verbs = { metric: "drops", series: "drops series of", labels: `removes ${removed} from` };
+  const name = `${JSON.stringify(rule.name)} of ${JSON.stringify(namespace)}`;
+  return `the rule ${name} ${verbs[loss]} ${metric}`;
+}
+
+/** Names all alerts of a conflict, and its other readers by their dashboard, file or log. */
+export function readerNames({ alerts, readers }: Conflict): readonly string[] {
+  const byFile = new Map<string, PlacedExpression[]>();
+  for (const reader of readers.filter(({ rule }) => rule?.kind !== "alert")) {
+    if (!byFile.has(reader.file)) byFile.set(reader.file, []);
+    byFile.get(reader.file)?.push(reader);
+  }
+  const others = Array.from(byFile, ([file, [first, ...rest]]) => {
+    const title = JSON.stringify(first?.place || first?.text);
+    const source = expressionSource({ file, line: first?.line ?? 0 });
+    return `${title} (${source})${rest.length > 0 ? ` and ${rest.length} more there` : ""}`;
+  });
+  return [...alerts.map((name) => `the alert ${JSON.stringify(name)}`), ...others];
+}
+
+async function finderOf(
+  expressions: readonly PlacedExpression[],
+): Promise<ConflictFinder | undefined> {
+  if (expressions.length === 0) return undefined;
+  return (await import("../advice/conflicts.ts")).newConflictFinder(expressions);
+}
+
+function isDenied(error: unknown): boolean {
+  return error instanceof ServerError && error.code === "permission-denied";
+}
