@@ -1,6 +1,7 @@
 import type { CallOptions } from "@quorate/client";
 import { compareUtf8 } from "@quorate/encoding";
-import { layoutWarnings } from "@quorate/operations/rules";
+import { alertConflictFinder, layoutWarnings } from "@quorate/operations/rules";
+import { listed } from "@quorate/operations/text";
 import { automaticAuthor, type Explosion, type LayoutStatus } from "@quorate/placement/internal";
 import { codeOf, type Logger, messageOf } from "@quorate/platform";
 import type { RuleStore } from "@quorate/rule-store";
@@ -31,40 +32,44 @@ export interface ResponderDependencies {
   ruleSets(): readonly RuleSet[];
 }
 
+type Finder = Awaited<ReturnType<typeof alertConflictFinder>>;
+
 /** Only the largest explosions are reported and answered. */
 const explosionsMax = 20;
 
 /**
- * Proposes a rule for each explosion, or writes it. The plan is made again from the stored rules within
+ * Proposes a rule for each explosion, or writes it if `applies`. The plan is made again from the stored rules within
  * the transaction that writes it, so instances that try at once, or one after another, write it once.
- *
- * @param options - `applies`: whether to write the rules.
+ * A rule that would break a known alert is only proposed.
  */
 export async function respond(
   growths: readonly Growth[],
   findings: Findings,
-  options: CallOptions & { readonly applies: boolean },
+  { applies, ...call }: CallOptions & { readonly applies: boolean },
   dependencies: ResponderDependencies,
 ): Promise<readonly Explosion[]> {
   const live = dependencies.ruleSets().filter(({ tombstoned }) => !tombstoned);
   const ruleSet = live.find(({ namespace }) => namespace === defaultNamespace);
   const context = { ...findings, ruleSet, otherRuleSets: live.filter((each) => each !== ruleSet) };
   const explosions: Explosion[] = [];
+  let finder: Promise<Finder> | undefined;
   for (const growth of oneOfEachFamily(growths, findings.metrics).slice(0, explosionsMax)) {
     let plan = planRemoval(growth, context);
-    if (options.applies && plan.state === "proposed") {
+    if (plan.state === "proposed") {
       try {
-        plan = await write(growth, context, options, dependencies);
+        const find = await (finder ??= alertConflictFinder(dependencies.store, call));
+        const isHarmless = brokenAlerts(plan, context, find).length === 0;
+        plan =
+          applies && isHarmless
+            ? await write(growth, context, find, call, dependencies)
+            : withAlerts(plan, context, find);
       } catch (error) {
-        options.signal?.throwIfAborted();
-        plan = { ...plan, state: "failed", detail: failureOf(error) };
+        call.signal?.throwIfAborted();
+        if (applies) plan = { ...plan, state: "failed", detail: failureOf(error) };
       }
     }
     const { state, detail, changes } = plan;
-    const aggregationRules = changes.flatMap((change) =>
-      change.kind === "aggregation" && change.op !== "delete" ? [change.rule] : [],
-    );
-    const rules = formatRules({ namespace: defaultNamespace, aggregationRules });
+    const rules = formatRules({ namespace: defaultNamespace, aggregationRules: rulesOf(plan) });
     explosions.push({ ...growth, state, detail, ...(changes.length > 0 && { rules }) });
   }
   return explosions;
@@ -113,6 +118,7 @@ function oneOfEachFamily(
 async function write(
   growth: Growth,
   context: PlanContext,
+  find: Finder,
   call: CallOptions,
   { store, logger }: ResponderDependencies,
 ): Promise<Plan> {
@@ -123,13 +129,37 @@ async function write(
     await store.createNamespace(defaultNamespace, { ...options, reason: "namespace created" });
   let isWritten = false;
   const edit = (ruleSet: RuleSet): Plan["changes"] | RuleSet => {
-    const { state, changes } = planRemoval(growth, { ...context, ruleSet });
-    isWritten = state === "proposed";
-    return isWritten ? changes : ruleSet;
+    const present = { ...context, ruleSet };
+    const plan = planRemoval(growth, present);
+    isWritten = plan.state === "proposed" && brokenAlerts(plan, present, find).length === 0;
+    return isWritten ? plan.changes : ruleSet;
   };
   const { ruleSet, version } = await store.change(defaultNamespace, edit, options);
   if (isWritten) logger.warn("Wrote a rule that removes an exploding label", { reason, version });
-  return planRemoval(growth, { ...context, ruleSet });
+  return withAlerts(planRemoval(growth, { ...context, ruleSet }), { ...context, ruleSet }, find);
+}
+
+function rulesOf({ changes }: Plan): readonly AggregationDefinition[] {
+  return changes.flatMap((change) =>
+    change.kind === "aggregation" && change.op !== "delete" ? [change.rule] : [],
+  );
+}
+
+/** The names of the known alerts that need a label which the plan removes. */
+function brokenAlerts(plan: Plan, context: PlanContext, find: Finder): readonly string[] {
+  const differences = rulesOf(plan).map(
+    (after) => ({ kind: "aggregation", after, fields: [] }) as const,
+  );
+  const ruleSets = [context.ruleSet ?? [], context.otherRuleSets].flat();
+  const conflicts = find?.(ruleSets, [{ namespace: defaultNamespace, differences }]) ?? [];
+  return [...new Set(conflicts.flatMap(({ alerts }) => alerts))];
+}
+
+function withAlerts(plan: Plan, context: PlanContext, find: Finder): Plan {
+  const names = brokenAlerts(plan, context, find).map((name) => JSON.stringify(name));
+  if (names.length === 0) return plan;
+  const alerts = `${names.length > 1 ? "alerts" : "alert"} ${listed(names)}`;
+  return { ...plan, detail: `${plan.detail}, but it would break the ${alerts}` };
 }
 
 function failureOf(error: unknown): string {

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { after, beforeEach, test } from "node:test";
 import { connect } from "@quorate/client";
+import { saveReaders } from "@quorate/operations/readers";
 import { applyFile, parseNamespaceRules, withAutomaticRules } from "@quorate/operations/rules";
 import { noopLogger } from "@quorate/platform";
 import { RuleStore } from "@quorate/rule-store";
@@ -195,4 +196,18 @@ test("a change that apply would object to is left to the operator", async () => 
   - { name: a, match: hits_total, without: [pod], record: hits }
   - { name: b, match: hits_total, without: [pod, user], record: hits }`);
   assert.equal((await explode("hits_total")).state, "manual");
+});
+
+test("a rule that would break a known alert is only proposed, and names the alert", async () => {
+  const placed = { file: "alerts.yaml", line: 1, place: "" };
+  const expressions = [
+    { ...placed, text: "sum by (user) (open) > 9", rule: { kind: "alert", name: "Greedy" } },
+    { ...placed, text: "sum(rate(hits_total[5m])) < 1", rule: { kind: "alert", name: "Idle" } },
+    { ...placed, text: "sum by (user) (rate(hits_total[5m]))" },
+  ] as const;
+  await saveReaders(store, { kind: "files", name: "a", readMillis: 1, expressions, problems: [] });
+  const { state, detail, rules } = await explode("open");
+  assert.match(`${state} ${detail} ${rules}`, /^proposed .* break the alert "Greedy" [^]*\[user\]/);
+  assert.equal((await explode("hits_total")).state, "removed");
+  assert.deepEqual(await stored(), ['hits_total{job="api"} -user total']);
 });
