@@ -3,6 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { connect } from "@quorate/client";
 import { saveReaders } from "@quorate/operations/readers";
+import { applyFile, parseNamespaceRules } from "@quorate/operations/rules";
+import { RuleStore } from "@quorate/rule-store";
 import { startTestCluster } from "@quorate/server/testing";
 import { atStore } from "./at-store.ts";
 
@@ -53,4 +55,14 @@ test("a reader that needs a removed label is named, and rules mend brings the la
     await apply("code, node, pod"),
     /removes code from hits_total\. That breaks the alert "Errors"\.\n.* metrics: Errors\.\n/,
   );
+
+  // The HTTP API and the console apply rules through `applyFile`.
+  const drop = parseNamespaceRules("default", "rules: [{ match: hits_total, outputs: [] }]");
+  const preview = { author: "ann", nowMillis: Date.now(), prune: true, isPreview: true };
+  const { sideEffects, cutOverEffects } = await applyFile(new RuleStore(client), drop, preview);
+  assert.match(
+    sideEffects[0]?.message ?? "",
+    /drops hits_total\. That breaks the alert "Errors"; "Web/,
+  );
+  assert.deepEqual(cutOverEffects[0]?.alerts, ["Errors"]);
 });

@@ -1,4 +1,4 @@
-import { type CutOverEffect, cutOverEffects, knownExpressions } from "@quorate/operations/rules";
+import { type CutOverEffect, cutOverEffectsOnAlerts } from "@quorate/operations/rules";
 import type { RuleStore } from "@quorate/rule-store";
 import type { RuleDifference } from "@quorate/rules";
 import type { Context } from "../program/context.ts";
@@ -10,20 +10,16 @@ export interface AlertFlags {
 
 /** Prints, and returns, what queries will see at the cut-over of a change. */
 export async function noteCutOver(
-  { output, signal }: Context,
+  { output }: Context,
   store: RuleStore,
   { expressions: paths = [] }: AlertFlags,
   differences: readonly RuleDifference[],
 ): Promise<readonly CutOverEffect[]> {
-  let effects = cutOverEffects(differences);
-  const known = effects.length > 0 ? await knownExpressions(store, { signal }) : [];
-  if (paths.length > 0 || known.length > 0) {
-    // The PromQL parser is slow to load.
-    const { readExpressions, withConcernedAlerts } = await import("@quorate/operations/advice");
-    const { expressions, problems } = await readExpressions(paths);
-    for (const problem of problems) output.note(`Not checked: ${problem}`);
-    effects = withConcernedAlerts(effects, [...expressions, ...known]);
-  }
+  // The PromQL parser is slow to load.
+  const advice = paths.length > 0 ? await import("@quorate/operations/advice") : undefined;
+  const found = await advice?.readExpressions(paths);
+  for (const problem of found?.problems ?? []) output.note(`Not checked: ${problem}`);
+  const effects = await cutOverEffectsOnAlerts(store, differences, found?.expressions);
   for (const { message } of effects) output.note(message);
   return effects;
 }

@@ -9,7 +9,7 @@ import {
   applyFile,
   changedRules,
   type ChangeRequest,
-  cutOverEffects,
+  cutOverEffectsOnAlerts,
   diffVersions,
   findNamespace,
   listNamespaces,
@@ -211,6 +211,7 @@ export const handlers: Readonly<Record<EndpointId, Handler>> = {
     async (call, query) => {
       const change = changeOf(call, query);
       const plan = await planRollback(call.store, call.namespace, query);
+      const cutOverEffects = await cutOverEffectsOnAlerts(call.store, plan.differences);
       const before = versionOf(plan.present);
       const after = query.preview === true ? before : await rollBack(call.store, plan, change);
       return {
@@ -218,7 +219,7 @@ export const handlers: Readonly<Record<EndpointId, Handler>> = {
         isWritten: after.version !== before.version,
         changes: changedRules(plan.differences),
         sideEffects: plan.sideEffects,
-        cutOverEffects: cutOverEffects(plan.differences),
+        cutOverEffects,
       };
     },
   ),

@@ -145,7 +145,7 @@ const cutOverEffects = z
       message: z.string(),
       selectors: strings.describe("The selectors of the rules concerned."),
       alerts: strings
-        .describe("The alerts concerned, in a dry run with expressions.")
+        .describe("The alerts concerned, if expressions are given or readers are stored.")
         .exactOptional(),
     }),
   )

@@ -2,8 +2,8 @@
 import type { RuleStore, StoredRuleSet } from "@quorate/rule-store";
 import { inSlice } from "@quorate/rule-store/internal";
 import { allRules, mergeRules, planChanges } from "@quorate/rules";
-import { brokenReaderEffects } from "./broken-readers.ts";
-import { type CutOverEffect, cutOverEffects } from "./cut-over-effects.ts";
+import { brokenReaderEffects, cutOverEffectsOnAlerts } from "./broken-readers.ts";
+import type { CutOverEffect } from "./cut-over-effects.ts";
 import { changeOptionsOf, type ChangeRequest, toMillis } from "./cutover.ts";
 import { type ChangedRule, changedRules, diffFiles } from "./diff.ts";
 import { changedRuleSet, definitionsAfter, type PlannedChange } from "./planned-change.ts";
@@ -53,11 +53,8 @@ export async function applyFile(
     sideEffects,
   } = await planApply(store, [file], options);
   if (plan === undefined) throw new Error("Every file has a plan");
-  return {
-    ...(await applyPlan(store, plan, options)),
-    sideEffects,
-    cutOverEffects: cutOverEffects(plan.differences),
-  };
+  const cutOverEffects = await cutOverEffectsOnAlerts(store, plan.differences);
+  return { ...(await applyPlan(store, plan, options)), sideEffects, cutOverEffects };
 }
 
 /**

@@ -3,14 +3,16 @@ import { type CallOptions, ServerError } from "@quorate/client";
 import { messageOf } from "@quorate/platform";
 import { type RuleStore, RuleStoreError } from "@quorate/rule-store";
 import type { PlacedExpression } from "@quorate/rule-tools";
+import type { RuleDifference } from "@quorate/rules";
 import type { Conflict, ConflictFinder, NamespaceDifferences } from "../advice/conflicts.ts";
 import { foundOf, loadReaders } from "../readers/index.ts";
 import { expressionSource, listed, oneLine } from "../text/index.ts";
+import { type CutOverEffect, cutOverEffects } from "./cut-over-effects.ts";
 import { readStoredRules } from "./namespaces.ts";
 import type { SideEffect } from "./side-effects.ts";
 
 /** The expressions of the stored readers; none if the user may not read them. */
-export async function knownExpressions(
+async function knownExpressions(
   store: RuleStore,
   call: CallOptions = {},
 ): Promise<readonly PlacedExpression[]> {
@@ -28,6 +30,19 @@ export async function alertConflictFinder(
   call: CallOptions,
 ): Promise<ConflictFinder | undefined> {
   return await finderOf((await knownExpressions(store, call)).filter(({ rule }) => rule));
+}
+
+/** What queries see at a cut-over, with the alerts concerned among the stored readers and those given. */
+export async function cutOverEffectsOnAlerts(
+  store: RuleStore,
+  differences: readonly RuleDifference[],
+  given?: readonly PlacedExpression[],
+): Promise<readonly CutOverEffect[]> {
+  const effects = cutOverEffects(differences);
+  const known = effects.length > 0 ? await knownExpressions(store) : [];
+  if (given === undefined && known.length === 0) return effects;
+  const { withConcernedAlerts } = await import("../advice/concerned-alerts.ts");
+  return withConcernedAlerts(effects, [...(given ?? []), ...known]);
 }
 
 /** One side effect for each rule and metric with which a change newly breaks known readers. */

@@ -7,7 +7,11 @@ export {
   planApply,
 } from "./apply.ts";
 export { withAutomaticRules } from "./automatic-rules.ts";
-export { alertConflictFinder, brokenReaderEffects, knownExpressions } from "./broken-readers.ts";
+export {
+  alertConflictFinder,
+  brokenReaderEffects,
+  cutOverEffectsOnAlerts,
+} from "./broken-readers.ts";
 export { type CutOverEffect, cutOverEffects } from "./cut-over-effects.ts";
 export { changeOptionsOf, type ChangeRequest, toMillis } from "./cutover.ts";
 export { describeRule } from "./describe-rule.ts";
