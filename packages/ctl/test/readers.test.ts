@@ -106,6 +106,17 @@ test("suggest and dry-run use the stored readers and say their age, unless --gra
   assert.equal(code, 1);
 });
 
+test("refresh names a new dashboard that needs a removed label", async () => {
+  await ok("rules apply -f -", { input: "rules: [{ match: open, without: [pod] }]" });
+  assert.doesNotMatch(await ok(refresh), /mend/);
+  const targets = [{ expr: "sum by (pod) (open)" }];
+  dashboards.set("new", { title: "New", panels: [{ title: "Pods", targets }] });
+  assert.match(
+    await ok(refresh),
+    /removes pod from open\.\n +- "New, Pods" \(\S+\/g\/d\/new\)\n.*\n.* rules mend default open\n/,
+  );
+});
+
 test("a failed or partial fetch keeps the former readers", async () => {
   const before = await loadReaders(client);
   const cases = [

@@ -22,6 +22,7 @@ import type { Context } from "../program/context.ts";
 import { describeError } from "../program/describe-error.ts";
 import { Failure } from "../program/failure.ts";
 import { formatTable } from "../program/table.ts";
+import { conflictRecords, conflictText } from "./reader-conflicts.ts";
 import { openRules } from "./rule-access.ts";
 import { checkSourceUrl, readToken, type SourceFlags } from "./source-flags.ts";
 
@@ -55,7 +56,13 @@ export async function refresh(
       failed.push(originName(origin));
     }
   }
-  await list(context, flags);
+  const stored = await loadReaders(store);
+  const { rows, table } = listingOf(context, stored.sources);
+  const conflicts = await conflictRecords(store, stored);
+  await context.output.print(
+    { sources: rows, conflicts },
+    () => table + conflicts.map((each) => conflictText(each, flags.environment)).join(""),
+  );
   if (failed.length > 0)
     throw new Failure("error", `Not refreshed, so the former readers stay: ${failed.join(", ")}`);
 }
@@ -66,19 +73,19 @@ export async function list(
   flags: Pick<ReaderFlags, "environment">,
 ): Promise<void> {
   const { sources } = await loadReaders(await openRules(context, flags));
+  const { rows, table } = listingOf(context, sources);
+  await context.output.print(rows, () => table);
+}
+
+function listingOf(
+  context: Context,
+  sources: readonly ReaderSource[],
+): { readonly rows: readonly object[]; readonly table: string } {
   const rows = sources.map((each) => ({ ...each, expressions: each.expressions.length }));
-  await context.output.print(rows, () =>
-    formatTable(
-      ["source", "kind", "expressions", "read", "problems"],
-      rows.map(({ name, kind, expressions, readMillis, problems }) => [
-        name,
-        kind,
-        String(expressions),
-        ageText(context, readMillis),
-        problems.join("\n"),
-      ]),
-    ),
-  );
+  const cells = rows.map(({ name, kind, expressions, readMillis, problems }) => {
+    return [name, kind, String(expressions), ageText(context, readMillis), problems.join("\n")];
+  });
+  return { rows, table: formatTable(["source", "kind", "expressions", "read", "problems"], cells) };
 }
 
 /** Deletes a stored source of readers. */

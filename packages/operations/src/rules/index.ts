@@ -11,6 +11,8 @@ export {
   alertConflictFinder,
   brokenReaderEffects,
   cutOverEffectsOnAlerts,
+  describeLoss,
+  readerNames,
 } from "./broken-readers.ts";
 export { type CutOverEffect, cutOverEffects } from "./cut-over-effects.ts";
 export { changeOptionsOf, type ChangeRequest, toMillis } from "./cutover.ts";

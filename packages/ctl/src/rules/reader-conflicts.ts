@@ -1,0 +1,45 @@
+import { findConflicts } from "@quorate/operations/advice";
+import { foundOf, type StoredReaders } from "@quorate/operations/readers";
+import { describeLoss, readerNames, readStoredRules } from "@quorate/operations/rules";
+import { shellWord } from "@quorate/operations/text";
+import type { RuleStore } from "@quorate/rule-store";
+
+/** What a stored rule takes from the readers of one metric, and how to bring it back. */
+export interface ConflictRecord {
+  readonly namespace: string;
+  readonly rule: string;
+  readonly metric: string;
+  readonly labels: readonly string[];
+  readonly message: string;
+  readonly readers: readonly string[];
+  readonly mend: string;
+}
+
+const shownReaders = 10;
+
+/** Compares readers with the stored rules. */
+export async function conflictRecords(
+  store: RuleStore,
+  readers: StoredReaders,
+): Promise<readonly ConflictRecord[]> {
+  return findConflicts(await readStoredRules(store), foundOf(readers).expressions).map((each) => ({
+    namespace: each.namespace,
+    rule: each.rule.name,
+    metric: each.metric,
+    labels: each.labels,
+    message: `Known readers need what a rule takes away: ${describeLoss(each)}.`,
+    readers: readerNames(each),
+    mend: each.mend.sentence,
+  }));
+}
+
+/** A paragraph with the readers, and the command that mends the rule. */
+export function conflictText(conflict: ConflictRecord, environment: string | undefined): string {
+  const { namespace, rule, message, readers, mend } = conflict;
+  const more = readers.length - shownReaders;
+  const shown = [...readers.slice(0, shownReaders), ...(more > 0 ? [`and ${more} more`] : [])];
+  const flag = environment === undefined ? "" : ` --environment ${shellWord(environment, "NAME")}`;
+  const command = `rules mend ${shellWord(namespace, "NAMESPACE")} ${shellWord(rule, "RULE")}${flag}`;
+  const lines = [message, ...shown.map((each) => `  - ${each}`), `  ${mend}`];
+  return `\n${lines.join("\n")}\n  $ quoratectl ${command}\n`;
+}
