@@ -24,7 +24,7 @@ export interface ReaderSource {
   readonly name: string;
   /** When it was read, in Unix milliseconds. */
   readonly readMillis: number;
-  /** Those of a query log are ordered by frequency, highest first. */
+  /** The expressions; for a query log, ordered by frequency, highest first. */
   readonly expressions: readonly PlacedExpression[];
   /** The parts that could not be read, and why. */
   readonly problems: readonly string[];
