@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, beforeEach, test } from "node:test";
 import { connect } from "@quorate/client";
-import { saveReaders } from "@quorate/operations/readers";
+import { forgetReaders, saveReaders } from "@quorate/operations/readers";
 import { applyFile, parseNamespaceRules, withAutomaticRules } from "@quorate/operations/rules";
 import { noopLogger } from "@quorate/platform";
 import { RuleStore } from "@quorate/rule-store";
@@ -210,4 +210,6 @@ test("a rule that would break a known alert is only proposed, and names the aler
   assert.match(`${state} ${detail} ${rules}`, /^proposed .* break the alert "Greedy" [^]*\[user\]/);
   assert.equal((await explode("hits_total")).state, "removed");
   assert.deepEqual(await stored(), ['hits_total{job="api"} -user total']);
+  await forgetReaders(store, "a");
+  assert.equal((await explode("open")).state, "removed");
 });

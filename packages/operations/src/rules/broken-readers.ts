@@ -11,6 +11,9 @@ import { type CutOverEffect, cutOverEffects } from "./cut-over-effects.ts";
 import { readStoredRules } from "./namespaces.ts";
 import type { SideEffect } from "./side-effects.ts";
 
+/** An explosion is answered in every round while it lasts, and parsing holds the aggregator's event loop. */
+const lastFinders = new WeakMap<RuleStore, { key: string; find: ConflictFinder | undefined }>();
+
 /** The expressions of the stored readers; none if the user may not read them. */
 async function knownExpressions(
   store: RuleStore,
@@ -29,7 +32,11 @@ export async function alertConflictFinder(
   store: RuleStore,
   call: CallOptions,
 ): Promise<ConflictFinder | undefined> {
-  return await finderOf((await knownExpressions(store, call)).filter(({ rule }) => rule));
+  const rules = (await knownExpressions(store, call)).filter(({ rule }) => rule);
+  const [key, last] = [JSON.stringify(rules), lastFinders.get(store)];
+  const find = last?.key === key ? last.find : await finderOf(rules);
+  lastFinders.set(store, { key, find });
+  return find;
 }
 
 /** What queries see at a cut-over, with the alerts concerned among the stored readers and those given. */

@@ -88,7 +88,9 @@ export class ConflictCheck {
           loss === "labels" && (miss.loss !== loss || !isEmpty(difference(miss.needed, needed))),
       );
     return [...this.#misses(rules)].flatMap(([placed, misses]) => {
+      if (misses.length === 0) return [];
       const { namespace, rule } = placed;
+      const mend = mendOf(placed, misses);
       return Array.from(
         grouped(misses.filter(isNew), ({ metric }) => metric),
         ([metric, own]) => ({
@@ -96,7 +98,7 @@ export class ConflictCheck {
           rule,
           metric,
           ...this.#describe(own),
-          mend: mendOf(placed, misses),
+          mend,
         }),
       );
     });
@@ -266,9 +268,11 @@ function mendOf({ rule, selector }: PlacedRule, misses: readonly Miss[]): Mend {
   const isBy = left.kind === "except";
   const labels = isBy ? [...aggregate.labels, ...kept.names] : [...left.names];
   const keep = kept.kind === "only" ? [...kept.names].join(", ") : "the other labels";
+  const metrics =
+    excluded.length > 5 ? `${excluded.length} metrics` : excluded.map((m) => m.metric).join(", ");
   const actions = [
     ...(isEmpty(kept) ? [] : [`keep ${keep}`]),
-    ...(excluded.length === 0 ? [] : [`leave out ${excluded.map((m) => m.metric).join(", ")}`]),
+    ...(excluded.length === 0 ? [] : [`leave out ${metrics}`]),
   ];
   return {
     sentence: `Let ${title} ${actions.join(" and ")}.`,

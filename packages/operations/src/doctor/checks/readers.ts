@@ -7,6 +7,8 @@ import { firstOf, roughDuration } from "../wording.ts";
 
 /** A weekly timer keeps readers younger than this. */
 const oldMillis = 8 * 86_400_000;
+/** A wide rule can have hundreds of conflicts. Those beyond this number share one finding. */
+const findingsMax = 20;
 
 /** Findings about dashboards, alerts and queries that need what a rule removes or drops. */
 export function checkReaders({ readers, nowMillis }: Facts): readonly Finding[] {
@@ -18,8 +20,16 @@ export function checkReaders({ readers, nowMillis }: Facts): readonly Finding[] 
         ? problems.join()
         : `${name} was read ${roughDuration(nowMillis - readMillis)} ago`,
     );
+  const conflicts = readers.conflicts.toSorted((a, b) => b.alerts.length - a.alerts.length);
+  const rest = conflicts.slice(findingsMax);
   return [
-    ...readers.conflicts.map(toFinding),
+    ...conflicts.slice(0, findingsMax).map(toFinding),
+    ...findingIfAny(rest.map(describeLoss), {
+      code: "rule-breaks-reader",
+      severity: rest.every(({ loss }) => loss === "series") ? "notice" : "warning",
+      summary: "Known readers need what rules take from further metrics.",
+      steps: [step("See the change for all rules:", "quoratectl rules mend NAMESPACE --dry-run")],
+    }),
     ...findingIfAny(old, {
       code: "readers-old",
       severity: "notice",
