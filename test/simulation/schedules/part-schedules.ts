@@ -96,7 +96,9 @@ export const partSchedules: readonly Schedule[] = [
       await catalog.start();
       for (const each of stage.world.present) stage.kill(each);
       const askedMillis = machine.monotonicMillis();
-      const outcome = await withParts(() => catalog.services()).catch(String);
+      const outcome = await Promise.resolve(withParts(() => catalog.services().length)).catch(
+        String,
+      );
       const waitedMillis = machine.monotonicMillis() - askedMillis;
       const isRight = /No cluster leader/.test(String(outcome)) && waitedMillis < 15_000;
       stage.expect(isRight, `H7: a question got "${String(outcome)}" after ${waitedMillis} ms`);

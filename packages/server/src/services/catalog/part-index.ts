@@ -24,9 +24,9 @@ type Move = readonly [key: Key, before: IndexedRow | undefined, after: IndexedRo
 
 interface Group {
   readonly rows: Map<Key, IndexedRow>;
-  /** For each part, the rows that name it. */
+  /** The rows that name a part, by that part. */
   readonly named: Map<string, Set<IndexedRow>>;
-  /** For each identity the rows that have it, and for each key those whose companion it is. */
+  /** The rows by their identity, and by the key of each of their companions. */
   readonly linked: Map<string, Set<IndexedRow>>;
 }
 
