@@ -117,8 +117,12 @@ export async function bundleCommandLine() {
     platform: "node",
     target: "node20",
     format: "cjs",
-    // They read files from their own folders; few commands need a member.
-    external: ["@grpc/grpc-js", "@quorate/operations/child", "@quorate/snapshot", "snappy"],
+    external: [
+      // They read files from their own folders; few commands need a member.
+      ...["@grpc/grpc-js", "@quorate/operations/child", "@quorate/snapshot", "snappy"],
+      // They are large, and only SigV4 needs them.
+      ...["@aws-sdk/credential-providers", "@smithy/signature-v4"],
+    ],
     supported: { "dynamic-import": false },
     banner: { js: "(function (require) {" },
     footer: { js: "})" },

@@ -1,6 +1,6 @@
 #!/bin/bash
 # Makes the programs of the interop suite available: etcd's own tools, the Python clients, h2load,
-# curl, dig, Prometheus, Chromium and systemd's checker. Debian and Ubuntu only; does nothing when all of them are present.
+# curl, dig, Prometheus, tinyproxy, botocore, oauthlib, Chromium and systemd's checker. Debian and Ubuntu only; does nothing when all of them are present.
 set -euo pipefail
 
 missing=()
@@ -10,10 +10,13 @@ command -v h2load >/dev/null || missing+=(nghttp2-client)
 command -v curl >/dev/null || missing+=(curl)
 command -v dig >/dev/null || missing+=(bind9-dnsutils)
 command -v promtool >/dev/null || missing+=(prometheus)
+command -v tinyproxy >/dev/null || missing+=(tinyproxy-bin)
 command -v chromium >/dev/null || command -v google-chrome >/dev/null || missing+=(chromium)
 command -v systemd-analyze >/dev/null || missing+=(systemd)
 /usr/bin/python3 -c 'import etcd3' 2>/dev/null || missing+=(python3-etcd3)
 /usr/bin/python3 -c 'import consul' 2>/dev/null || missing+=(python3-consul)
+/usr/bin/python3 -c 'import botocore' 2>/dev/null || missing+=(python3-botocore)
+/usr/bin/python3 -c 'import oauthlib' 2>/dev/null || missing+=(python3-oauthlib)
 
 if [ ${#missing[@]} -eq 0 ]; then
   exit 0

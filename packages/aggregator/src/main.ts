@@ -8,6 +8,7 @@ tuneV8(32 * 1024 * 1024);
 const onStarted = startWithSmallHeap(8 * 1024 * 1024);
 // Static imports would be loaded before these settings apply.
 const { connectToStore } = await import("@quorate/client");
+const { unusedProxyWarning } = await import("@quorate/operations/reach");
 const { runService } = await import("@quorate/program/service");
 const { AggregatorProcess } = await import("./aggregator-process.ts");
 const { commandLine } = await import("./options.ts");
@@ -19,6 +20,10 @@ const { Supervisor } = await import("./workers/supervisor.ts");
 await runService(commandLine, process, (options, logger) => {
   const { role, workers = 1 } = options;
   const worker = cluster.isWorker ? Number(process.env[workerVariable]) : 0;
+  for (const receiver of worker > 0 ? [] : options.receivers) {
+    const problem = unusedProxyWarning(new URL(receiver.url), receiver);
+    if (problem !== undefined) logger.warn("a proxy is not used", { problem });
+  }
   if (workers > 1 && !(worker > 0)) return new Supervisor(workers, logger);
   const tracer = trace.getTracer("quorate-aggregator");
   // Pass the tracer only if an OpenTelemetry SDK is loaded. Otherwise spans cost time and go nowhere.

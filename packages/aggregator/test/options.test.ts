@@ -36,6 +36,9 @@ test("contradictory settings are rejected", () => {
     "--remote-write-url http://a --remote-write-header s3cret":
       /: a header has no name, expected "Name: value"$/,
     "--remote-write-url http://a --remote-write-header Content-Type:x": /belongs to the protocol/,
+    "--remote-write-url none --remote-write-proxy-from-environment": /hold only for/,
+    "--remote-write-url http://a --remote-write-sigv4-profile p": /expected a sigv4-region/,
+    "--remote-write-url http://u:p@a --remote-write-sigv4-region r": /several credentials/,
     "--remote-write http://a": /expected only in the configuration file/,
     "--remote-write-url none --listen-url https://a": /expected https with --tls-cert-file/,
     "--remote-write-url none --tls-cert-file c --tls-key-file k": /expected https with/,
@@ -90,6 +93,32 @@ test("receivers come from the flags and from the configuration file", () => {
     },
   ]);
   assert.deepEqual(parsed.options.storagePolicies, ["1m:40d", "10s:2d"]);
+});
+
+test("a receiver has Prometheus' settings for a proxy and for OAuth 2", () => {
+  const parsed = parseFile(`remote-write:
+  - url: https://m/push
+    proxy-url: http://proxy:3128
+    no-proxy: [own]
+    oauth2-token-url: https://issuer
+    oauth2-client-id: a
+    oauth2-client-secret: b
+    oauth2-scopes: [https://m/.default]
+    oauth2-endpoint-params: { audience: "https://m" }
+`);
+  assert.ok(parsed.kind === "run", JSON.stringify(parsed));
+  const oauth2 = {
+    ...{
+      tokenUrl: "https://issuer",
+      clientId: "a",
+      clientSecret: "b",
+      clientSecretFile: undefined,
+    },
+    ...{ scopes: ["https://m/.default"], endpointParams: { audience: "https://m" } },
+  };
+  assert.deepEqual(parsed.options.receivers, [
+    { url: "https://m/push", proxyUrl: "http://proxy:3128", noProxy: ["own"], oauth2 },
+  ]);
 });
 
 test("mistakes in the list of receivers are rejected", () => {

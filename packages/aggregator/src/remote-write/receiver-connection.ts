@@ -3,6 +3,7 @@ import type * as http from "node:http";
 import * as https from "node:https";
 import { unescape } from "node:querystring";
 import { urlToHttpOptions } from "node:url";
+import { agentFor, forwardingOf, signIn } from "@quorate/operations/reach";
 import { type Clock, decodeSecret, type Timers, onAbort } from "@quorate/platform";
 import { checkServerIdentity, trustOptions } from "@quorate/platform/tls";
 import { type Receiver, tenantHeader, withoutSecrets } from "./receiver.ts";
@@ -27,8 +28,10 @@ export class ReceiverConnection {
   readonly #receiver: Receiver;
   readonly #clock: Clock;
   readonly #timers: Timers;
+  readonly #url: URL;
   readonly #target: http.RequestOptions;
   readonly #headers: Readonly<Record<string, string>>;
+  readonly #forProxy: Readonly<Record<string, string>>;
   #access: Promise<Access> | undefined;
   #readAgainMillis = 0;
 
@@ -36,7 +39,10 @@ export class ReceiverConnection {
     this.#receiver = receiver;
     this.#clock = clock;
     this.#timers = timers;
-    const { protocol, hostname, port, path } = urlToHttpOptions(withoutAuth(receiver.url));
+    this.#url = withoutAuth(receiver.url);
+    const { protocol, hostname, port } = urlToHttpOptions(this.#url);
+    const { path, headers: forProxy } = forwardingOf(this.#url, receiver);
+    this.#forProxy = forProxy;
     this.#target = { protocol, hostname, port, path };
     this.#headers = Object.fromEntries(
       Object.entries(receiver.headers ?? {}).map(([name, value]) => [name.toLowerCase(), value]),
@@ -47,7 +53,7 @@ export class ReceiverConnection {
    * Posts one request and returns the response, with credentials removed from its text.
    *
    * @param tenant - Sent as `X-Scope-OrgID` in place of a configured header, unless it is empty.
-   * @throws Error if a file with credentials cannot be read, or there was no response.
+   * @throws Error if credentials cannot be had, or there was no response.
    */
   post(
     body: Uint8Array,
@@ -72,17 +78,19 @@ export class ReceiverConnection {
   ): Promise<ReceiverResponse> {
     const { agent, authorization } = await this.#currentAccess();
     const { url, timeoutMillis = 30_000 } = this.#receiver;
+    const own = {
+      ...headers,
+      ...this.#headers,
+      ...(tenant === "" ? {} : { [tenantHeader.toLowerCase()]: tenant }),
+      ...(authorization === undefined ? {} : { authorization }),
+    };
+    const message = { method, url: this.#url, headers: own, body };
+    const proof = await signIn(this.#receiver, message, signal, () => this.#clock.wallMillis());
     const request = (url.startsWith("https:") ? https : plain).request({
       ...this.#target,
       method,
       agent,
-      headers: {
-        ...headers,
-        ...this.#headers,
-        ...(tenant === "" ? {} : { [tenantHeader.toLowerCase()]: tenant }),
-        ...(authorization === undefined ? {} : { authorization }),
-        "content-length": body.length,
-      },
+      headers: { ...own, ...proof?.headers, ...this.#forProxy, "content-length": body.length },
     });
     // An agent leaves Nagle's algorithm on under TLS.
     request.setNoDelay(true);
@@ -99,8 +107,10 @@ export class ReceiverConnection {
     const stopWaiting = onAbort(signal, () => stop("it was given up"));
     try {
       const response = await responseTo(request, body);
+      proof?.onStatus(response.status);
       if (response.text === "") return response;
-      return { ...response, text: withoutSecrets(response.text, this.#receiver, authorization) };
+      const text = proof?.mask(response.text) ?? response.text;
+      return { ...response, text: withoutSecrets(text, this.#receiver, authorization) };
     } finally {
       timer?.cancel();
       stopWaiting();
@@ -128,7 +138,7 @@ export class ReceiverConnection {
   }
 
   async #readAccess(before: Promise<Access> | undefined): Promise<Access> {
-    const { url, tls = {}, parallelRequests = 4 } = this.#receiver;
+    const { tls = {}, parallelRequests = 4 } = this.#receiver;
     const [ca, cert, key] = await Promise.all(
       [tls.caFile, tls.certFile, tls.keyFile].map(async (path) =>
         path === undefined ? undefined : await readFile(path, "utf8"),
@@ -149,8 +159,11 @@ export class ReceiverConnection {
     const identity = JSON.stringify(options);
     const last = await before?.catch(() => undefined);
     if (last?.identity === identity) return { ...last, authorization };
-    const { Agent } = url.startsWith("https:") ? https : plain;
-    return { agent: new Agent(options), identity, authorization };
+    return {
+      agent: agentFor(this.#url.protocol, this.#receiver, options),
+      identity,
+      authorization,
+    };
   }
 }
 

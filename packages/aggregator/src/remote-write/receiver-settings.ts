@@ -1,6 +1,8 @@
 /** Reads the receivers from flags and from the configuration file. */
+import { reachSettings, type ReachValues, toReachAndRest } from "@quorate/operations/reach";
 import { messageOf, redactUrl } from "@quorate/platform";
 import {
+  byFlag,
   choice,
   count,
   duration,
@@ -20,17 +22,20 @@ import { checkReceiver, type Receiver, receiverName } from "./receiver.ts";
 type Texts<Key extends string> = Readonly<Record<Key, string | undefined>>;
 
 /** The settings of a receiver that exist both as flags and in the configuration file. */
-interface Shared extends Texts<
-  | "bearerToken"
-  | "bearerTokenFile"
-  | "user"
-  | "password"
-  | "passwordFile"
-  | "caFile"
-  | "certFile"
-  | "keyFile"
-  | "tenantLabel"
-> {
+interface Shared
+  extends
+    ReachValues,
+    Texts<
+      | "bearerToken"
+      | "bearerTokenFile"
+      | "user"
+      | "password"
+      | "passwordFile"
+      | "caFile"
+      | "certFile"
+      | "keyFile"
+      | "tenantLabel"
+    > {
   readonly headers: readonly string[];
   readonly protocol: Receiver["protocol"];
 }
@@ -94,6 +99,7 @@ const shared: Settings<Shared> = {
     flag: "protocol",
     help: "version of remote write; by default it is found out for each receiver",
   }),
+  ...reachSettings,
 };
 
 const section: Settings<Section> = {
@@ -164,7 +170,9 @@ export function withReceivers<Values extends ReceiverValues & FlagValues>(
       "--remote-write-url is missing: expected at least one, such as http://127.0.0.1:9090/api/v1/write",
     );
   }
-  if (urls.length === 0 && Object.values(flags).some((value) => (value?.length ?? 0) > 0)) {
+  const isSet = (value: Shared[keyof Shared]): boolean =>
+    typeof value === "boolean" ? value : (value?.length ?? 0) > 0;
+  if (urls.length === 0 && Object.values(flags).some(isSet)) {
     problems.push(
       "The flags that begin with --remote-write- hold only for --remote-write-url, which names no receiver",
     );
@@ -189,7 +197,8 @@ export function withReceivers<Values extends ReceiverValues & FlagValues>(
 
 /** Builds and validates a receiver. @throws Error, whose message has no credentials. */
 function toReceiver(given: Shared & Partial<Section>): Receiver {
-  const { url = "", user, password, passwordFile, headers: lines, ...others } = given;
+  const [reach, own] = toReachAndRest(given);
+  const { url = "", user, password, passwordFile, headers: lines, ...others } = own;
   const { caFile, certFile, keyFile, serverName, skipVerify, ...selection } = others;
   const { storagePolicies = [], tenants = [], ...unchanged } = selection;
   const fail = (problem: string): never => {
@@ -214,6 +223,7 @@ function toReceiver(given: Shared & Partial<Section>): Receiver {
   const receiver: Receiver = {
     url,
     ...toPresent(unchanged),
+    ...reach,
     ...(headers.length > 0 && { headers: Object.fromEntries(headers) }),
     ...(user !== undefined && password !== undefined && { basicAuth: { user, password } }),
     ...(user !== undefined &&
@@ -230,9 +240,9 @@ function toReceiver(given: Shared & Partial<Section>): Receiver {
 
 /** Makes a flag `--remote-write-*` of each setting. */
 function toFlagSettings(settings: Settings<Shared>): Settings<FlagValues> {
-  const flags = Object.entries(settings).map(([key, setting]) => [
-    flagPrefix + key,
-    { ...setting, flag: `remote-write-${setting.flag}` },
+  const flags = [...byFlag(settings)].map(([flag, setting], index) => [
+    `${flagPrefix}${Object.keys(settings)[index]}`,
+    { ...setting, flag: `remote-write-${flag}` },
   ]);
   return Object.fromEntries(flags) as Settings<FlagValues>;
 }

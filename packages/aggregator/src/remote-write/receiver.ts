@@ -1,4 +1,5 @@
 import { unescape } from "node:querystring";
+import { proxyFor, type Reach, reachProblem } from "@quorate/operations/reach";
 import { redactUrl } from "@quorate/platform";
 import { convertedPolicy, type Destination } from "../model/destination.ts";
 
@@ -6,7 +7,7 @@ import { convertedPolicy, type Destination } from "../model/destination.ts";
 const { validateHeaderName, validateHeaderValue } = process.getBuiltinModule("node:http");
 
 /** A remote-write endpoint that gets the results, and the settings for reaching it. */
-export interface Receiver {
+export interface Receiver extends Reach {
   /**
    * The endpoint, such as `http://prometheus:9090/api/v1/write`. A user and a password in the URL are
    * sent as basic authentication.
@@ -106,10 +107,15 @@ export function checkReceiver(receiver: Receiver): void {
     throw new Error(`Cannot send to receiver "${shown}": ${problem}`);
   };
   if (parsed?.protocol !== "http:" && parsed?.protocol !== "https:") {
-    fail("expected a URL such as http://prometheus:9090/api/v1/write; write a comma in it as %2C");
+    return fail(
+      "expected a URL such as http://prometheus:9090/api/v1/write; write a comma in it as %2C",
+    );
   }
+  const problem = reachProblem(parsed, receiver);
+  if (problem !== undefined) fail(problem);
   const logins = [
-    parsed?.username || undefined,
+    receiver.sigv4 ?? receiver.oauth2,
+    parsed.username || undefined,
     basicAuth,
     basicAuthFile,
     bearerToken,
@@ -118,7 +124,7 @@ export function checkReceiver(receiver: Receiver): void {
   ];
   if (logins.filter((each) => each !== undefined).length > 1) {
     fail(
-      "it has several credentials, expected only one of a user, a token, a file with a token and the header Authorization",
+      "it has several credentials, expected only one of a user, a token, a file with a token, sigv4, oauth2 and the header Authorization",
     );
   }
   if (bearerToken?.trim() === "") fail("its token is empty, expected one or no such setting");
@@ -151,7 +157,10 @@ export function withoutSecrets(text: string, receiver: Receiver, authorization =
   const { password, search, searchParams } = new URL(receiver.url);
   const [scheme, token = ""] = authorization.split(" ");
   const pair = scheme === "Basic" ? Buffer.from(token, "base64").toString() : "";
+  const proxy = proxyFor(new URL(receiver.url), receiver);
+  const proxyLogin = proxy?.username ? unescape(`${proxy.username}:${proxy.password}`) : "";
   const secrets = [
+    ...[Buffer.from(proxyLogin).toString("base64"), unescape(proxy?.password ?? "")],
     ...[authorization.replace(/^\w+ /, ""), pair.slice(pair.indexOf(":") + 1)],
     ...[search.slice(1), password, unescape(password), ...searchParams.values()],
     ...Object.values(receiver.headers ?? {}),

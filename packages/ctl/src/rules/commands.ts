@@ -1,3 +1,4 @@
+import { reachSettings } from "@quorate/operations/reach";
 import { instantForms, parseInstant } from "@quorate/operations/text";
 import {
   command,
@@ -95,6 +96,7 @@ const sources = {
     placeholder: "FILE",
     help: "bearer token for --prometheus and --aggregator",
   }),
+  ...reachSettings,
 };
 
 const grafana = {
@@ -388,6 +390,7 @@ export const rulesCommands: Group<Context> = {
             }),
             tenant: text({ placeholder: "NAME", help: "X-Scope-OrgID for --prometheus" }),
             "token-file": text({ placeholder: "FILE", help: "bearer token for --prometheus" }),
+            ...reachSettings,
             expressions: texts({
               placeholder: "PATH",
               help: "dashboards, rule files and query logs; can be repeated",

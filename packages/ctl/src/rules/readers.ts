@@ -15,6 +15,7 @@ import {
   loadReaders,
   type ReaderSource,
 } from "@quorate/operations/readers";
+import type { ReachValues } from "@quorate/operations/reach";
 import type { RemoteSource } from "@quorate/operations/series";
 import { counted, formatInstant } from "@quorate/operations/text";
 import { redactUrls } from "@quorate/platform";
@@ -24,10 +25,17 @@ import { Failure } from "../program/failure.ts";
 import { formatTable } from "../program/table.ts";
 import { conflictRecords, conflictText } from "./reader-conflicts.ts";
 import { openRules } from "./rule-access.ts";
-import { checkSourceUrl, readToken, type SourceFlags } from "./source-flags.ts";
+import {
+  checkSourceUrl,
+  prometheusOf,
+  reachOf,
+  readToken,
+  type SourceFlags,
+} from "./source-flags.ts";
 
 /** Flags that say where readers come from. */
-export interface ReaderFlags extends Pick<SourceFlags, "prometheus" | "tenant" | "token-file"> {
+export interface ReaderFlags
+  extends ReachValues, Pick<SourceFlags, "prometheus" | "tenant" | "token-file"> {
   readonly expressions: readonly string[];
   readonly grafana?: string | undefined;
   readonly "grafana-token-file"?: string | undefined;
@@ -152,10 +160,8 @@ async function storedSources(
 }
 
 async function originsOf(context: Context, flags: ReaderFlags): Promise<readonly ReaderOrigin[]> {
-  const { prometheus: url, tenant } = flags;
-  if (url !== undefined) checkSourceUrl("prometheus", url, 9090);
-  const token = await readToken(context, flags);
-  const ruler = url === undefined ? undefined : { url, tenant, token, signal: context.signal };
+  if (flags.prometheus !== undefined) checkSourceUrl("prometheus", flags.prometheus, 9090);
+  const ruler = prometheusOf(context, flags, await readToken(context, flags));
   return originsFrom(flags, await grafanaOf(context, flags), ruler);
 }
 
@@ -176,7 +182,8 @@ async function grafanaOf(context: Context, flags: ReaderFlags): Promise<RemoteSo
   if (url === undefined && path === undefined) return undefined;
   if (url === undefined) throw new Failure("badArguments", "--grafana-token-file needs --grafana");
   checkSourceUrl("grafana", url, 3000);
-  return { url, token: await readToken(context, { "token-file": path }), signal: context.signal };
+  const token = await readToken(context, { "token-file": path });
+  return { url, token, reach: reachOf(context, flags, url), signal: context.signal };
 }
 
 function ageText(context: Context, readMillis: number): string {

@@ -1,5 +1,12 @@
 /** Turns the flags that say where series come from into the arguments of an operation. */
 import {
+  type Reach,
+  reachProblem,
+  type ReachValues,
+  toReachAndRest,
+  unusedProxyWarning,
+} from "@quorate/operations/reach";
+import {
   fileSource,
   type Progress,
   type RemoteSource,
@@ -16,7 +23,7 @@ import { nameOf, readText } from "../program/text-file.ts";
 import { tlsOf } from "../program/tls.ts";
 
 /** Flags that say where series come from. */
-export interface SourceFlags {
+export interface SourceFlags extends ReachValues {
   readonly series: readonly string[];
   readonly prometheus: string | undefined;
   readonly aggregator: string | undefined;
@@ -53,8 +60,11 @@ export async function sourcesOf(context: Context, flags: SourceFlags): Promise<S
   const tls = /^https:/i.test(aggregator ?? "") ? await tlsOf(context.globals) : undefined;
   return {
     texts: flags.series.map((path) => textSourceOf(context, path)),
-    prometheus: prometheus === undefined ? undefined : remote(prometheus),
-    aggregator: aggregator === undefined ? undefined : { ...remote(aggregator), tls },
+    prometheus: prometheusOf(context, flags, token),
+    aggregator:
+      aggregator === undefined
+        ? undefined
+        : { ...remote(aggregator), tls, reach: reachOf(context, flags, aggregator) },
     remoteWrite: address === undefined ? undefined : { url: address, signal },
     listenMillis: flags.for,
     limit: flags.limit,
@@ -62,6 +72,47 @@ export async function sourcesOf(context: Context, flags: SourceFlags): Promise<S
     selector,
     onProgress: (progress) => output.note(progressText(progress)),
   };
+}
+
+/** The server of `--prometheus`, whose URL has been checked. @throws {@link Failure} for wrong flags. */
+export function prometheusOf(
+  context: Context,
+  flags: ReachValues & Pick<SourceFlags, "prometheus" | "tenant">,
+  token: string | undefined,
+): RemoteSource | undefined {
+  const { prometheus: url, tenant } = flags;
+  const [{ sigv4, oauth2 }] = toReachAndRest(flags);
+  const isOpen = url !== undefined && token === undefined && new URL(url).username === "";
+  if ((sigv4 ?? oauth2) !== undefined && !isOpen) {
+    throw new Failure(
+      "badArguments",
+      "The flags of SigV4 and OAuth 2 sign in at --prometheus: expected that flag, without a user or --token-file",
+    );
+  }
+  if (url === undefined) return undefined;
+  return { url, tenant, token, reach: reachOf(context, flags, url, true), signal: context.signal };
+}
+
+/**
+ * The way to a server that the flags describe. Warns of a proxy variable that is not used.
+ *
+ * @param signsIn - Whether SigV4 and OAuth 2 are meant for this server.
+ * @throws {@link Failure} for wrong flags.
+ */
+export function reachOf(
+  { environment, output }: Context,
+  flags: ReachValues,
+  url: string,
+  signsIn: boolean = false,
+): Reach {
+  const [{ sigv4, oauth2, ...proxy }] = toReachAndRest(flags);
+  const reach = { ...proxy, environment, ...(signsIn && { sigv4, oauth2 }) };
+  const problem = reachProblem(new URL(url), reach);
+  if (problem !== undefined)
+    throw new Failure("badArguments", `Cannot read from ${new URL(url).origin}: ${problem}`);
+  const warning = unusedProxyWarning(new URL(url), reach);
+  if (warning !== undefined) output.note(warning);
+  return reach;
 }
 
 /** A file, or standard input for `-`. */

@@ -1,6 +1,10 @@
 import type { IncomingMessage } from "node:http";
+import { Readable } from "node:stream";
 import { StringDecoder } from "node:string_decoder";
 import type { ConnectionOptions } from "node:tls";
+import { agentFor, forwardingOf, proxyFor } from "../reach/proxy.ts";
+import type { Reach } from "../reach/reach.ts";
+import { signIn } from "../reach/sign-in.ts";
 import { OperationError } from "./operation-error.ts";
 import { reasonOf } from "./files.ts";
 
@@ -13,11 +17,13 @@ export interface HttpRequest {
   readonly method?: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string;
-  /** `manual` returns a redirect as it is, as is always done with `tls`. @default it is followed */
+  /** `manual` returns a redirect as it is, as is always done with `tls`, a proxy, SigV4 or OAuth 2. @default it is followed */
   readonly redirect?: "manual";
   readonly signal: AbortSignal;
   /** The CAs to trust besides those of Node, and a client certificate. */
   readonly tls?: ConnectionOptions | undefined;
+  /** The proxy, and how to sign in. @default directly, with `headers` alone */
+  readonly reach?: Reach | undefined;
 }
 
 /** Sends a request and reads the whole response. @throws {@link OperationError} if nothing responds. */
@@ -30,20 +36,39 @@ export async function request(
 
 /** Sends a request and streams the response. Reading the stream may throw an {@link OperationError} as well. */
 export async function openRequest({
-  url,
+  url: given,
   tls,
-  ...options
+  reach = {},
+  ...unsigned
 }: HttpRequest): Promise<{ readonly status: number; readonly text: AsyncIterable<string> }> {
+  const url = reach.sigv4 === undefined ? given : withCanonicalQuery(given);
   try {
-    if (tls !== undefined) {
-      const response = await requestWithTls(url, options, tls);
-      return { status: response.statusCode ?? 0, text: decode(response, url) };
+    const { method = "GET", headers = {}, body, signal } = unsigned;
+    const proof = await signIn(reach, { method, url, headers, body }, signal);
+    const options = { ...unsigned, headers: { ...headers, ...proof?.headers } };
+    if ((tls ?? proof ?? proxyFor(url, reach)) === undefined) {
+      const response = await fetch(url, options);
+      return { status: response.status, text: decode(response.body, url) };
     }
-    const response = await fetch(url, options);
-    return { status: response.status, text: decode(response.body, url) };
+    const response = await requestWithAgent(url, options, tls ?? {}, reach);
+    const { statusCode: status = 0 } = response;
+    proof?.onStatus(status);
+    if (status === 407) {
+      response.destroy();
+      throw new Error("the proxy responds with 407, expected its user and password in its URL");
+    }
+    const text = decode(response, url);
+    if (proof === undefined || status < 300) return { status, text };
+    return { status, text: Readable.from([proof.mask(await readBody(text, url))]) };
   } catch (error) {
     throw failureOf(error, url);
   }
+}
+
+/** Writes the query as SigV4 signs it, so that the server need not guess what `+` stands for. */
+function withCanonicalQuery(url: URL): URL {
+  const query = url.searchParams.toString().replaceAll("+", "%20").replaceAll("*", "%2A");
+  return Object.assign(new URL(url), { search: query.replaceAll("%7E", "~") });
 }
 
 async function* decode(body: AsyncIterable<Uint8Array> | null, url: URL): AsyncGenerator<string> {
@@ -56,27 +81,32 @@ async function* decode(body: AsyncIterable<Uint8Array> | null, url: URL): AsyncG
 }
 
 function failureOf(error: unknown, url: URL): OperationError {
+  if (error instanceof OperationError) return error;
   const cause = error instanceof Error && error.cause !== undefined ? error.cause : error;
   const isLate = cause instanceof Error && cause.name === "TimeoutError";
   const reason = isLate ? "it has not answered in time" : reasonOf(cause);
   return new OperationError("unreachable", `Cannot reach ${url.origin}: ${reason}`, error);
 }
 
-/** `fetch` takes no certificates. */
-async function requestWithTls(
+/** `fetch` takes no certificates and no proxy. */
+async function requestWithAgent(
   url: URL,
-  options: Omit<HttpRequest, "url" | "tls">,
+  options: Omit<HttpRequest, "url" | "tls" | "reach">,
   tls: ConnectionOptions,
+  reach: Reach,
 ): Promise<IncomingMessage> {
-  const https = await import("node:https");
+  const client = process.getBuiltinModule(url.protocol === "https:" ? "node:https" : "node:http");
+  const { path, headers: forProxy } = forwardingOf(url, reach);
+  const headers = { ...options.headers, ...forProxy };
+  const agent = agentFor(url.protocol, reach, {});
   return await new Promise((resolve, reject) => {
-    const sent = https.request(url, { ...tls, ...options, agent: false }, resolve);
+    const sent = client.request(url, { ...tls, ...options, path, headers, agent }, resolve);
     sent.on("error", (error) => {
       // A proxy may have a certificate of a public CA. Nothing was sent to an unverified server.
       const isUnverified = Boolean(Reflect.get(sent.socket ?? {}, "authorizationError"));
       if (!isUnverified || tls.ca === undefined) return reject(error);
       const { ca: _ca, allowPartialTrustChain: _isPartial, ...others } = tls;
-      requestWithTls(url, options, others).then(resolve, () => reject(error));
+      requestWithAgent(url, options, others, reach).then(resolve, () => reject(error));
     });
     sent.end(options.body);
   });

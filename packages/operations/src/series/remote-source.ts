@@ -1,6 +1,7 @@
 import { unescape } from "node:querystring";
 import type { ConnectionOptions } from "node:tls";
 import { type HttpRequest, withTimeLimit } from "../io/index.ts";
+import type { Reach } from "../reach/reach.ts";
 
 /** A server that has series, and how to sign in there. */
 export interface RemoteSource {
@@ -11,12 +12,13 @@ export interface RemoteSource {
   /** A ticket for one request to an aggregator, as the value of the `Authorization` header. */
   readonly ticket?: string | undefined;
   readonly tls?: ConnectionOptions | undefined;
+  readonly reach?: Reach | undefined;
   readonly signal: AbortSignal;
 }
 
 /** A request for a path below the address of a source. */
 export function requestTo(
-  { url: base, tenant, token, ticket, tls, signal }: RemoteSource,
+  { url: base, tenant, token, ticket, tls, reach, signal }: RemoteSource,
   path: string,
   parameters: readonly (readonly [string, string])[],
   timeoutMillis: number,
@@ -38,6 +40,7 @@ export function requestTo(
     url,
     headers,
     tls,
+    reach,
     signal: withTimeLimit(signal, timeoutMillis),
   };
 }
