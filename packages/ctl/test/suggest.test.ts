@@ -50,6 +50,17 @@ test("rules suggest prints a file that applies, and then leaves the metric alone
   assert.match(stdout, /rules: \[\].*open, 20 series: the stored rule "open" covers it/s);
 });
 
+test("rules suggest says if aggregating saves little, and what drops would add", async () => {
+  const unread = lines.map((line) => line.replace("open", "closed"));
+  const both = file("both.txt", ["# TYPE open gauge", ...lines, ...unread].join("\n"));
+  const flags = [`--series=${both}`, expressionsOf("each.yaml", "open > 9"), "--ignore-stored"];
+  const { stderr } = await quoratectl(["rules", "suggest", ...flags]);
+  assert.match(
+    stderr,
+    /Little is to be had .* need 50\.0 % .*would save 20 further series, 50\.0 % in all/s,
+  );
+});
+
 test("rules suggest fails for missing or unreadable expressions, unless a flag allows them", async () => {
   const broken = expressionsOf("broken.yaml", "sum(");
   const cases = [

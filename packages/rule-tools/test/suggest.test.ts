@@ -68,7 +68,7 @@ function adviceOf(
 
 const pods = ["instance", "node", "pod"];
 const all = ["code", ...pods];
-const histogram = "h_bucket or h_count or h_sum";
+const histogram = { name: "h", match: "h_bucket or h_count or h_sum" };
 
 test("suggestRules removes the labels that no expression needs, and keeps those that add no series", () => {
   const cases: readonly [string, string[], object, number, Parameters<typeof adviceOf>[2]?][] = [
@@ -93,9 +93,14 @@ test("suggestRules removes the labels that no expression needs, and keeps those 
       { without: all, outputs: ["min"], over: "samples" },
       1,
     ],
-    ["h histogram", ["sum by (code) (rate(h_count[5m]))"], { match: histogram, without: pods }, 6],
-    ["h", ["sum(rate(h_count[5m]))"], { match: histogram, without: all }, 4],
-    ["s summary", ["sum(rate(s_sum[5m]))"], { match: "s_count or s_sum", without: all }, 2],
+    ["h histogram", ["sum by (code) (rate(h_count[5m]))"], { ...histogram, without: pods }, 6],
+    ["h", ["sum(rate(h_count[5m]))"], { ...histogram, without: all }, 4],
+    [
+      "s summary",
+      ["sum(rate(s_sum[5m]))"],
+      { name: "s", match: "s_count or s_sum", without: all },
+      2,
+    ],
     ["c_total", ["sum(irate(c_total[5m]))"], { without: all, interval: "15s" }, 1],
     [
       "c_total counter",
@@ -114,7 +119,7 @@ test("suggestRules removes the labels that no expression needs, and keeps those 
     [
       "g gauge",
       ["sum(g)"],
-      { match: 'g{code!=""}', without: pods },
+      { name: "g", match: 'g{code!=""}', without: pods },
       2,
       { scope: parseSelector('{code!=""}') },
     ],
@@ -251,6 +256,9 @@ test("suggestRules picks an interval that suits the scrapes, alerts and panels",
     ["sum(g) > 1", { timing: { pendingMillis: 300_000 } }, 60],
     ["sum(g) > 1", { timing: { pendingMillis: 120_000 } }, 30],
     ["sum(g) > 1", { timing: { pendingMillis: 30_000 } }, 15],
+    ["sum(g offset 35s) > 1", {}, 60],
+    ["sum(g offset 40s) > 1", {}, 20],
+    ["max_over_time(sum(g offset 35s)[5m:1m])", {}, undefined],
     ["max_over_time(sum(g)[2m:])", {}, 15],
     ["sum(g @ 1700000010)", {}, 30],
     ["sum(rate(c_total[$__rate_interval]))", { timing: { minIntervalMillis: 2_000 } }, undefined],
@@ -305,6 +313,112 @@ test("suggestRules never sums the two replicas of an HA pair", () => {
     const [{ rule } = assert.fail()] = suggestRules(input, usual).suggestions;
     assert.deepEqual(rule.aggregate.labels, pair === "__replica__" ? ["pod"] : ["cluster", "pod"]);
   }
+});
+
+/** Advises on series for twelve instances, whose number replaces `N`. The job `slow` is scraped every minute. */
+function adviceOnFleet(
+  series: readonly string[],
+  texts: readonly string[],
+  options: Partial<SuggestOptions> = {},
+): Advice {
+  const table = new SeriesTable();
+  for (const text of series)
+    for (let at = 0; at < 12; at++) table.add(parseMetric(text.replaceAll("N", `${at}`)));
+  const readers = new Readers(
+    texts.map((text) => ({
+      ...{ file: "f", line: 1, place: "", text },
+      ...(text.includes(">") && { rule: { kind: "alert", name: "A" } as const }),
+    })),
+  );
+  const scrapes = [
+    { job: "fast", everyMillis: 15_000, lateMillis: 0 },
+    { job: "slow", everyMillis: 60_000, lateMillis: 0 },
+  ];
+  const input = { table, types: new FamilyTypes(), readers, covered: new Map() };
+  return suggestRules(
+    { ...input, cadences: new Map([["c_total", scrapes]]) },
+    { ...usual, ...options },
+  );
+}
+
+function rulesOf({ suggestions }: Advice): readonly string[] {
+  return suggestions.map(
+    ({ rule: { name, filter, aggregate }, series, seriesAfter }) =>
+      `${name}: ${filter} ${series}>${seriesAfter} ${aggregate.intervalMillis / 1000}s`,
+  );
+}
+
+test("suggestRules treats a job with a slow scrape apart, if it would prevent the rule", () => {
+  const series = ['c_total{job="fast",instance="N"}', 'c_total{job="slow",instance="N"}'];
+  const others = (seconds: number): string => `c_total: c_total{job!~"slow"} 12>1 ${seconds}s`;
+  const slow = 'c_total of slow: c_total{job="slow"} 12>1 60s';
+  for (const [texts, expected] of [
+    [["sum(rate(c_total[5m]))"], ["c_total: c_total 24>2 60s"]],
+    [["sum(irate(c_total[5m]))"], [slow, others(15)]],
+    [["sum(rate(c_total[1m]))"], [others(15)]],
+    [
+      ['sum(rate(c_total{job="fast"}[1m]))', "sum(rate(c_total[5m]))"],
+      [slow, others(15)],
+    ],
+    [["sum(rate(c_total[5m])) > 9"], [others(30)]],
+  ] as const) {
+    const advice = adviceOnFleet(series, texts, { queryOffsetMillis: 35_000, dropsUnread: true });
+    assert.deepEqual(rulesOf(advice), expected, texts.join());
+    for (const { reason } of advice.leftAlone) assert.match(reason, /^for \{job="slow"\}: /);
+  }
+});
+
+test("suggestRules takes a _total without metadata for a counter, and says so", () => {
+  for (const texts of [[], ["absent(c_total)"]]) {
+    const { suggestions } = adviceOf("c_total", texts, { aggregatesUnread: true });
+    assert.match(suggestions[0]?.caveats?.join() ?? "", /taken for a counter/);
+  }
+  assert.deepEqual(adviceOf("c_total gauge", [], { aggregatesUnread: true }).suggestions, []);
+});
+
+test("suggestRules keeps the instances of Quorate's own programs apart", () => {
+  const series = [
+    'quorate_a_total{job="store",instance="N"}',
+    'etcd_a_total{job="store",instance="N"}',
+    'cpu_total{job="store",instance="N"}',
+    'cpu_total{job="shop",instance="N"}',
+  ];
+  assert.deepEqual(rulesOf(adviceOnFleet(series, [], { aggregatesUnread: true })), [
+    'cpu_total: cpu_total{job!~"store"} 12>1 60s',
+  ]);
+});
+
+test("suggestRules drops the buckets that no threshold reads, unless a quantile needs all", () => {
+  const buckets = ["0.1", "0.5", "1", "+Inf"].map((le) => `h_bucket{le="${le}",pod="N"}`);
+  const series = [...buckets, 'h_count{pod="N"}'];
+  const share = 'sum(rate(h_bucket{le="0.5"}[5m])) / sum(rate(h_count[5m]))';
+  const whole = ["h: h_bucket or h_count 60>5 60s"];
+  const [kept, dropped] = ["!~", "=~"].map((operator) => `{le${operator}"0\\\\.1|1"}`);
+  for (const [texts, dropsUnread, expected] of [
+    [
+      [share],
+      true,
+      [`h: h_bucket${kept} or h_count${kept} 36>3 60s`, `h_bucket: h_bucket${dropped} 24>0 60s`],
+    ],
+    [[share], false, whole],
+    [[share, "histogram_quantile(0.9, sum by (le) (rate(h_bucket[5m])))"], true, whole],
+    [[share, 'sum(rate(h_bucket{le="$bound"}[5m]))'], true, whole],
+  ] as const)
+    assert.deepEqual(rulesOf(adviceOnFleet(series, texts, { dropsUnread })), expected);
+});
+
+test("suggestRules says what ids in a label's values cost, unless a rule removes the label", () => {
+  const series = [
+    'a_total{path="/users/N/cart"}',
+    'a_total{path="/vN"}',
+    'b_total{pod="N",uid="123456N"}',
+  ];
+  const { ids } = adviceOnFleet(series, ["sum by (path) (rate(a_total[5m]))"]);
+  const found = { metric: "a_total", label: "path", example: "/users/1/cart" };
+  assert.deepEqual(ids, [
+    { ...found, pattern: "/users/:id/cart", savedSeries: 11, neededBy: ["f:1"] },
+  ]);
+  assert.deepEqual(adviceOnFleet(series, ["sum(rate(a_total[5m]))"]).ids, []);
 });
 
 test("formatAdvice writes a valid rule file, whatever characters the titles contain", () => {

@@ -15,10 +15,10 @@ export interface Readers {
 
 export const readersNotice: string =
   "No dashboards or alerts were given, so nothing is known about who reads these metrics. " +
-  "The rules below only sum counters and histograms over pods, and break every query that needs a pod. " +
+  "The rules below only sum counters and histograms over pods and instances, and break every query that needs one. " +
   "Add your files above for advice that keeps their values.";
 
-const unreadChoices = { keep: "Keep", aggregate: "Sum over pods", drop: "Drop" } as const;
+const unreadChoices = { keep: "Keep", aggregate: "Sum over instances", drop: "Drop" } as const;
 
 /** Kept while the user visits other pages. */
 let last: Readers = {

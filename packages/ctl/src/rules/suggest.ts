@@ -89,20 +89,29 @@ function timingText(advice: Awaited<ReturnType<typeof suggestRules>>): readonly 
   ].filter((line) => line !== false);
 }
 
-/** Says what dropping unread metrics, and rewriting single expressions, would save in addition. */
+/** Says what the saving is made of, why it is small if it is, and what else would save series. */
 function furtherSavingsText(advice: Awaited<ReturnType<typeof suggestRules>>): readonly string[] {
-  const { leftAlone, blockers = [], expressions } = advice;
-  const unread = leftAlone.reduce(
-    (sum, each) => sum + (each.cause === "unread" ? each.series : 0),
-    0,
+  const { series, seriesAfter, seriesAfterDrops = seriesAfter, suggestions, leftAlone } = advice;
+  const sum = <T>(all: readonly T[], countOf: (each: T) => number): number =>
+    all.reduce((total, each) => total + countOf(each), 0);
+  const share = (count: number): string => `${((100 * count) / series).toFixed(1)} %`;
+  const dropped = sum(suggestions, (each) => (each.seriesAfter === 0 ? each.series : 0));
+  const aggregated = series - seriesAfter - dropped;
+  const needed = sum(leftAlone, (each) => (each.cause === "read" ? each.series : 0));
+  const [blocked = 0, ids = 0] = [advice.blockers, advice.ids].map((all = []) =>
+    sum<{ savedSeries: number }>(all, (each) => each.savedSeries),
   );
-  const blocked = blockers.reduce((sum, each) => sum + each.savedSeries, 0);
   return [
-    unread > 0 &&
-      expressions > 0 &&
-      `Nothing known reads ${unread} further series: see --unread drop.`,
+    aggregated < series / 10 &&
+      `Little is to be had by aggregating: it saves ${share(aggregated)}.` +
+        (needed > 0 ? ` Known expressions need ${share(needed)} of the series as they are.` : ""),
+    dropped > 0 && `Dropping what nothing known reads saves ${dropped} series (${share(dropped)}).`,
+    seriesAfterDrops < seriesAfter &&
+      `Dropping what nothing known reads would save ${seriesAfter - seriesAfterDrops} further series, ` +
+        `${share(series - seriesAfterDrops)} in all: see --unread drop.`,
     blocked > 0 &&
       `Single expressions stand in the way of saving ${blocked} further series: see the comments after the rules.`,
+    ids > 0 && `Ids in label values cost ${ids} series: see the comments after the rules.`,
   ].filter((line) => line !== false);
 }
 

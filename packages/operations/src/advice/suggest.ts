@@ -52,6 +52,8 @@ export interface Suggestions extends Advice {
   readonly series: number;
   /** How many series would remain with all suggested rules. */
   readonly seriesAfter: number;
+  /** How many series would remain if the unread ones were dropped as well; absent without expressions. */
+  readonly seriesAfterDrops?: number;
   /** How many expressions the rules were checked against. */
   readonly expressions: number;
   /** The `rule_query_offset` under which alerts and recording rules were judged. */
@@ -160,10 +162,16 @@ export async function suggest(request: SuggestRequest): Promise<Suggestions> {
     warnings.push(
       warning("no-metadata", "The series came without metadata, so most types are unknown."),
     );
-  const saved = advice.suggestions.reduce((sum, each) => sum + each.series - each.seriesAfter, 0);
+  const left = ({ suggestions }: Advice): number =>
+    suggestions.reduce((rest, each) => rest - each.series + each.seriesAfter, count);
+  const withDrops = (): Advice =>
+    options.dropsUnread
+      ? advice
+      : suggestRules({ ...input, cadences }, { ...options, dropsUnread: true });
   return {
     series: count,
-    seriesAfter: count - saved,
+    seriesAfter: left(advice),
+    ...(readers.count > 0 && { seriesAfterDrops: left(withDrops()) }),
     expressions: readers.count,
     queryOffsetSeconds: queryOffsetMillis / 1_000,
     delaySeconds: (advice.delays ?? []).reduce(

@@ -6,6 +6,7 @@
  * the error of Prometheus' extrapolation. Anything not known to stay the same counts as a change.
  */
 import type { AggregateOutput, Quantity } from "@quorate/rules";
+import { offsetFor } from "../delay/result-age.ts";
 import { nameLabel } from "../labels.ts";
 import { hasLabel } from "./label-set.ts";
 import type { Duration, Timing, Use } from "./uses.ts";
@@ -144,12 +145,29 @@ function cadencesOf({ matchers }: Use, { cadences = [] }: Replacement): readonly
 }
 
 /**
+ * Whether a selector has just the offset that is advised in place of `rule_query_offset`. It asks for the
+ * newest result that has surely arrived, not for a certain instant.
+ */
+export function waitsForResults({ reading }: Use, latenessMillis = 15_000): boolean {
+  return (
+    reading.shifts?.length === 1 &&
+    reading.subqueryStep === undefined &&
+    reading.shifts[0] === offsetFor(latenessMillis)
+  );
+}
+
+/**
  * Objects to an offset, step or range that is not a multiple of the interval. Rates are exempt, because
  * a rate barely changes when it is read slightly earlier.
  */
-function whyBetweenWindows({ reading }: Use, { intervalMillis }: Replacement): string | undefined {
+function whyBetweenWindows(
+  use: Use,
+  { intervalMillis, latenessMillis }: Replacement,
+): string | undefined {
+  const { reading } = use;
   if (reading.function === "rate" || reading.function === "increase") return undefined;
-  const odd = [...(reading.shifts ?? []), reading.range].find(
+  const shifts = waitsForResults(use, latenessMillis) ? [] : (reading.shifts ?? []);
+  const odd = [...shifts, reading.range].find(
     (each) => typeof each === "number" && each % intervalMillis !== 0,
   );
   return typeof odd === "number"

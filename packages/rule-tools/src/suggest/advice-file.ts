@@ -1,5 +1,5 @@
 import { formatRules } from "@quorate/rules";
-import type { Advice, Blocker, LeftAlone, Suggestion } from "./advice.ts";
+import type { Advice, Blocker, IdLabel, LeftAlone, Suggestion } from "./advice.ts";
 
 const shownReaders = 3;
 
@@ -7,7 +7,7 @@ const headings: Readonly<Record<LeftAlone["cause"], string>> = {
   read: "Left alone, because a rule would change the value of an expression",
   delay: "Left alone, because results would come too late for an alert or recording rule",
   unread:
-    "Left alone, because nothing known reads them (--unread drop drops them; --unread aggregate sums such counters and histograms over pods)",
+    "Left alone, because nothing known reads them (--unread drop drops them; --unread aggregate sums such counters and histograms over pods and instances)",
   type: "Left alone because of what they are",
   stored: "Left alone, because they have a rule",
   small: "Left alone, because a rule would save too little",
@@ -19,7 +19,7 @@ const headings: Readonly<Record<LeftAlone["cause"], string>> = {
  * @param head - The lines of the comment at the start of the output.
  */
 export function formatAdvice(advice: Advice, head: readonly string[]): string {
-  const { suggestions, leftAlone, blockers = [] } = advice;
+  const { suggestions, leftAlone, blockers = [], ids = [] } = advice;
   const rules =
     suggestions.length === 0 ? "rules: []\n" : `rules:\n${suggestions.map(ruleText).join("\n")}`;
   const sections = Object.entries(headings).map(([cause, heading]) => {
@@ -30,7 +30,14 @@ export function formatAdvice(advice: Advice, head: readonly string[]): string {
     const lines = metrics.map((each) => `  ${each.metric}, ${each.series} series: ${each.reason}`);
     return `\n${comment([title, ...(cause === "small" ? [] : lines)])}`;
   });
-  return [comment(head), "\n", rules, ...blockers.map(blockerText), ...sections].join("");
+  return [
+    comment(head),
+    "\n",
+    rules,
+    ...blockers.map(blockerText),
+    ...ids.map(idText),
+    ...sections,
+  ].join("");
 }
 
 function blockerText(blocker: Blocker): string {
@@ -54,13 +61,24 @@ function blockerText(blocker: Blocker): string {
   return `\n${comment(lines)}`;
 }
 
+function idText({ metric, label, example, pattern, savedSeries, neededBy }: IdLabel): string {
+  const more = neededBy.length - shownReaders;
+  return `\n${comment([
+    `Ids in the label ${label} cost ${savedSeries} series of ${metric}.`,
+    `  No rule can rewrite a value. Have the program write ${JSON.stringify(pattern)} for ${JSON.stringify(example)}.`,
+    ...neededBy.slice(0, shownReaders).map((place) => `  That changes ${place}`),
+    ...(more > 0 ? [`  and ${more} more.`] : []),
+    ...(neededBy.length === 0 ? ["  Nothing known needs the label."] : []),
+  ])}`;
+}
+
 function ruleText(suggestion: Suggestion): string {
   const { series, seriesAfter, readBy, intervalReason, caveats = [], rule } = suggestion;
   const isDrop = seriesAfter === 0;
   const more = readBy.length - shownReaders;
   const lines = [
     isDrop
-      ? `Saves ${series}: the metric is dropped.`
+      ? `Saves ${series}: these series are dropped.`
       : `Saves ${series - seriesAfter}: ${series} series become ${seriesAfter}.`,
     ...readBy.slice(0, shownReaders).map((place) => `Read by ${place}`),
     ...(more > 0 ? [`and by ${more} more.`] : []),

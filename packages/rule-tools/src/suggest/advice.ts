@@ -36,7 +36,7 @@ export interface SuggestOptions {
   /** The fewest series that a rule must save to be suggested. */
   readonly leastSaving: number;
   /**
-   * Whether to suggest removing labels such as `pod` from counters and histograms that no expression
+   * Whether to suggest removing labels such as `pod` and `instance` from counters and histograms that no expression
    * reads.
    */
   readonly aggregatesUnread: boolean;
@@ -78,10 +78,26 @@ export interface Advice {
   readonly leftAlone: readonly LeftAlone[];
   /** The expressions that each prevent a large saving, the largest first. */
   readonly blockers?: readonly Blocker[];
+  /** The labels whose values have costly ids, the costliest first. */
+  readonly ids?: readonly IdLabel[];
   /** The verdicts on the alerts and recording rules that would read results. */
   readonly delays?: readonly ExpressionDelay[];
   /** What a larger `rule_query_offset` would gain; absent if nothing. */
   readonly withOffset?: OffsetGain;
+}
+
+/** A label whose values have ids. No rule can rewrite a value, so they must go where the metric is made. */
+export interface IdLabel {
+  readonly metric: string;
+  readonly label: string;
+  /** One of the values, such as `/users/4711`. */
+  readonly example: string;
+  /** That value without its ids, such as `/users/:id`. */
+  readonly pattern: string;
+  /** The series that the ids cost, beyond those that a suggested rule saves. */
+  readonly savedSeries: number;
+  /** The locations of the expressions that need the label, and so would change. */
+  readonly neededBy: readonly string[];
 }
 
 /** The further rules that keep all alerts true once Prometheus has a larger `rule_query_offset`. */

@@ -6,18 +6,19 @@
  * 2. It gets a range that holds enough results.
  * 3. It no longer tells pods apart, or else all the labels that only it needs.
  */
-import { defaultRuleName, formatMillis } from "@quorate/rules";
+import { formatMillis } from "@quorate/rules";
 import { DelayCheck } from "../delay/delay-check.ts";
 import { offsetFor } from "../delay/result-age.ts";
 import type { PlacedExpression } from "../expressions/find-expressions.ts";
 import { hasLabel } from "../expressions/label-set.ts";
 import { whyValueChanges } from "../expressions/replacement.ts";
 import { admitsName, analyzeExpression } from "../expressions/uses.ts";
-import type { Blocker, Rewrite, SuggestInput, SuggestOptions } from "./advice.ts";
+import type { Blocker, Rewrite, SuggestOptions } from "./advice.ts";
 import type { Family } from "./families.ts";
 import {
   adviseOn,
   type Draft,
+  type Known,
   labelsOf,
   processLabel,
   ruleOf,
@@ -34,6 +35,15 @@ export interface Advised {
   readonly verdict: Verdict;
 }
 
+/** The drafts of some metrics, and the parts of metrics that stay as they are beside those. */
+export function candidatesOf(all: readonly Advised[]): readonly Candidate[] {
+  return all.flatMap(({ family: { members, matchers }, verdict }): Candidate | [] => {
+    if ("replacement" in verdict) return verdict;
+    if (matchers === undefined || "isDropped" in verdict) return [];
+    return { names: members.map(({ name }) => name), matchers, intervalsMillis: [] };
+  });
+}
+
 /** A saving is large if it is at least this share of all series, and a third of what its metric has left. */
 const leastShareOfAll = 0.01;
 /** The most expressions of one metric that are tried. Each costs a pass over the metric's series. */
@@ -43,7 +53,7 @@ const maxBlockers = 10;
 /** Returns at most one blocker for each metric, the largest saving first. */
 export function findBlockers(
   all: readonly Advised[],
-  input: SuggestInput,
+  input: Known,
   options: SuggestOptions,
 ): readonly Blocker[] {
   const least = Math.max(options.leastSaving, leastShareOfAll * input.table.count);
@@ -51,10 +61,9 @@ export function findBlockers(
     const { family, readers, verdict } = advised;
     const left = "seriesAfter" in verdict ? verdict.seriesAfter : family.count;
     const isOpen = "cause" in verdict ? /^(?:read|small)$/.test(verdict.cause) : readers.length > 0;
-    if (!isOpen || left <= least) return [];
-    const others = all.flatMap((each) =>
-      each !== advised && "replacement" in each.verdict ? each.verdict : [],
-    );
+    // A rewrite would concern all parts of a metric.
+    if (!isOpen || left <= least || family.matchers !== undefined) return [];
+    const others = candidatesOf(all.filter((each) => each !== advised));
     const leastSaving = Math.max(least, left / 3);
     const search = new BlockerSearch({ ...advised, left, leastSaving, others, input, options });
     return suspectsOf(advised)
@@ -88,7 +97,7 @@ interface Surroundings extends Advised {
   readonly leastSaving: number;
   /** The drafts of all other metrics. */
   readonly others: readonly Candidate[];
-  readonly input: SuggestInput;
+  readonly input: Known;
   readonly options: SuggestOptions;
 }
 
@@ -217,13 +226,13 @@ class BlockerSearch {
       label === undefined ? `:${copy.replacement.output}` : `:by_${label.replace(/\W/g, "_")}`;
     const text = withSuffix(expression.text, copy.names, suffix);
     if (this.#readersIn({ ...expression, text }).length > 0) return;
-    const replacing = ruleOf(copy.names, { ...copy.replacement, intervalMillis }, options);
+    const replacing = ruleOf(
+      { ...family, members },
+      { ...copy.replacement, intervalMillis },
+      options,
+    );
     const aggregate = { ...replacing.aggregate, record: `\${name}${suffix}`, dropsInputs: false };
-    const rule = {
-      ...replacing,
-      aggregate,
-      name: `${defaultRuleName(replacing.filter, replacing.aggregate)}${suffix}`,
-    };
+    const rule = { ...replacing, aggregate, name: `${replacing.name}${suffix}` };
     const effect = `It keeps its value. Apply this rule first, which records ${copy.seriesAfter} series for it.`;
     const draft = { ...without, seriesAfter, intervalsMillis: [intervalMillis] };
     yield { rewrite: { expression: text, effect, rule }, draft, judged: expression };

@@ -1,3 +1,4 @@
+import type { LabelMatcher } from "@quorate/rules";
 import type { FamilyTypes, Role } from "../family-types.ts";
 import type { MetricSeries } from "./metric-series.ts";
 import type { SeriesTable } from "./series-table.ts";
@@ -13,6 +14,16 @@ export interface Family {
   readonly role: Role | "events" | undefined;
   /** The number of series in all members together. */
   readonly count: number;
+  /** Selects the series, if they are only a part of those that have the members' names. */
+  readonly matchers?: readonly LabelMatcher[] | undefined;
+}
+
+/** The values of a label among a family's series. A missing label has the empty value. */
+export function valuesOf({ members }: Pick<Family, "members">, label: string): readonly string[] {
+  const all = members.flatMap((each) =>
+    [...new Set(each.column(label))].map((pair) => each.valueAt(pair)),
+  );
+  return [...new Set(all)];
 }
 
 /** Groups the metrics of a table into families, such as a histogram's `_bucket`, `_sum` and `_count`. */

@@ -11,7 +11,6 @@ import { compareUtf8 } from "@quorate/encoding";
 import {
   type Aggregate,
   type AggregationDefinition,
-  defaultRuleName,
   formatSelector,
   keepsLabel,
   type LabelMatcher,
@@ -19,11 +18,18 @@ import {
   sameName,
 } from "@quorate/rules";
 import { hasLabel } from "../expressions/label-set.ts";
-import { type Replacement, whyTooLate, whyValueChanges } from "../expressions/replacement.ts";
+import {
+  type Cadence,
+  type Replacement,
+  waitsForResults,
+  whyTooLate,
+  whyValueChanges,
+} from "../expressions/replacement.ts";
 import { nameLabel } from "../labels.ts";
 import type { LeftAlone, SuggestInput, Suggestion, SuggestOptions } from "./advice.ts";
-import type { Family } from "./families.ts";
+import { type Family, valuesOf } from "./families.ts";
 import type { Candidate } from "./intervals.ts";
+import { jobOf, ownMetric } from "./parts.ts";
 import type { Reader } from "./readers.ts";
 
 type Refusal = Pick<LeftAlone, "cause" | "reason">;
@@ -33,10 +39,12 @@ interface Search extends Pick<Candidate, "intervalsMillis"> {
   readonly intervalReason: string | undefined;
 }
 /** A rule whose interval is still to be chosen. */
-export type Draft = Search & Pick<Suggestion, "seriesAfter" | "names" | "readBy" | "caveats">;
+export type Draft = Search & Candidate & Pick<Suggestion, "seriesAfter" | "readBy" | "caveats">;
 /** A metric to drop. */
-type Drop = Pick<Suggestion, "names"> & { readonly isDropped: true };
+type Drop = Pick<Suggestion, "names" | "caveats"> & { readonly isDropped: true };
 export type Verdict = Draft | Drop | Refusal;
+/** The input of the advice, with the jobs that scrape Quorate's own programs. */
+export type Known = SuggestInput & { readonly ownJobs: ReadonlySet<string> };
 type Method = Pick<Replacement, "output" | "over">;
 
 /** The smallest share of a metric's series that a rule must save to be worth losing labels. */
@@ -52,6 +60,9 @@ const prometheusMetric = /^(?:up|scrape_\w+|ALERTS\w*)$/;
 /** Matches the metrics by which exporters say whether their target works. They are never dropped. */
 const healthMetric = /^(?:\w+_up|probe_success)$/;
 
+const fewerBuckets =
+  "Only the buckets that no threshold reads are dropped. A later histogram_quantile() would be coarser.";
+
 const unfitRoles: Readonly<Partial<Record<NonNullable<Family["role"]>, string>>> = {
   quantile: "quantiles of a summary cannot be merged",
   info: "an info metric is there for its labels",
@@ -65,7 +76,7 @@ const unfitRoles: Readonly<Partial<Record<NonNullable<Family["role"]>, string>>>
 export function adviseOn(
   family: Family,
   readers: readonly Reader[],
-  input: SuggestInput,
+  input: Known,
   options: SuggestOptions,
 ): Verdict {
   const names = family.members.map(({ name }) => name).sort(compareUtf8);
@@ -80,7 +91,7 @@ export function adviseOn(
   if (readers.length === 0 && options.dropsUnread === true)
     return healthMetric.test(family.name)
       ? { cause: "type", reason: "it says whether a target works" }
-      : { names, isDropped: true };
+      : { names, isDropped: true, ...(family.matchers && { caveats: [fewerBuckets] }) };
   const labels = labelsOf(family);
   const type = typeOf(family, labels, readers);
   if (typeof type !== "string")
@@ -93,7 +104,14 @@ export function adviseOn(
       reason: "nothing known reads it, so nothing says how to merge this gauge",
     };
 
-  const { removed, count, free } = removalOf(family, labels, readers, options);
+  // Whoever mends a cluster must be able to tell its members apart.
+  const isOwn =
+    ownMetric.test(family.name) ||
+    (input.ownJobs.size > 0 && valuesOf(family, "job").every((job) => input.ownJobs.has(job)));
+  const { removed, count, free } = removalOf(family, labels, readers, {
+    ...options,
+    keptLabels: [...options.keptLabels, ...(isOwn ? ["instance"] : [])],
+  });
   const shortfall = whySavesLittle(family.count, count, options);
   if (shortfall !== undefined) return refusalOf(family, free, readers, shortfall, options);
   if (readers.length === 0 && !options.aggregatesUnread) {
@@ -101,7 +119,7 @@ export function adviseOn(
     return { cause: "unread", reason: `nothing known reads it; ${saving}` };
   }
   const keptLabels = labels.filter((label) => !removed.includes(label));
-  const cadences = names.flatMap((name) => input.cadences?.get(name) ?? []);
+  const cadences = cadencesOf(family, input);
   const late = whyTooLate({ cadences, latenessMillis: options.latenessMillis });
   if (late !== undefined) return { cause: "type", reason: `it ${late}` };
   const base = { removedLabels: removed, keptLabels, type, cadences };
@@ -109,7 +127,18 @@ export function adviseOn(
   if ("cause" in found) return found;
   const readBy = [...new Set(readers.map(({ place }) => place))];
   const caveats = caveatsOf(family, readers, cadences.length > 0, options);
-  return { ...found, seriesAfter: count, names, readBy, ...(caveats.length > 0 && { caveats }) };
+  const draft = { ...found, seriesAfter: count, names, matchers: family.matchers, readBy };
+  return { ...draft, ...(caveats.length > 0 && { caveats }) };
+}
+
+/** The timing of the jobs that a family has. */
+export function cadencesOf(
+  { members, matchers = [] }: Family,
+  input: SuggestInput,
+): readonly Cadence[] {
+  return members
+    .flatMap(({ name }) => input.cadences?.get(name) ?? [])
+    .filter(({ job }) => matchers.every((each) => each.label !== "job" || each.matches(job)));
 }
 
 /** The names of all labels of a family's series. */
@@ -121,10 +150,14 @@ function caveatsOf(
   { role }: Family,
   readers: readonly Reader[],
   areScrapesMeasured: boolean,
-  { scrapeIntervalMillis }: SuggestOptions,
+  { scrapeIntervalMillis, latenessMillis }: SuggestOptions,
 ): readonly string[] {
   const hasIrate = readers.some(({ use }) => use.reading.function === "irate");
   return [
+    role === undefined &&
+      "No metadata gives its type. It is taken for a counter, because its name ends in _total.",
+    readers.some(({ use }) => waitsForResults(use, latenessMillis)) &&
+      "A selector with an offset reads the last result before that time, which can be an interval older.",
     hasIrate &&
       !areScrapesMeasured &&
       `irate() keeps its value only if the metric is scraped every ${scrapeIntervalMillis / 1000}s.`,
@@ -143,9 +176,10 @@ function typeOf(
   const unfit = hint && unfitRoles[hint];
   if (unfit !== undefined) return refusal(unfit);
   if (role !== undefined) return role === "gauge" ? "gauge" : "counter";
-  const isRated = ({ use }: Reader): boolean =>
-    /^(?:i?rate|increase)$/.test(use.reading.function ?? "");
-  if (name.endsWith("_total") && readers.length > 0 && readers.every(isRated)) return "counter";
+  // An expression that reads the plain value suggests a gauge, whatever the name says.
+  const fitsCounter = ({ use }: Reader): boolean =>
+    use.merge === "presence" || /^(?:i?rate|increase)$/.test(use.reading.function ?? "");
+  if (name.endsWith("_total") && readers.every(fitsCounter)) return "counter";
   return refusal("no metadata says whether it is a counter or a gauge");
 }
 
@@ -154,7 +188,7 @@ function typeOf(
  * protects.
  */
 function removalOf(
-  { members }: Family,
+  { members, matchers = [] }: Family,
   labels: readonly string[],
   readers: readonly Reader[],
   { keptLabels, scope }: SuggestOptions,
@@ -165,7 +199,7 @@ function removalOf(
 } {
   // Keep the labels that the scope matches on; otherwise outputs could collide with series outside the
   // scope.
-  const scoped = scope?.alternatives.flat().map(({ label }) => label) ?? [];
+  const scoped = [...(scope?.alternatives.flat() ?? []), ...matchers].map(({ label }) => label);
   // Keep the labels of HA pairs, so that the receiver can deduplicate. Summing both replicas doubles the
   // value.
   const pair = [
@@ -193,13 +227,18 @@ function removalOf(
   return { removed, count, free };
 }
 
+/** Whether a saving is large enough to lose labels or their values for. */
+export function isWorthSaving(series: number, saved: number, leastSaving: number): boolean {
+  return saved >= Math.max(1, leastSaving, series * leastShare);
+}
+
 function whySavesLittle(
   before: number,
   after: number,
   { leastSaving }: SuggestOptions,
 ): string | undefined {
   const saved = before - after;
-  if (saved >= Math.max(1, leastSaving, before * leastShare)) return undefined;
+  if (isWorthSaving(before, saved, leastSaving)) return undefined;
   return saved === 0 ? "a rule would save nothing" : `a rule would save only ${saved}`;
 }
 
@@ -299,22 +338,20 @@ function aggregateOf({
   };
 }
 
-/** The rule that replaces the series of some metric names. */
+/** The rule that replaces the series of a family. */
 export function ruleOf(
-  names: readonly string[],
+  family: Family,
   replacement: Replacement,
   options: SuggestOptions,
 ): AggregationDefinition {
-  const filter = filterOf(names, options);
   const aggregate = aggregateOf(replacement);
   // Set the type unless the name implies it: until metadata arrives, the aggregator guesses from the
   // name.
-  const isAsNamed = names.every(
-    (name) => /_(?:total|sum|count|bucket)$/.test(name) === (replacement.type === "counter"),
+  const isAsNamed = family.members.every(
+    ({ name }) => /_(?:total|sum|count|bucket)$/.test(name) === (replacement.type === "counter"),
   );
   return {
-    name: defaultRuleName(filter, aggregate),
-    filter,
+    ...selectionOf(family, options),
     tags: [],
     aggregate,
     ...(!isAsNamed && { options: { inputType: replacement.type } }),
@@ -322,18 +359,18 @@ export function ruleOf(
 }
 
 /** The rule that drops a metric. */
-export function dropRuleOf(
-  names: readonly string[],
-  options: SuggestOptions,
-): AggregationDefinition {
+export function dropRuleOf(family: Family, options: SuggestOptions): AggregationDefinition {
   const [{ aggregationRules: [rule] = [] } = {}] = parseRules("rules: [{ match: a, outputs: [] }]");
   if (rule === undefined) throw new Error("The text has a rule");
-  const filter = filterOf(names, options);
-  return { ...rule, filter, name: defaultRuleName(filter, rule.aggregate) };
+  return { ...rule, ...selectionOf(family, options) };
 }
 
-/** The selector of some metric names within the scope. */
-function filterOf(names: readonly string[], { scope }: SuggestOptions): string {
+/** The selector of a family within the scope, and a name for its rule: the selector can be long. */
+function selectionOf(
+  family: Family,
+  { scope }: SuggestOptions,
+): Pick<AggregationDefinition, "name" | "filter"> {
+  const names = family.members.map(({ name }) => name).sort(compareUtf8);
   const alternatives: readonly (readonly LabelMatcher[])[] = scope?.alternatives ?? [[]];
   const selectors = names.flatMap((name) =>
     alternatives
@@ -342,8 +379,10 @@ function filterOf(names: readonly string[], { scope }: SuggestOptions): string {
         formatSelector([
           { label: nameLabel, operator: "=", value: name },
           ...all.filter(({ label }) => label !== nameLabel),
+          ...(family.matchers ?? []),
         ]),
       ),
   );
-  return selectors.join(" or ");
+  const job = jobOf(family);
+  return { name: job ? `${family.name} of ${job}` : family.name, filter: selectors.join(" or ") };
 }

@@ -12,10 +12,12 @@ import {
 } from "../delay/delay-check.ts";
 import { rawStream, type Stream } from "../delay/result-age.ts";
 import { admitsName, namesOf, type Use } from "../expressions/uses.ts";
+import type { Family } from "./families.ts";
+import { isReadBy } from "./parts.ts";
 import { placeOf } from "./readers.ts";
 
-/** A metric that could get a rule. */
-export interface Candidate {
+/** A metric, or a part of one, that could get a rule. */
+export interface Candidate extends Pick<Family, "matchers"> {
   readonly names: readonly string[];
   /** The intervals at which all expressions keep their values in hindsight, longest first. */
   readonly intervalsMillis: readonly number[];
@@ -42,21 +44,23 @@ export function chooseIntervals(
 ): { choices: ReadonlyMap<Candidate, Choice>; delays: readonly ExpressionDelay[] } {
   const { latenessMillis } = settings;
   const choices = new Map<Candidate, Choice>();
-  const owners = new Map(candidates.flatMap((each) => each.names.map((name) => [name, each])));
-  const streams = new Map(settings.stored);
-  const choose = (candidate: Candidate, choice: Choice): void => {
-    const { intervalMillis } = choice;
-    choices.set(candidate, choice);
-    for (const metric of candidate.names) {
-      if (intervalMillis === undefined) streams.delete(metric);
-      else streams.set(metric, [{ metric, intervalMillis, latenessMillis }]);
-    }
-  };
+  const owners = new Map<string, Candidate[]>();
+  for (const each of candidates) {
+    choices.set(each, { intervalMillis: each.intervalsMillis[0] });
+    for (const name of each.names) owners.set(name, [...(owners.get(name) ?? []), each]);
+  }
+  const known = [...new Set([...settings.stored.keys(), ...owners.keys()])];
   const streamsOf = (use: Use): readonly Stream[] =>
-    (namesOf(use) ?? ["", ...[...streams.keys()].filter((name) => admitsName(use, name))]).flatMap(
-      (name) => streams.get(name) ?? rawStream,
-    );
-  for (const each of candidates) choose(each, { intervalMillis: each.intervalsMillis[0] });
+    (namesOf(use) ?? ["", ...known.filter((name) => admitsName(use, name))]).flatMap((metric) => {
+      const parts = owners.get(metric)?.filter((each) => isReadBy(each, use)) ?? [];
+      if (parts.length === 0) return settings.stored.get(metric) ?? rawStream;
+      return parts.map((each) => {
+        const { intervalMillis } = choices.get(each) ?? {};
+        return intervalMillis === undefined
+          ? rawStream
+          : { metric, intervalMillis, latenessMillis };
+      });
+    });
   for (;;) {
     const delays: ExpressionDelay[] = [];
     let isSettled = true;
@@ -67,11 +71,11 @@ export function chooseIntervals(
       const own = culprits.filter(({ metric }) => owners.has(metric));
       const longest = own.reduce((most, each) => Math.max(most, each.intervalMillis), 0);
       const objection = `${placeOf(rule)} ${describeDelay(delay)}`;
-      for (const { metric, intervalMillis } of own) {
-        const candidate = owners.get(metric);
-        if (candidate === undefined || intervalMillis < longest) continue;
+      const slowest = own.filter(({ intervalMillis }) => intervalMillis === longest);
+      for (const candidate of slowest.flatMap(({ metric }) => owners.get(metric) ?? [])) {
+        if (choices.get(candidate)?.intervalMillis !== longest) continue;
         const shorter = candidate.intervalsMillis.find((each) => each < longest);
-        choose(candidate, { intervalMillis: shorter, objection });
+        choices.set(candidate, { intervalMillis: shorter, objection });
         isSettled = false;
       }
     }

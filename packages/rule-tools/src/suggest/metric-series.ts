@@ -1,7 +1,11 @@
+import type { LabelMatcher } from "@quorate/rules";
 import { mix, partition, type Partition } from "./partition.ts";
 
-/** Maps the number of each distinct label-value pair to the label's name. */
-export type Pairs = string[];
+/** The label and the value of each distinct label-value pair, by its number. */
+export interface Pairs {
+  readonly labels: string[];
+  readonly values: string[];
+}
 
 /**
  * The series of one metric. Each series is a row with the numbers of its label-value pairs, in label
@@ -55,6 +59,22 @@ export class MetricSeries {
     return column;
   }
 
+  /** Returns the value that a number in a {@link column} stands for; empty for a missing label. */
+  valueAt(pair: number): string {
+    return this.#pairs.values[pair] ?? "";
+  }
+
+  /** Returns a copy with only the series that a matcher accepts. */
+  where(matcher: LabelMatcher): MetricSeries {
+    const copy = new MetricSeries(this.name, this.#pairs);
+    const { cells, ends } = this.#rows;
+    this.column(matcher.label).forEach((pair, row) => {
+      if (matcher.matches(this.valueAt(pair)))
+        copy.add([...cells.subarray(ends[row - 1] ?? 0, ends[row])], undefined);
+    });
+    return copy;
+  }
+
   /** Groups together the series that become identical when the `removed` labels are taken away. */
   groupsWithout(removed: ReadonlySet<string>): Partition {
     const { cells, ends, count } = this.#rows;
@@ -96,7 +116,7 @@ export class MetricSeries {
   }
 
   #labelOf(pair: number): string {
-    return this.#pairs[pair] ?? "";
+    return this.#pairs.labels[pair] ?? "";
   }
 }
 

@@ -9,7 +9,7 @@ import { MetricSeries, type Pairs } from "./metric-series.ts";
 export class SeriesTable {
   readonly #metrics = new Map<string, MetricSeries>();
   readonly #labels = new Map<string, { name: string; values: Map<string, number> }>();
-  readonly #pairs: Pairs = [];
+  readonly #pairs: Pairs = { labels: [], values: [] };
   #count = 0;
 
   /** The number of series in the table. */
@@ -46,7 +46,8 @@ export class SeriesTable {
     }
     const known = label.values.get(value);
     if (known !== undefined) return known;
-    label.values.set(detached(value), this.#pairs.length);
-    return this.#pairs.push(label.name) - 1;
+    const copy = detached(value);
+    label.values.set(copy, this.#pairs.values.push(copy) - 1);
+    return this.#pairs.labels.push(label.name) - 1;
   }
 }

@@ -1,0 +1,51 @@
+/** Finds the labels whose values contain ids, such as `path="/users/4711"`, and what those ids cost. */
+import { hasLabel } from "../expressions/label-set.ts";
+import type { IdLabel } from "./advice.ts";
+import type { Family } from "./families.ts";
+import { isWorthSaving, labelsOf, processLabel } from "./family-rule.ts";
+import { refine } from "./partition.ts";
+import type { Reader } from "./readers.ts";
+
+/** Matches a UUID, a long hexadecimal or decimal number, and a number that is a segment of a path. */
+const id =
+  /\b(?:[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}|[\da-f]{16,}|\d{6,})\b|(?<=\/)\d+(?=[/?]|$)/gi;
+
+/**
+ * Returns the label whose ids cost the most series, if they cost enough.
+ *
+ * @param removed - The labels that the metric's suggested rule removes.
+ */
+export function findIds(
+  family: Family,
+  readers: readonly Reader[],
+  removed: readonly string[],
+  leastSaving: number,
+): IdLabel | undefined {
+  const found = labelsOf(family).flatMap((label): IdLabel | [] => {
+    if (label === "le" || removed.includes(label) || processLabel.test(label)) return [];
+    if (family.members.every((each) => (each.labels().get(label) ?? 0) < leastSaving)) return [];
+    let [series, savedSeries, example] = [0, 0, ""];
+    for (const member of family.members) {
+      const column = member.column(label);
+      const [patterns, numbers] = [new Map<string, number>(), new Map<number, number>()];
+      for (const pair of new Set(column)) {
+        const pattern = member.valueAt(pair).replace(id, ":id");
+        if (patterns.has(pattern)) example ||= member.valueAt(pair);
+        else patterns.set(pattern, pair);
+        numbers.set(pair, patterns.get(pattern) ?? pair);
+      }
+      if (patterns.size === numbers.size) continue;
+      const others = member.groupsWithout(new Set([...removed, label]));
+      const merged = column.map((pair) => numbers.get(pair) ?? pair);
+      const { count } = refine(others, column);
+      series += count;
+      savedSeries += count - refine(others, merged).count;
+    }
+    if (!isWorthSaving(series, savedSeries, leastSaving)) return [];
+    const needing = readers.filter(({ use }) => hasLabel(use.labels, label));
+    const neededBy = [...new Set(needing.map(({ place }) => place))];
+    const pattern = example.replace(id, ":id");
+    return { metric: family.name, label, example, pattern, savedSeries, neededBy };
+  });
+  return found.sort((one, other) => other.savedSeries - one.savedSeries)[0];
+}

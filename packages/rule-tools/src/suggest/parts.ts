@@ -1,0 +1,92 @@
+/**
+ * Splits a metric by the values of one label, so that some of its series do not decide for all others.
+ * The last part excludes the others by name, and so also gets the values that appear later.
+ */
+import { LabelMatcher } from "@quorate/rules";
+import type { Cadence } from "../expressions/replacement.ts";
+import type { Use } from "../expressions/uses.ts";
+import type { SuggestInput } from "./advice.ts";
+import { type Family, valuesOf } from "./families.ts";
+import type { Reader } from "./readers.ts";
+import type { SeriesTable } from "./series-table.ts";
+
+/** Gives each of these jobs a part of its own. */
+export function splitJobs(family: Family, jobs: readonly string[]): readonly Family[] {
+  if (jobs.length === 0) return [family];
+  const parts = jobs.map((job) => partOf(family, new LabelMatcher("job", "=", job)));
+  return [...parts, partOf(family, anyOf("job", "!~", jobs))].filter(({ count }) => count > 0);
+}
+
+/** The jobs that are scraped less often than the fastest one, or whose samples come too late. */
+export function slowJobs(cadences: readonly Cadence[], latenessMillis: number): readonly string[] {
+  const fastest = Math.min(...cadences.map(({ everyMillis = Infinity }) => everyMillis));
+  const slow = cadences.filter(
+    ({ everyMillis = 0, lateMillis }) => everyMillis > fastest || lateMillis > latenessMillis,
+  );
+  return [...new Set(slow.map(({ job }) => job))];
+}
+
+/** Matches the names that only Quorate's programs have. Members also have those of etcd. */
+export const ownMetric: RegExp = /^quorate_/;
+
+/** The jobs that scrape Quorate's own programs. */
+export function ownJobs({ metrics }: SeriesTable): ReadonlySet<string> {
+  const members = [...metrics.values()].filter(({ name }) => ownMetric.test(name));
+  return new Set(valuesOf({ members }, "job").filter((job) => job !== ""));
+}
+
+/**
+ * Splits off the buckets that no selector admits. A selector without a matcher on `le`, as under
+ * `histogram_quantile()`, admits all. `+Inf` always stays.
+ */
+export function splitUnreadBuckets(family: Family, { readers }: SuggestInput): readonly Family[] {
+  const name = `${family.name}_bucket`;
+  const uses = readers.of(name).map(({ use }) => use);
+  if (family.role !== "histogram" || uses.length === 0) return [family];
+  const unread = valuesOf(family, "le").filter(
+    (bound) => /\d/.test(bound) && !uses.some((use) => admits(use, "le", bound)),
+  );
+  if (unread.length === 0) return [family];
+  return [
+    { ...partOf(family, anyOf("le", "=~", unread)), name },
+    partOf(family, anyOf("le", "!~", unread)),
+  ];
+}
+
+/** The selectors that can read a family's series. */
+export function readersOf(family: Family, { readers }: SuggestInput): readonly Reader[] {
+  const all = family.members.flatMap(({ name }) => readers.of(name));
+  if (family.matchers?.some(({ label, operator }) => label === "le" && operator === "=~"))
+    return [];
+  const own = all.filter(({ use }) => isReadBy(family, use));
+  // A job's part of a metric that is read never counts as unread, and so is never dropped.
+  return own.length > 0 ? own : all;
+}
+
+/** Whether a selector can read a part, as far as its job says. */
+export function isReadBy(part: Pick<Family, "matchers">, use: Use): boolean {
+  const job = jobOf(part);
+  return job === undefined || admits(use, "job", job);
+}
+
+/** The one job that a part is restricted to, if any. */
+export function jobOf({ matchers }: Pick<Family, "matchers">): string | undefined {
+  return matchers?.find(({ label, operator }) => label === "job" && operator === "=")?.value;
+}
+
+function admits({ matchers }: Use, label: string, value: string): boolean {
+  return matchers.every((each) => each.label !== label || each.matches(value));
+}
+
+function anyOf(label: string, operator: "=~" | "!~", values: readonly string[]): LabelMatcher {
+  const patterns = values.map((value) => value.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&"));
+  return new LabelMatcher(label, operator, patterns.join("|"));
+}
+
+function partOf(family: Family, matcher: LabelMatcher): Family {
+  const members = family.members
+    .map((each) => each.where(matcher))
+    .filter(({ count }) => count > 0);
+  const count = members.reduce((sum, each) => sum + each.count, 0);
+  return { ...family, members, count, matchers: [...(family.matchers ?? []), matcher] };
+}
