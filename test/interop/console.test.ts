@@ -300,7 +300,7 @@ describe("the console", () => {
     await press("Save");
     await page.getByRole("group", { name: "Value" }).getByText("edited").waitFor();
     await open("locks");
-    await see(ID.slice(0, 8), row("edited"));
+    await see(ID.slice(-8), row("edited"));
     await put(`session/destroy/${ID}`, "");
     await row("edited").waitFor({ state: "detached" });
     await leadership.resign();
