@@ -7,7 +7,7 @@
  * - Usually the rounds are those assigned on arrival, and no request is decompressed.
  * - Each flush waits for a short delay. If an out-of-order request arrives meanwhile, everything up to
  *   it is sorted. The delay then becomes the lateness, until no request has been late for ten minutes.
- * - Samples that come too late for that are sent beside the others, in requests of their own.
+ * - Samples that come too late for that are sent in requests of their own, after any that were sorted.
  * - A backlog of small rounds is merged into one, since each round costs a round trip to the receiver.
  */
 import type { Clock } from "@quorate/platform";
@@ -62,8 +62,8 @@ interface Waiting {
   readonly readMillis: number;
   readonly samples: number;
   readonly sizeBytes: number;
-  /** The flush's requests; undefined once they have moved to the reorder buffer. */
-  requests: readonly QueuedRequest[] | undefined;
+  /** The flush's requests. All but those with old samples may have moved to the reorder buffer. */
+  requests: readonly QueuedRequest[];
 }
 
 /** When this many samples or bytes are waiting, the oldest flushes are sent before their delay is over. */
@@ -136,19 +136,21 @@ export class PassThroughFeed {
     if (!isSlow && first.endMillis > this.#late.endMillis)
       return { untilMillis: endMillis, rounds: joined(rounds, endMillis), isSorted: false };
     const overtaken = this.#waiting.filter((each) => each.endMillis <= this.#late.endMillis);
-    const old: QueuedRequest[] = [];
     for (const each of [...due, ...overtaken]) {
-      if (each.requests === undefined) continue;
-      for (const request of each.requests) {
+      const fresh = each.requests.filter(({ isOld }) => isOld !== true);
+      for (const request of each.requests)
         this.#sortedMillis = Math.max(this.#sortedMillis, request.newestMillis ?? 0);
-        if (request.isOld === true) old.push(request);
-        else this.#buffer.add(request, each.endMillis);
-      }
-      each.requests = undefined;
+      if (fresh.length === 0) continue;
+      for (const request of fresh) this.#buffer.add(request, each.endMillis);
+      each.requests = each.requests.filter(({ isOld }) => isOld === true);
       if (each.samples > 0) await this.#nextTurn();
     }
     const [doubtful = [], others = []] = this.#buffer.release(endMillis);
-    const sorted = [doubtful, [...others, ...joinSmall(old)]].filter(({ length }) => length > 0);
+    // An old sample may still be newer than those of a backlog, which the receiver would reject after it.
+    // So it waits until its own flush is due, and goes last.
+    const sorted = [doubtful, others, joinSmall(due.flatMap(({ requests }) => requests))].filter(
+      ({ length }) => length > 0,
+    );
     const newestMillis = Math.min(endMillis, this.#sortedMillis);
     const flushes = sorted.map((requests) =>
       flushOf(
@@ -257,7 +259,7 @@ function roundsOf(
 ): readonly (readonly QueuedRequest[])[] {
   const rounds: QueuedRequest[][] = [];
   let last: number | undefined;
-  for (const { requests = [], endMillis } of flushes) {
+  for (const { requests, endMillis } of flushes) {
     for (const request of requests) {
       // Requests with the same round number are sent in parallel. A request without a number is sent in
       // parallel only with others of its flush.
