@@ -109,12 +109,14 @@ export class BatchScanner implements SampleConsumer {
     const labelsEnd = this.#scanLabels();
     let notesBegin = end;
     let exemplars = 0;
+    let otherLabels = 0;
     while (reader.offset < end) {
       const at = reader.offset;
       const tag = reader.tag();
       if (tag === 0x12) readSample(reader, this.#view, this);
       else if (tag === 0x22) readHistogram(reader, this.#view, this);
       else {
+        if (tag === 0x0a) this.budget.check("labels in one series", ++otherLabels);
         if (tag === 0x1a) exemplars += 1;
         else if (this.#labels !== undefined) this.needsRewrite = true;
         else if (tag >= noteTags.isChange && at < notesBegin) notesBegin = at;

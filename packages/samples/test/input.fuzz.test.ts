@@ -155,6 +155,19 @@ test("a small request that expands beyond the limits is rejected", () => {
   }
 });
 
+test("a request is not read beyond the first limit that it exceeds", () => {
+  for (const [format, shape] of [
+    ["prometheus-1", "empty labels"],
+    ["prometheus-2", "empty series"],
+    ["prometheus-2", "empty exemplars"],
+  ] as const) {
+    const bytes = shapes[format][shape]?.(2.1e6) ?? assert.fail(shape);
+    // The last field now claims to be longer than the request.
+    bytes[bytes.length - 1] = 0x7f;
+    assert.throws(() => count(format, bytes), { status: 413 }, shape);
+  }
+});
+
 test("a request that was already acknowledged is read again without limits", () => {
   const bytes = shapes["prometheus-1"]["empty samples"]?.(5e6) ?? assert.fail();
   assert.equal(count("prometheus-1", bytes, true), 2_500_000);

@@ -16,7 +16,7 @@
 import { Reader } from "@quorate/api";
 import type { BatchWriter } from "../batch-writer.ts";
 import { InputError } from "../input-error.ts";
-import { SeriesAllowance } from "../input-limits.ts";
+import { Allowance, SeriesAllowance } from "../input-limits.ts";
 import { metricTypes } from "../metadata-writer.ts";
 import type { SeriesKind } from "../sample-sink.ts";
 import { Text } from "../text.ts";
@@ -29,8 +29,10 @@ export function readRemoteWrite2(bytes: Uint8Array, writer: BatchWriter): void {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const symbols: TextSymbol[] = [];
   const maxSymbols = writer.budget.max("symbols");
+  const seriesLeft = new Allowance(writer.budget, "series");
   while (reader.offset < reader.end) {
     const tag = reader.tag();
+    if (tag === 0x2a) seriesLeft.spend();
     if (tag === 0x22) {
       const length = reader.length();
       symbols.push(new TextSymbol(new Text(view, reader.offset, length)));
@@ -133,7 +135,10 @@ class SeriesReader {
       else {
         if (tag === 0x12 || tag === 0x1a) this.#sampleCount += 1;
         if (tag === 0x1a) metadata.hasFamilyName = true;
-        if (tag === 0x22) this.#hasExemplars = true;
+        if (tag === 0x22) {
+          this.#allowance.exemplars.spend();
+          this.#hasExemplars = true;
+        }
         reader.skipUnknown(tag, tag >>> 3 <= 5 && (tag & 7) !== 2);
       }
     }
@@ -210,7 +215,6 @@ class SeriesReader {
   #writeExemplar(): void {
     const reader = this.#reader;
     const labels = this.#exemplarLabels;
-    this.#allowance.exemplars.spend();
     const outerEnd = reader.enter();
     labels.clear();
     let value = 0;
