@@ -178,6 +178,15 @@ test("while all senders are silent, windows wait for twenty latenesses", () => {
   assert.equal(run(1, {}).at(-1), 10);
 });
 
+test("one long pause, as in a failover, does not hide the next silence", () => {
+  const { run } = createTimes();
+  for (const pause of [...Array.from({ length: 20 }, () => 4), 7, 4]) {
+    run(pause - 1, {});
+    run(1, sound);
+  }
+  assert.deepEqual(run(12, {}), [10, 12]);
+});
+
 test("after a silence, windows wait for a retried request that is a little older than the last one", () => {
   const { run, times } = createTimes();
   run(70, sound);

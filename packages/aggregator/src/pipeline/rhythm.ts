@@ -23,11 +23,10 @@ export class Rhythm {
   /** Reports a request, with its newest timestamp. `nowMillis` is monotonic, here and below. */
   note(nowMillis: number, newestMillis: number): void {
     // An outage lengthens the usual pause only a little, and a slower sender does so step by step.
-    const [passedMillis, silenceMillis] = [
+    const pauseMillis = Math.min(
       nowMillis - this.#lastMillis,
-      this.#silenceMillis(nowMillis),
-    ];
-    const pauseMillis = passedMillis > silenceMillis ? 0.6 * silenceMillis : passedMillis;
+      0.6 * this.#silenceMillis(nowMillis),
+    );
     const { sinceMillis, presentMillis } = this.#pauses;
     if (nowMillis - sinceMillis > patientLatenesses * this.#latenessMillis)
       this.#pauses = { sinceMillis: nowMillis, presentMillis: 0, previousMillis: presentMillis };
