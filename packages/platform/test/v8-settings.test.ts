@@ -1,19 +1,25 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { setImmediate as turn } from "node:timers/promises";
-import { getHeapSpaceStatistics } from "node:v8";
-import { startWithSmallHeap } from "../src/node/v8-settings.ts";
+import { ChildProgram } from "../../../test/support/child-program.ts";
 
-function youngBytes(): number {
-  return (
-    getHeapSpaceStatistics().find((space) => space.space_name === "new_space")?.space_size ?? NaN
-  );
+for (const [name, call, maxMebibytes] of [
+  ["tuneV8", "", 32],
+  ["startWithSmallHeap", "startWithSmallHeap(8 * 2 ** 20)();", 16],
+] as const) {
+  test(`${name} bounds the space for new objects, even if all of them survive`, async () => {
+    const program = `
+      import { setImmediate as turn } from "node:timers/promises";
+      import { getHeapSpaceStatistics } from "node:v8";
+      import { tuneV8 } from "@quorate/platform";
+      import { startWithSmallHeap } from "@quorate/platform/internal";
+      tuneV8();
+      ${call}
+      for (const kept = []; kept.length < 2_000; await turn()) kept.push(Array(10_000).fill(0));
+      const space = getHeapSpaceStatistics().find((each) => each.space_name === "new_space");
+      console.log(String(space.space_size / 2 ** 20));`;
+    // V8's limit is that of Node 24.
+    const flags = ["--max-semi-space-size=64", "--input-type=module", "--eval", program];
+    const { stdout, stderr } = await ChildProgram.run(process.execPath, flags);
+    assert.ok(Number.parseFloat(stdout) <= maxMebibytes, `${stdout} MiB ${stderr}`);
+  });
 }
-
-test("startWithSmallHeap bounds the space for new objects, even if all of them survive", async () => {
-  const boundBytes = Math.max(8 * 2 ** 20, youngBytes());
-  startWithSmallHeap(boundBytes)();
-  const kept: unknown[] = [];
-  for (; kept.length < 1_000; await turn()) kept.push(Array<number>(10_000).fill(0));
-  assert.ok(youngBytes() <= 2 * boundBytes, `${youngBytes()} bytes`);
-});

@@ -15,11 +15,16 @@ const isSinceNode26 = Number.parseInt(process.versions.node) >= 26;
 /** A request passes many small functions: V8 may merge twice as much of them into one. */
 const inlining = { flag: "max-inlined-bytecode-size-cumulative", default: 920, tuned: 2_000 };
 
+/**
+ * Under load V8 doubles its space for new objects now and then. With larger steps a busy member soon
+ * collects garbage less often. V8 stops at 32 MiB in Node 20, but only at 128 MiB in Node 24.
+ */
+const growth = { flag: "semi-space-growth-factor", default: 2, tuned: 8 };
+let young = { maxBytes: 32 * 1024 * 1024, maxFactor: growth.tuned };
+
 const settings = [
   inlining,
-  // Under load V8 enlarges its space for new objects up to a limit, by doubling it now and then.
-  // With larger steps a busy member soon collects garbage less often.
-  { flag: "semi-space-growth-factor", default: 2, tuned: 8 },
+  growth,
   // The members of a busy cluster make little garbage each, so V8 lets their heaps hardly grow and
   // collects all of it once or twice a second. With three times what is in use, it is seldom due.
   { flag: "heap-growing-percent", default: 0, tuned: 200 },
@@ -46,6 +51,8 @@ export function tuneV8(headroomBytes?: number): void {
   if (!canUseInternals) return;
   isTuned = true;
   apply("tuned");
+  boundYoungSpace();
+  new PerformanceObserver(boundYoungSpace).observe({ type: "gc" });
   if (headroomBytes === undefined) return;
   setInterval(() => {
     const usedBytes = getHeapSpaceStatistics()
@@ -57,24 +64,32 @@ export function tuneV8(headroomBytes?: number): void {
 }
 
 /**
+ * Sets the next step of the space for new objects, because V8 reads its own limit only when the process
+ * starts. It is called between turns of the event loop, so a long turn can take the space further.
+ */
+function boundYoungSpace(): void {
+  const space = getHeapSpaceStatistics().find(({ space_name: name }) => name === "new_space");
+  const room = Math.floor(young.maxBytes / (space?.space_size || 1));
+  const factor = Math.max(1, Math.min(young.maxFactor, room));
+  if (factor === growth.tuned) return;
+  growth.tuned = factor;
+  setFlagsFromString(`--${growth.flag}=${factor}`);
+}
+
+/**
  * Keeps V8's space for new objects small while a program starts. Most objects survive then, so V8 would
- * enlarge it, up to 128 MiB in Node 24. Call it after {@link tuneV8}, and before most code is loaded.
+ * enlarge it. Call it after {@link tuneV8}, and before most code is loaded.
  * It also takes back the larger limit of inlining, which only lengthens the compilation of a program's long loops.
  *
  * @returns The function to call after the start. It lets the space double until it has `youngBytes`.
- *   That is checked between turns of the event loop, so a long turn can take it further.
  */
 export function startWithSmallHeap(youngBytes: number): () => void {
   if (!canUseInternals) return () => undefined;
-  setFlagsFromString("--semi-space-growth-factor=1");
+  young = { maxBytes: 0, maxFactor: 1 };
+  boundYoungSpace();
   setFlagsFromString(`--${inlining.flag}=${inlining.default}`);
   return () => {
-    // V8 reads its own limit only when the process starts.
-    new PerformanceObserver(() => {
-      const young = getHeapSpaceStatistics().find(({ space_name: name }) => name === "new_space");
-      const factor = (young?.space_size ?? 0) > youngBytes / 2 ? 1 : 2;
-      setFlagsFromString(`--semi-space-growth-factor=${factor}`);
-    }).observe({ type: "gc" });
+    young = { maxBytes: youngBytes, maxFactor: growth.default };
     setTimeout(shrinkIfIdle, idleMillis, process.cpuUsage()).unref();
   };
 }
