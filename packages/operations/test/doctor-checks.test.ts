@@ -209,6 +209,7 @@ const cases: readonly (readonly [name: string, facts: Partial<Facts>, codes: str
   ["etcd 3.4 without a majority", cluster(member("a", "", { metrics: { ...earlier, version: "etcd 3.4.23", hasLeader: false } }), silent("b"), silent("c")), "no-quorum"],
   ["no data, seen by root", { ...standing("joining"), isRoot: true }, "no-data", /"quoratectl recover"/],
   ["no data, on hosts", standing("joining"), "no-data", /sudo quoratectl recover --data-dir \/var\/lib\/quorate/],
+  ["no data, in pods", standing("joining", "q-1.q-members.ns.svc"), "no-data", /the config map q-state/],
   ["two clusters, in pods", standing("other-cluster", "q-1.q-members.ns.svc"), "different-clusters", /kubectl -n ns exec -it deploy\/q-admin -- quoratectl recover/],
   ["a pod down", cluster(silent("a"), member("b"), member("c", "", { clientUrls: ["https://q-2.q-members.ns.svc:2379"] })), "member-down no-fault-tolerance", /^(?!.*systemctl).*kubectl -n ns logs -l app.kubernetes.io\/name=q /],
   ["the last copy of writes", standing("last-copy"), "last-copy"],

@@ -8,6 +8,11 @@ export const recoverCommand = "quoratectl recover";
 /** The address of a member of the chart: the scheme, the pod, the release and the namespace. */
 const podPattern = /(https?):\/\/([a-z\d-]+)\.([a-z\d-]+)-members\.([a-z\d-]+)\.svc\b/;
 
+/** The name of the Helm release, if this is the address of one of its members. */
+export function releaseOf(url: string): string | undefined {
+  return podPattern.exec(url)?.[3];
+}
+
 /** The commands, if any, that do the work of `command` for this cluster and this caller. */
 export function commandsFor(
   { cluster, isRoot, localDisk }: Facts,

@@ -1,7 +1,7 @@
 /** Checks the processes with `--join` that run no member. */
 import type { Facts } from "../facts/gather.ts";
 import { type Finding, step } from "../finding.ts";
-import { recoverCommand } from "../place.ts";
+import { recoverCommand, releaseOf } from "../place.ts";
 
 /** The finding that outweighs all others about members; undefined if the processes that wait are no more than members that are down. */
 export function checkStandbys({ cluster: { standbys = [], members } }: Facts): Finding | undefined {
@@ -29,6 +29,8 @@ export function checkStandbys({ cluster: { standbys = [], members } }: Facts): F
       choose,
     );
   if (standbys.length === 0 || members.length > 0) return undefined;
+  const release = releaseOf(standbys[0]?.url ?? "");
+  const anew = `To begin with an empty store, uninstall ${release}, delete its volumes and the config map ${release}-state, and install it again.`;
   return critical(
     "no-data",
     "No member serves: those that respond have no usable data.",
@@ -40,5 +42,6 @@ export function checkStandbys({ cluster: { standbys = [], members } }: Facts): F
       recoverCommand,
     ),
     step("If none has a backup, restore a copy of your own:", `${recoverCommand} --backup FILE`),
+    ...(release === undefined ? [] : [step(anew)]),
   );
 }
