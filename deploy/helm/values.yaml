@@ -40,6 +40,7 @@ monitoring:
   labels: {}
 
 # If the chart is only rendered, a ValidatingAdmissionPolicy rejects changes that would stop the store.
+# With "always", it also guards a release of Helm, whose rollbacks pass no other check.
 # That takes Kubernetes 1.30, and the right to create objects outside the namespace.
 admissionPolicy: true
 

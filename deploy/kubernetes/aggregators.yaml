@@ -1,4 +1,4 @@
-# The output of deploy/helm (17273b39e8e3); test/README.md says how to renew it.
+# The output of deploy/helm (30818d69468b); test/README.md says how to renew it.
 ---
 # Source: quorate/templates/aggregators.yaml
 apiVersion: policy/v1

@@ -142,6 +142,7 @@ describe("the chart", { skip }, () => {
       ["clients.root.read={a}", /are taken/],
       ["monitoring.alerts=deploy/alerts.yaml", /found no groups/],
       ["security.createSecrets=true", /would replace them each time/],
+      ["member.podAnnotations.scrape=true", /podAnnotations/],
     ] as const) {
       const { code, stderr } = await run(
         "helm",
@@ -153,6 +154,14 @@ describe("the chart", { skip }, () => {
       assert.equal(code, 1, values);
       assert.match(stderr, complaint);
     }
+    const { stderr } = await run(
+      "helm",
+      "template",
+      "no",
+      chart,
+      "--set=security.certManager=true",
+    );
+    assert.match(stderr, /does not read the release's name "no" as text/);
   });
 });
 
@@ -260,6 +269,29 @@ describe("an API server", { skip }, () => {
   test("accepts an upgrade with another size of volume, and says what remains to do", async () => {
     const notes = await output("helm", ...upgrade, "--set=member.storage=16Gi");
     assert.match(notes, /"data" of quorate are still made with 8Gi, not 16Gi/);
+  });
+
+  test("keeps the certificates when it stops making them", async () => {
+    const own = [...upgrade, "--set=security.createSecrets=false"];
+    const { stderr } = await run("helm", ...own);
+    const [, names = ""] =
+      /annotate secret quorate-\{(.+)\} helm/.exec(stderr) ?? assert.fail(stderr);
+    const secrets = names.split(",").map((name) => `quorate-${name}`);
+    await output("kubectl", "annotate", "secret", ...secrets, "helm.sh/resource-policy=keep");
+    const { length } = await stored("secrets");
+    await output("helm", ...own);
+    assert.equal((await stored("secrets")).length, length);
+  });
+
+  test("with the policy, rejects a rollback to a minority of the members", async () => {
+    await output("helm", ...upgrade, "--set=admissionPolicy=always");
+    await output("helm", ...upgrade, "--set=member.replicas=11");
+    await until(60_000, "the policy", async () => {
+      const patch = ["statefulset/quorate", '--patch={"spec":{"replicas":5}}', "--dry-run=server"];
+      return (await run("kubectl", "patch", ...patch)).code === 1 || undefined;
+    });
+    assert.match((await run("helm", "rollback", "quorate")).stderr, /are no majority/);
+    assert.equal(await field("statefulset/quorate", ".spec.replicas"), "11");
   });
 
   test(

@@ -2,6 +2,9 @@
 {{- if not (regexMatch "^[a-z]([a-z0-9-]{0,38}[a-z0-9])?$" .Release.Name) }}
 {{- fail "The release's name becomes that of services: expected at most 40 small letters, digits and hyphens, beginning with a letter" }}
 {{- end }}
+{{- if not (kindIs "string" (printf "name: %s" .Release.Name | fromYaml).name) }}
+{{- fail (printf "YAML does not read the release's name %q as text: expected another name" .Release.Name) }}
+{{- end }}
 {{- if and .Values.router.replicas (not .Values.receiver) }}
 {{- fail "router.replicas: routers only forward to aggregators; set receiver, too" }}
 {{- end }}
@@ -20,7 +23,13 @@
 {{- end }}
 {{- end }}
 {{- end }}
-{{- /* policy.yaml has the same two checks, for a chart that is only rendered. */}}
+{{- if not .Values.security.createSecrets }}
+{{- $annotations := lookup "v1" "Secret" .Release.Namespace (printf "%s-member" .Release.Name) | dig "metadata" "annotations" dict }}
+{{- if and (eq (dig "meta.helm.sh/release-name" "" $annotations) .Release.Name) (not (hasKey $annotations "helm.sh/resource-policy")) }}
+{{- fail (printf "security.createSecrets: Helm would delete the certificates that it has made. To keep them, first run: kubectl -n %s annotate secret %s-{%s} helm.sh/resource-policy=keep" .Release.Namespace .Release.Name (include "quorate.certificates" . | fromYaml | keys | sortAlpha | join ",")) }}
+{{- end }}
+{{- end }}
+{{- /* policy.yaml has the same two checks, for a chart that is only rendered, and for rollbacks. */}}
 {{- with (lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name).spec }}
 {{- $isSecured := contains "--listen-peer-urls=https:" (toJson .template.spec.containers) }}
 {{- if ne $isSecured $.Values.security.enabled }}

@@ -1,5 +1,6 @@
-{{- /* The two checks of checks.yaml that compare with what runs. Without a view of the cluster, the API server makes them. */ -}}
-{{- if and (ne (toString .Values.admissionPolicy) "false") (not (include "quorate.seesCluster" .)) -}}
+{{- /* The two checks of checks.yaml that compare with what runs. Where Helm cannot make them, the API server does. */ -}}
+{{- $choice := toString .Values.admissionPolicy -}}
+{{- if or (eq $choice "always") (and (ne $choice "false") (not (include "quorate.seesCluster" .))) -}}
 {{- $name := printf "%s.%s.quorate" .Release.Name .Release.Namespace -}}
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
