@@ -36,6 +36,8 @@ const waitMillis = 120_000;
 const hourMillis = 3_600_000;
 const thisRelease = fileURLToPath(new URL("../../node_modules/.bin", import.meta.url));
 const pods = [1, 2, 3, 4, 5];
+/** When the counters were 0. They are so far ahead that counting a first value would show. */
+const zeroSeconds = Math.floor(Date.now() / 1_000) - 100_000;
 
 /** Adds up a metric by some tags, or altogether. */
 function ruleFor(metric: string, tags: "route" | "" = "route"): string {
@@ -158,7 +160,7 @@ function loadOf(pod: number, atSeconds: number): number {
 }
 
 function hitsOf(pod: number, atSeconds: number): number {
-  return pod * (atSeconds % 100_000);
+  return pod * (atSeconds - zeroSeconds);
 }
 
 /** What a scrape at that time gives, as Prometheus sends it. */
