@@ -25,14 +25,12 @@ const sizes = [490_000, 2_900_000, 3_990_000, 60_000_000];
 for (const [format, path, type] of formats) {
   test(`${format}: each shape is taken or refused while another sender is served`, async (context) => {
     await using store = await ClusterProcesses.start(1);
-    await using aggregator = new ChildProgram(process.execPath, [
+    const words = [
       ...["--max-old-space-size=512", main, `--endpoints=${store.endpoints.join()}`],
-      ...[
-        "--listen-url=http://127.0.0.1:0",
-        "--remote-write-url=none",
-        `--data-dir=${store.directory}/a`,
-      ],
-    ]);
+      ...["--listen-url=http://127.0.0.1:0", "--remote-write-url=none"],
+      `--data-dir=${store.directory}/a`,
+    ];
+    await using aggregator = new ChildProgram(process.execPath, words, { timeoutMillis: 120_000 });
     const [, url] = /"url":"([^"]+)"/.exec(await aggregator.errorOutput(/"serving".*\n/)) ?? [];
     const post = async (to: string, body: Uint8Array | string, given = {}) => {
       const headers = { ...given, connection: "close" };
