@@ -136,7 +136,7 @@ export class ClosingTimes {
     known.gainedMillis = now;
   }
 
-  /** Reports any message. Routers send one each second, so their silence is an interruption. */
+  /** Reports any message. Routers send two each second, so their silence is an interruption. */
   heardFrom(origin: "router" | "sender"): void {
     const now = this.#clock.monotonicMillis();
     if (origin === "router" && this.#areRoutersSilent(now)) this.#wake(now, this.#routedMillis);

@@ -57,7 +57,8 @@ export interface RouterOptions extends StoreWatchOptions {
   readonly downShardSet?: "retry" | "drop" | undefined;
 }
 
-const heartbeatTicks = 1_000 / tickMillis;
+/** No window closes beyond the last heartbeat, so this adds to the delay of results. */
+const heartbeatTicks = 500 / tickMillis;
 /** A request that waits for a shard set for this long is reported to all others. */
 const slowMillis = 500;
 /** A silent leader is noticed after five seconds, and by default replaced within ten more. */

@@ -34,3 +34,23 @@ test("Router.isConfirmed holds only while every worker confirms its parts", asyn
   }
   assert.deepEqual(seen, [false, false, true, false]);
 });
+
+test("an idle router holds a window back for at most half a second", async () => {
+  const world = new Replicas();
+  const { client } = world;
+  const messages = new PassThrough({ objectMode: true });
+  const times: number[] = [];
+  const write = (): void => {
+    times.push(client.runtime.clock.monotonicMillis());
+    messages.write({ isLeading: true, isReplicated: true });
+  };
+  const router = new Router(
+    { prefix: "p/", fixedPlacement: workerPlacement([{ id: "a", url: "http://a" }]) },
+    { client, logger, matcher: new Matcher(client), connect: async () => ({ messages, write }) },
+  );
+  await world.settle(router.start());
+  await world.wait(3);
+  // Its shard sets close no window beyond its last message, and results are due a second after the lateness.
+  const pauses = times.slice(1).map((millis, at) => millis - (times[at] ?? 0));
+  assert.equal(Math.max(...pauses), 500);
+});
