@@ -11,12 +11,16 @@ const root = fileURLToPath(new URL("../../", import.meta.url));
 export async function buildRelease(commit: string): Promise<string> {
   const directory = `${root}.cache/releases/${commit}`;
   if (!existsSync(directory)) {
-    const cwd = `${directory}.building`;
-    await rm(cwd, { recursive: true, force: true });
-    await run("git", ["clone", "--quiet", "--no-checkout", root, cwd]);
-    await run("git", ["checkout", "--quiet", commit], { cwd });
-    await run("npm", ["run", "build"], { cwd });
-    await rename(cwd, directory);
+    // Test files run side by side, and several may build the same commit.
+    const cwd = `${directory}.building-${process.pid}`;
+    try {
+      await run("git", ["clone", "--quiet", "--no-checkout", root, cwd]);
+      await run("git", ["checkout", "--quiet", commit], { cwd });
+      await run("npm", ["run", "build"], { cwd });
+      if (!existsSync(directory)) await rename(cwd, directory);
+    } finally {
+      await rm(cwd, { recursive: true, force: true });
+    }
   }
   return `${directory}/node_modules/.bin`;
 }
