@@ -96,19 +96,21 @@ test("calls that are given up at any moment leave nothing behind (C30)", async (
   });
 });
 
-test("watchers that do not read cost bounded memory, and delay nobody (B19, W11)", async () => {
+test("watchers that do not read cost bounded memory, and delay nobody (B19, W11)", async (context) => {
   const member = cluster.member(0);
   await fill("warm/", 2_000);
   const before = member.heldMebibytes;
-  const proxy = await TcpProxy.start(member.clientPort);
+  await using proxy = await TcpProxy.start(member.clientPort);
   // Nobody gives the connection up.
   const keepalive = { timeMillis: 600_000 };
   const stuck = Array.from({ length: 4 }, () =>
     connect({ endpoints: [proxy.endpoint], keepalive }),
   );
+  context.after(() => stuck.forEach((each) => each.close()));
   const watchers = stuck.map((each) => each.watch({ prefix: "bulk/" }));
   await Promise.all(watchers.map((watcher) => watcher.whenCreated()));
   const crowd = Array.from({ length: watcherCount }, () => client.watch("beat"));
+  context.after(() => crowd.forEach((watcher) => watcher.close()));
   await Promise.all(crowd.map((watcher) => watcher.whenCreated()));
   const iterators = crowd.map((watcher) => watcher[Symbol.asyncIterator]());
   proxy.hold();
@@ -139,13 +141,10 @@ test("watchers that do not read cost bounded memory, and delay nobody (B19, W11)
     for await (const { kv } of watcher) if (told.push(kv.modRevision) === revisions.length) break;
     assert.deepEqual(told, revisions);
   }
-  for (const watcher of crowd) watcher.close();
-  for (const each of stuck) each.close();
-  await proxy[Symbol.asyncDispose]();
 });
 
 test("a watcher that compaction overtakes is told so, without a gap before it (W9)", async () => {
-  const proxy = await TcpProxy.start(cluster.member(0).clientPort);
+  await using proxy = await TcpProxy.start(cluster.member(0).clientPort);
   await using slow = connect({ endpoints: [proxy.endpoint] });
   const watcher = slow.watch({ prefix: "gone/" });
   await watcher.whenCreated();
@@ -158,5 +157,4 @@ test("a watcher that compaction overtakes is told so, without a gap before it (W
     for await (const { kv } of watcher) told.push(kv.modRevision);
   }, WatchCompactedError);
   assert.deepEqual(told, revisions.slice(0, told.length));
-  await proxy[Symbol.asyncDispose]();
 });
