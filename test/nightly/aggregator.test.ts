@@ -401,7 +401,9 @@ test("two shard sets, while rules and shards change and all restart", async (con
   const begin = (Math.floor(first / windowSeconds) + 2) * windowSeconds;
   const lastSeconds = await sending.stop();
   const windows = await expectRight(traffic, begin, lastSeconds);
-  const whole = (await resultsOf("two_load:all")).get("");
+  const sums = [...((await resultsOf("two_load:all")).get("") ?? [])];
+  // The window of the last scrape closes, too, if this comes later than the lateness.
+  const whole = new Map(sums.filter(([at]) => at <= lastSeconds));
   const expected = new Map<number, number>();
   for (let at = laterSeconds + windowSeconds; at <= lastSeconds; at += windowSeconds)
     expected.set(at, routes.length * pods.reduce((sum, pod) => sum + loadOf(pod, at - 1), 0));
