@@ -54,13 +54,16 @@ async function pathOf({ dataDirectory }: MemberProcess, file: File): Promise<str
   return join(wal, names.sort().at(-1) ?? "");
 }
 
-/** Writes large values until a member has ended, and checks its reason. */
-async function endsWith(member: MemberProcess, reason: RegExp): Promise<void> {
+/** Writes large values until the member has ended, or `path` is no longer that of `file`. */
+async function writeTo(member: MemberProcess, file: File, path: string): Promise<void> {
   await using client = connect({ endpoints: [member.endpoint] });
-  for (let key = 0; member.isRunning; key += 1) {
+  for (let key = 0; member.isRunning && (await pathOf(member, file)) === path; key += 1) {
     const value = "x".repeat(100_000);
     await client.put(`large/${key % 9}`, value, { deadlineMillis: 2_000 }).catch(() => undefined);
   }
+}
+
+async function assertEndedWith(member: MemberProcess, reason: RegExp): Promise<void> {
   const { code, signal } = await member.ended();
   const log = member.log.slice(-5).join("\n");
   assert.match(member.log.find((line) => line.includes("cannot go on safely")) ?? "", reason, log);
@@ -75,14 +78,17 @@ for (const size of [1, 3]) {
     await using load = new Load("errors", cluster.endpoints);
     for (const [at, [call, file, error, when]] of fatalErrors.entries()) {
       const member = cluster.member(at % size);
-      await member.stop();
-      const paths = [await pathOf(member, file)];
-      member.launch({
-        wrapper: straceWrapper({ call, paths, when, what: `error=${error}` }),
-        // A small segment may be full before the call that is to fail, and then none would.
-        flags: file === "log" ? ["--wal-segment-bytes=67108864"] : [],
-      });
-      await endsWith(member, errorTexts[error]);
+      // A segment may be full before the call that is to fail. The next ones are larger.
+      while (member.isRunning) {
+        await member.stop();
+        const path = await pathOf(member, file);
+        member.launch({
+          wrapper: straceWrapper({ call, paths: [path], when, what: `error=${error}` }),
+          flags: file === "log" ? ["--wal-segment-bytes=67108864"] : [],
+        });
+        await writeTo(member, file, path);
+      }
+      await assertEndedWith(member, errorTexts[error]);
       const others = cluster.members.filter((each) => each !== member);
       await assertServes(others, servingMaxMillis);
       await member.start();
