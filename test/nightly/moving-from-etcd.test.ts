@@ -128,6 +128,14 @@ class Model {
     this.#writes.push({ revision, key, value, lease });
   }
 
+  firstValueOf(key: string): string | undefined {
+    return this.#writes.find((write) => write.key === key)?.value;
+  }
+
+  leasesAfter(last: number): readonly bigint[] {
+    return this.#writes.filter(({ revision }) => revision > last).map(({ lease }) => lease);
+  }
+
   hashAt(last: number): string {
     const pairs = new Map<string, readonly [string, number, number, number, bigint]>();
     const writes = this.#writes.toSorted((one, other) => one.revision - other.revision);
@@ -152,7 +160,14 @@ async function compare(place: Place, model: Model, leases: readonly bigint[]): P
     [kv.keyText(), kv.text(), kv.createRevision, kv.modRevision, kv.version, kv.lease].join(),
   );
   assert.equal(hashOf(lines), model.hashAt(revision), `${place.name} at revision ${revision}`);
-  assert.deepEqual(new Set(await client.lease.list()), new Set(leases), place.name);
+  const listed = await client.lease.list();
+  // A backup may hold a new lease before the row that will use it.
+  const unused = model.leasesAfter(revision);
+  assert.deepEqual(
+    new Set(listed.filter((id) => !unused.includes(id))),
+    new Set(leases.filter((id) => !unused.includes(id))),
+    place.name,
+  );
   assert.deepEqual((await client.auth.userList({})).users, ["root", "web"], place.name);
   assert.ok((await client.auth.authStatus({})).enabled, place.name);
   client.close();
@@ -326,6 +341,19 @@ async function runEtcd(places: readonly [Place, ...Place[]], model: Model, file:
   return { registry, registrations, leases };
 }
 
+/** A client gives up its leases when its cluster is replaced, so each registration moves to a new one. */
+async function noteNewLeases(client: Client, model: Model, leases: bigint[]): Promise<void> {
+  const prefix = "/quorate/registry/";
+  const rows = await until(waitMillis, "new leases", async () => {
+    const { kvs } = await client.getAll({ prefix });
+    return kvs.some(({ lease }) => leases.includes(lease)) ? undefined : kvs;
+  });
+  for (const row of rows) {
+    model.note(row.modRevision, row.keyText(), model.firstValueOf(row.keyText()), row.lease);
+    leases.push(row.lease);
+  }
+}
+
 test("a cluster that is restored from etcd loses nothing and lets nobody in", async (context) => {
   const model = new Model();
   const first = [await placeOf("empty"), await placeOf("link"), await placeOf("volume")] as const;
@@ -339,6 +367,7 @@ test("a cluster that is restored from etcd loses nothing and lets nobody in", as
   const members = await Promise.all(
     first.map((one) => start(quorateCommand, one, first, serviceFlags)),
   );
+  await noteNewLeases(clientOf(first), model, leases);
 
   const { leader } = await clientOf(first).maintenance.status({});
   const listed = (await clientOf(first).cluster.memberList({ linearizable: true })).members;
