@@ -71,7 +71,8 @@ test("with a heap of 512 MiB, each refusal takes less than a second and others a
     assert.equal(response.status, 200, await response.text());
     return performance.now() - began;
   };
-  for (let index = 0; index < 72; index += 1) await put(`large/${index}`, "A".repeat(1_400_000));
+  // A response may take half of the heap. In Node 24 that has 192 MiB more, for new objects.
+  for (let index = 0; index < 90; index += 1) await put(`large/${index}`, "A".repeat(1_400_000));
   for (const [send, expected] of refusals(endpoint)) {
     const began = performance.now();
     const refusal = { text: "", millis: 0 };
