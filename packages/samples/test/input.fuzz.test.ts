@@ -160,10 +160,12 @@ test("a request is not read beyond the first limit that it exceeds", () => {
     ["prometheus-1", "empty labels"],
     ["prometheus-2", "empty series"],
     ["prometheus-2", "empty exemplars"],
+    ["otlp", "empty metrics"],
+    ["otlp", "empty points"],
   ] as const) {
-    const bytes = shapes[format][shape]?.(2.1e6) ?? assert.fail(shape);
-    // The last field now claims to be longer than the request.
-    bytes[bytes.length - 1] = 0x7f;
+    const bytes = shapes[format][shape]?.(4.1e6) ?? assert.fail(shape);
+    // The last fields are now invalid.
+    bytes.fill(0xff, bytes.length - 4);
     assert.throws(() => count(format, bytes), { status: 413 }, shape);
   }
 });

@@ -3,6 +3,8 @@ import { Allowance, type InputBudget } from "../input-limits.ts";
 import { Text } from "../text.ts";
 import type { Message } from "./schema.ts";
 
+const itemLimit = "protobuf messages and numbers";
+
 /**
  * Iterates over the protobuf fields of OTLP messages by name. The caller must read or skip each value:
  *
@@ -24,13 +26,17 @@ export class FieldReader {
   /** The protobuf tag of the current field. */
   #tag = 0;
   #isPacked = false;
+  /** The fields skipped since a message was last entered. A first pass skips those that it will count later. */
+  #skipped = 0;
+  readonly #maxItems: number;
 
   constructor(bytes: Uint8Array, budget: InputBudget) {
     this.budget = budget;
     this.wire = new Reader(bytes);
     this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     this.empty = new Text(this.view, 0, 0);
-    this.#items = new Allowance(budget, "protobuf messages and numbers");
+    this.#items = new Allowance(budget, itemLimit);
+    this.#maxItems = budget.max(itemLimit);
     this.#maxTextBytes = budget.max("bytes in one string");
   }
 
@@ -54,12 +60,14 @@ export class FieldReader {
   }
 
   skip(): void {
+    if (++this.#skipped > this.#maxItems) this.budget.check(itemLimit, this.#skipped);
     this.wire.skip(this.#tag);
   }
 
   /** Enters a nested message. @returns The end offset of the outer message, to pass to {@link leave}. */
   enter(): number {
     this.#items.spend();
+    this.#skipped = 0;
     return this.wire.enter();
   }
 
