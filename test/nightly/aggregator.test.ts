@@ -434,8 +434,8 @@ test("a rolling upgrade of two replicas from bcf8506 leaves no gap and no false 
     await lead(one);
     one.programs = thisRelease;
     await faults["is restarted"]?.(one);
-    // Each release takes over from the other one.
-    for (const replica of [other, one, other]) await lead(replica);
+    // The upgraded replica copies the other's state and leads, since only it has a log to follow.
+    await lead(one);
     // This one leaves its journal behind, where the first one left a saved state.
     other.programs = thisRelease;
     await faults["is killed"]?.(other);
