@@ -1,13 +1,10 @@
-/** The way to install that shows most. `test/nightly` has all of them. */
+/** What an installation needs. `test/nightly` installs in every way. */
 import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { testInstallation } from "../support/installation.ts";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
-
-testInstallation({ manager: "pnpm", scope: "local", source: "one file" });
 
 // The linter checks the sources, but a bundle also requires what the packages in it import.
 test("a package declares everything that its bundle requires", () => {
