@@ -124,6 +124,28 @@ testChannels(
   },
 );
 
+test("A stream is no success if its connection breaks before its last messages are read", async () => {
+  const [paused, sent] = [deferred(), deferred()];
+  await using server = await serving();
+  server.onServerStream(services.maintenance.snapshot, async function* () {
+    yield { blob: Uint8Array.of(1) };
+    await paused.promise;
+    yield { blob: Uint8Array.of(2) };
+    sent.resolve();
+  });
+  await using proxy = await TcpProxy.start(server.port);
+  await using client = connectTo([proxy], { runtime: { createChannel: createHttp2Channel } });
+  const chunks = client.maintenance.snapshot()[Symbol.asyncIterator]();
+  await chunks.next();
+  paused.resolve();
+  await sent.promise;
+  // After the first read the stream's status has arrived, after the second the loss is noticed.
+  await client.range("a");
+  proxy.cut();
+  await client.range("a");
+  await assert.rejects(chunks.next(), { code: "unavailable" });
+});
+
 testChannels("An invalid write fails immediately, with a known outcome", async (runtime) => {
   await using server = await serving("lease-not-found");
   await using client = connectTo([server], { runtime });

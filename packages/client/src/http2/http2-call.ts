@@ -64,7 +64,7 @@ export class Http2Call {
       if (this.#stream === undefined) return;
       // A connection that fails passes its own code on to its streams.
       const isRefused = stream.rstCode === constants.NGHTTP2_REFUSED_STREAM && !session?.destroyed;
-      this.#end(this.#outcome(isRefused));
+      this.#end(this.#outcome(isRefused, stream.readableEnded));
     };
     stream.on("response", (headers) => {
       this.#httpStatus = headers[":status"] ?? 0;
@@ -140,9 +140,10 @@ export class Http2Call {
     return this.#stream === undefined;
   }
 
-  #outcome(isRefused: boolean): CallError | undefined {
+  /** @param isRead - False if the connection has ended first: Node then drops unread messages. */
+  #outcome(isRefused: boolean, isRead: boolean): CallError | undefined {
     const { "grpc-status": status, "grpc-message": message = "" } = this.#trailers ?? {};
-    if (status === "0" && this.#heldBytes === 0) return undefined;
+    if (status === "0" && isRead && this.#heldBytes === 0) return undefined;
     if (status !== undefined && status !== "0")
       return new CallError(Number(status) || statusCode.unknown, unescape(String(message)));
     if (this.#httpStatus !== 200)
