@@ -2,6 +2,7 @@
 // file, so that one that is too old gets a sentence in place of a syntax error.
 import { spawn } from "child_process";
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "fs";
+import os from "os";
 import { createInterface } from "readline";
 import { fileURLToPath } from "url";
 
@@ -53,7 +54,9 @@ const commands = {
     await run("bash", [".scripts/install-interop.sh"]);
     await test(given, (path) => path.includes("/interop/"));
   },
-  "test:nightly": (given) => test(given, (path) => path.includes("/nightly/")),
+  // These measure time, so each file gets two cores.
+  "test:nightly": (given) =>
+    test(given, (path) => path.includes("/nightly/"), Math.ceil(os.availableParallelism() / 2)),
   "test:release": (given) => test(given, (path) => path.includes("/release/")),
   "test:kubelet": (given) => program("test/kubelet/main.ts", given),
   demo: (given) =>
@@ -125,8 +128,9 @@ command(given).catch((error) => {
  *
  * @param {string[]} given - Parts of paths, and options of `node --test`.
  * @param {(path: string) => boolean} isChosen
+ * @param {number} [filesAtOnce] - Several, because some wait while others compute.
  */
-async function test(given, isChosen) {
+async function test(given, isChosen, filesAtOnce = 4) {
   const parts = given.filter((argument) => !argument.startsWith("-"));
   const options = given.filter((argument) => argument.startsWith("-"));
   const paths = ["packages", "test", "examples"]
@@ -144,8 +148,7 @@ async function test(given, isChosen) {
     "--enable-source-maps",
     "--test",
     "--test-reporter=spec",
-    // Some wait while others compute.
-    "--test-concurrency=3",
+    `--test-concurrency=${filesAtOnce}`,
     // Only what hangs takes as long.
     "--test-timeout=900000",
   ];
