@@ -28,7 +28,7 @@ import type { HardState, LogIndex, MemberId, Term } from "./entry.ts";
 import { RaftDivergedError, RaftForgottenError } from "./errors.ts";
 import { initialLog, type RaftInitialState } from "./initial-state.ts";
 import { Leadership } from "./leadership.ts";
-import type { RaftLog } from "./log.ts";
+import type { LogPosition, RaftLog } from "./log.ts";
 import type {
   AppendMessage,
   HeartbeatMessage,
@@ -709,12 +709,18 @@ export class RaftNode {
 
   #handleAppend(message: AppendMessage): void {
     const { from, previousIndex, previousTerm, entries } = message;
+    const previous = { index: previousIndex, term: previousTerm };
     if (previousIndex < this.#log.compactedIndex) {
-      // Late or repeated. Everything committed here matches the leader's log by definition.
-      this.#acceptAppend(from, this.#log.commitIndex);
+      // Late or repeated, unless the leader has a later term where this log is committed.
+      const { commitIndex } = this.#log;
+      const commitTerm = this.#log.termAt(commitIndex) ?? this.#term;
+      const isLater = ({ index, term }: LogPosition) => index <= commitIndex && term > commitTerm;
+      if (isLater(previous) || entries.some(isLater)) {
+        throw new RaftDivergedError("the leader's log lacks a committed entry");
+      }
+      this.#acceptAppend(from, commitIndex);
       return;
     }
-    const previous = { index: previousIndex, term: previousTerm };
     const outcome = this.#log.appendFromLeader(previous, entries);
     if (outcome.kind === "appended") {
       this.#log.commitTo(Math.min(message.commit, outcome.lastIndex));

@@ -8,6 +8,7 @@ import {
   resolveRaftOptions,
   toLogIndex,
   toMemberId,
+  toTerm,
   type MemberId,
   type RaftOptions,
   type RaftStatus,
@@ -258,6 +259,25 @@ test("a late append of compacted entries is answered with the commit index", () 
   for (const message of late) cluster.step(message);
   cluster.process(2);
   assert.match(cluster.takeTrace(), /2->1 term 1 append accepted through 3/);
+});
+
+test("a follower does not accept an append of a later term among its compacted entries", () => {
+  const cluster = clusterOf(3);
+  cluster.elect(1);
+  for (const text of ["a", "b"]) cluster.propose(1, text);
+  cluster.stabilize();
+  const node = cluster.node(2);
+  node.compact(toLogIndex(3));
+  const [first, later] = [toTerm(1), toTerm(5)];
+  const entry = { kind: "normal", index: toLogIndex(2), term: later, data: bytesOf("") } as const;
+  for (const rest of [
+    { previousTerm: later, entries: [] },
+    { previousTerm: first, entries: [entry] },
+  ]) {
+    const head = { kind: "append", from: toMemberId(3n), to: toMemberId(2n), term: later } as const;
+    const append = { ...head, previousIndex: toLogIndex(1), commit: toLogIndex(1), ...rest };
+    assert.throws(() => node.step(append), /lacks a committed entry/);
+  }
 });
 
 test("a pre-vote of an earlier term is rejected, so that the candidate learns the current term", () => {
