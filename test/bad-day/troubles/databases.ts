@@ -40,7 +40,7 @@ export const lostPrimary: Trouble = (_random, { all, clients }) => ({
     const others = clients.filter((host) => host !== lost);
     using _host = day.impair([lost], "cut off");
     using _cut = day.network.shape(between([lost], all), { loss: 1 });
-    await wait(retrySeconds);
+    await wait(2 * retrySeconds);
     await Promise.all(apis.map((api) => findRole(day, api, "primary", others)));
     // An old primary that has missed its demotion must show beside the new one.
     await wait(5);

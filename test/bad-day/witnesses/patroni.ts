@@ -117,7 +117,8 @@ function writeSettings({ credentials, endpoints }: Day, api: Api, host: string):
       dcs: {
         loop_wait: loopSeconds,
         retry_timeout: retrySeconds,
-        ttl: loopSeconds + 2 * retrySeconds,
+        // A primary that is cut off just after a renewal waits for up to three calls before it stops.
+        ttl: loopSeconds + 3 * retrySeconds,
         synchronous_mode: true,
         synchronous_mode_strict: true,
         postgresql: { use_pg_rewind: true },
