@@ -34,9 +34,7 @@ export class SeriesSelector {
 
   /** Whether series of a name can match. */
   admitsName(name: string): boolean {
-    return this.alternatives.some((matchers) =>
-      matchers.every((each) => each.label !== nameLabel || each.matches(name)),
-    );
+    return this.alternatives.some((matchers) => admits(matchers, name));
   }
 
   /** The names of all metrics that can match; undefined if they cannot be listed. */
@@ -46,10 +44,14 @@ export class SeriesSelector {
       const listed = matchers.find((each) => each.label === nameLabel && each.literals());
       if (listed === undefined) return undefined;
       for (const name of listed.literals()?.values ?? [])
-        if (this.admitsName(name)) names.add(name);
+        if (admits(matchers, name)) names.add(name);
     }
     return [...names];
   }
+}
+
+function admits(matchers: readonly LabelMatcher[], name: string): boolean {
+  return matchers.every((each) => each.label !== nameLabel || each.matches(name));
 }
 
 /** Compiling a regular expression takes more than linear time. */
