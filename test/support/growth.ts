@@ -35,8 +35,8 @@ export function growsLinearly<Input>(title: string, growth: Growth<Input>): void
       // The first reading also pays for compiling the parser and growing the heap.
       await costOf(make(size), shape, growth);
       if (process.env["QUORATE_FUZZ_SECONDS"] === undefined) continue;
-      const large = await costOf(make(size), shape, growth);
-      const small = await costOf(make(size / step), shape, growth);
+      const large = await leastCostOf(make(size), shape, growth);
+      const small = await leastCostOf(make(size / step), shape, growth);
       for (const unit of ["millis", "bytes"] as const)
         assert.ok(
           large[unit] <= growthMax * Math.max(small[unit], floor[unit]),
@@ -44,6 +44,17 @@ export function growsLinearly<Input>(title: string, growth: Growth<Input>): void
         );
     }
   });
+}
+
+/** The least of three readings, because any one may also pay for a collection of all garbage. */
+async function leastCostOf<Input>(input: Input, shape: string, growth: Growth<Input>) {
+  const least = { millis: Infinity, bytes: Infinity };
+  for (let reading = 0; reading < 3; reading += 1) {
+    const { millis, bytes } = await costOf(input, shape, growth);
+    least.millis = Math.min(least.millis, millis);
+    least.bytes = Math.min(least.bytes, bytes);
+  }
+  return least;
 }
 
 /** Processor time, and bytes allocated whether or not they were collected again. */
