@@ -58,7 +58,8 @@ export function sidesOf(reports: readonly Report[]): readonly Side[] {
 
 /**
  * Old disk images, and a second restore with the same flags, bring back a cluster id with another list of members.
- * So each majority whose members know each other is a side, with all whom it knows. The rest are one more.
+ * So each majority whose members know each other is a side, with all whom it knows. The rest are one more, or several
+ * if nobody links them, as when their logs have diverged.
  */
 function splitByMajority(members: readonly Holder[]): readonly (readonly Holder[])[] {
   const knows = ({ data: one, name }: Holder, { data: other, name: second }: Holder): boolean => {
@@ -78,10 +79,16 @@ function splitByMajority(members: readonly Holder[]): readonly (readonly Holder[
   const majorityOf = (member: Holder): readonly Holder[] | undefined =>
     majorities.find((circle) => circle.includes(member)) ??
     majorities.find((circle) => circle.some((each) => knows(each, member)));
-  const sides = [...majorities, undefined].map((circle) =>
-    members.filter((each) => majorityOf(each) === circle),
-  );
-  return sides.filter((side) => side.length > 0);
+  let rest: readonly (readonly Holder[])[] = [];
+  for (const member of members.filter((each) => majorityOf(each) === undefined)) {
+    const linked = rest.filter((side) =>
+      side.some((each) => knows(each, member) || knows(member, each)),
+    );
+    const joined = members.filter((each) => each === member || linked.flat().includes(each));
+    rest = [...rest.filter((side) => !linked.includes(side)), joined];
+  }
+  const sides = majorities.map((circle) => members.filter((each) => majorityOf(each) === circle));
+  return [...sides, ...rest];
 }
 
 function countVoters(members: readonly Holder[]): number {
