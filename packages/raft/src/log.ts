@@ -231,6 +231,16 @@ export class RaftLog {
   }
 
   /**
+   * Checks a position of the leader's log, also one that is compacted here: terms never fall along a log.
+   *
+   * @throws RaftDivergedError when a committed entry at or after it has an earlier term.
+   */
+  checkTerm({ index, term }: LogPosition): void {
+    if (index <= this.#commitIndex && term > (this.termAt(this.#commitIndex) ?? term))
+      throw new RaftDivergedError("the leader's log lacks a committed entry");
+  }
+
+  /**
    * The newest position at or below `index` whose term is at most `term`: the last place where two
    * logs can agree when one of them has `term` at `index`. O(entries skipped).
    */

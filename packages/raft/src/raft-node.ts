@@ -28,7 +28,7 @@ import type { HardState, LogIndex, MemberId, Term } from "./entry.ts";
 import { RaftDivergedError, RaftForgottenError } from "./errors.ts";
 import { initialLog, type RaftInitialState } from "./initial-state.ts";
 import { Leadership } from "./leadership.ts";
-import type { LogPosition, RaftLog } from "./log.ts";
+import type { RaftLog } from "./log.ts";
 import type {
   AppendMessage,
   HeartbeatMessage,
@@ -711,14 +711,9 @@ export class RaftNode {
     const { from, previousIndex, previousTerm, entries } = message;
     const previous = { index: previousIndex, term: previousTerm };
     if (previousIndex < this.#log.compactedIndex) {
-      // Late or repeated, unless the leader has a later term where this log is committed.
-      const { commitIndex } = this.#log;
-      const commitTerm = this.#log.termAt(commitIndex) ?? this.#term;
-      const isLater = ({ index, term }: LogPosition) => index <= commitIndex && term > commitTerm;
-      if (isLater(previous) || entries.some(isLater)) {
-        throw new RaftDivergedError("the leader's log lacks a committed entry");
-      }
-      this.#acceptAppend(from, commitIndex);
+      // Late or repeated, unless the leader has lost what is committed here.
+      for (const position of [previous, ...entries]) this.#log.checkTerm(position);
+      this.#acceptAppend(from, this.#log.commitIndex);
       return;
     }
     const outcome = this.#log.appendFromLeader(previous, entries);
