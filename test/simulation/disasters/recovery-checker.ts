@@ -52,9 +52,12 @@ export async function checkRecovery(
   );
   coverage.checked("X4");
   if (result === undefined) return;
-  const reported = new Set([...holders.values()].map(({ clusterId }) => clusterId));
-  const above = writes.filter(({ clusterId, revision }) => {
-    const mayBeAhead = past.isBumped && revision > 1e12 && !reported.has(clusterId);
+  const above = writes.filter(({ key, clusterId, revision }) => {
+    // A second restore with the same flags has the same id, and may have replaced that history.
+    const isReported = [...holders.values()].some(
+      (held) => held.clusterId === clusterId && (!past.isRolledBack || held.keys.has(key)),
+    );
+    const mayBeAhead = past.isBumped && revision > 1e12 && !isReported;
     return revision >= result.revision && !mayBeAhead;
   });
   check(
