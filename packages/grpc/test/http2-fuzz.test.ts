@@ -13,6 +13,8 @@ async function rounds(
   count: number,
   round: (random: Random, server: TestServer) => Promise<void>,
 ): Promise<void> {
+  // Some clients never acknowledge the server's settings, and a busy machine must not end their rounds.
+  const options = { answerTimeoutMillis: 60_000 };
   await TestServer.run(async (server) => {
     const crowd = 16;
     for (let begin = 1; begin <= count; begin += crowd) {
@@ -27,7 +29,7 @@ async function rounds(
       await server.untilDeserted(`with seeds from ${begin} on`);
       await server.canary();
     }
-  });
+  }, options);
 }
 
 async function deliver(client: RawClient, chunks: readonly Buffer[]): Promise<void> {
