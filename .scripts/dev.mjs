@@ -130,7 +130,7 @@ command(given).catch((error) => {
  * @param {(path: string) => boolean} isChosen
  * @param {number} [filesAtOnce] - Several, because some wait while others compute.
  */
-async function test(given, isChosen, filesAtOnce = 4) {
+async function test(given, isChosen, filesAtOnce = 3) {
   const parts = given.filter((argument) => !argument.startsWith("-"));
   const options = given.filter((argument) => argument.startsWith("-"));
   const paths = ["packages", "test", "examples"]
