@@ -135,7 +135,7 @@ test("A stream is no success if its connection breaks before its last messages a
   });
   await using proxy = await TcpProxy.start(server.port);
   await using client = connectTo([proxy], { runtime: { createChannel: createHttp2Channel } });
-  const chunks = client.maintenance.snapshot()[Symbol.asyncIterator]();
+  const chunks = client.maintenance.snapshot({})[Symbol.asyncIterator]();
   await chunks.next();
   paused.resolve();
   await sent.promise;
