@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { after, afterEach, before, describe, test } from "node:test";
 import type { Locator, Page } from "playwright-core";
 import { connect, prefixEnd, toBytes } from "@quorate/client";
-import { checkView, launchBrowser } from "../support/browser.ts";
+import { checkView, launchBrowser, replaceText } from "../support/browser.ts";
 import { issue, save } from "../support/certificates.ts";
 import { ChildProgram } from "../support/child-program.ts";
 import { ClusterProcesses } from "../support/cluster-processes.ts";
@@ -188,7 +188,7 @@ describe("the page Savings", () => {
   test("the editor of rules completes keys, outputs, metrics and labels", async () => {
     await open("rules");
     const editor = page.getByLabel("Rules in YAML");
-    await editor.fill("rules:");
+    await replaceText(editor, "rules:");
     for (const [typed, offered] of [
       ["\n- mat", "match"],
       ["queue_l", "queue_length"],

@@ -6,7 +6,7 @@ import type { Browser, Locator, Page } from "playwright-core";
 import { type Client, connect, prefixEnd, toBytes } from "@quorate/client";
 import { Election, Mutex, openSession } from "@quorate/recipes";
 import { type AgentProgram, startAgent } from "../support/agent-program.ts";
-import { checkView, launchBrowser } from "../support/browser.ts";
+import { checkView, launchBrowser, replaceText } from "../support/browser.ts";
 import { ClusterProcesses } from "../support/cluster-processes.ts";
 import { until } from "../support/deadline.ts";
 
@@ -319,9 +319,9 @@ describe("the console", () => {
     const rule = (key: string): string =>
       `rules:\n  - name: ${markup}\n    match: hits_total\n    ${key}: [pod]\n    dropInputs: true\n`;
     await open("rules");
-    await editor.fill(rule("withot"));
+    await replaceText(editor, rule("withot"));
     await see(/Line 4: .*withot/);
-    await editor.fill(rule("without"));
+    await replaceText(editor, rule("without"));
     await see("no problems");
     await page.getByLabel("Series, one a line").fill('hits_total{pod="a"}\nhits_total{pod="b"}');
     await press("Explain");
@@ -339,7 +339,7 @@ describe("the console", () => {
       [2, rule("without")],
       [3, rule("by")],
     ] as const) {
-      await editor.fill(text);
+      await replaceText(editor, text);
       await press("Review and apply");
       await see(markup, page.getByLabel("Changes"));
       await page.getByLabel("Reason").fill(`why ${markup}`);
@@ -347,7 +347,7 @@ describe("the console", () => {
       await see(`is at version ${version}`);
       await see(new RegExp(`^Version ${version}$`));
     }
-    await editor.fill(rule("by").replace("pod", "job"));
+    await replaceText(editor, rule("by").replace("pod", "job"));
     await follow("History");
     await see("What version 3 has changed");
     await see(`why ${markup}`, row("Version 2"));

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import axe from "axe-core";
-import { type Browser, chromium, type Page } from "playwright-core";
+import { type Browser, chromium, type Locator, type Page } from "playwright-core";
 
 /** Starts the Chromium that is on the path. */
 export function launchBrowser(): Promise<Browser> {
@@ -38,4 +38,13 @@ export async function checkView(page: Page): Promise<void> {
       page.url(),
     );
   }
+}
+
+/**
+ * Replaces the text of the rule editor, as a user does. `fill` selects the text by script, and the editor can
+ * drop such a selection when it gets the focus, so that the new text is appended.
+ */
+export async function replaceText(editor: Locator, text: string): Promise<void> {
+  await editor.press("ControlOrMeta+A");
+  await editor.page().keyboard.insertText(text);
 }
