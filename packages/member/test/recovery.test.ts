@@ -9,6 +9,7 @@ const hour = 3_600_000;
 function holder(name: string, data: Partial<DataReport> = {}, reason?: Standby["reason"]): Report {
   return {
     ...{ name, standby: reason && { reason, message: "" }, backup: undefined, failure: "" },
+    isOrdered: false,
     data: {
       ...{ clusterId: "a", generation: 0, isUnstarted: false, voters: 3, isVoter: true },
       ...{ hasLeader: false, isQuarantined: false, lastTerm: 2, lastIndex: 50, appliedIndex: 50 },
@@ -26,7 +27,14 @@ function empty(name: string, backup?: Partial<Report["backup"]>): Report {
     appliedIndex: 9,
   };
   const standby = { reason: "joining", message: "" } as const;
-  return { name, standby, data: undefined, backup: backup && { ...saved, ...backup }, failure: "" };
+  return {
+    name,
+    standby,
+    isOrdered: false,
+    data: undefined,
+    backup: backup && { ...saved, ...backup },
+    failure: "",
+  };
 }
 
 const led = { hasLeader: true };
@@ -52,6 +60,7 @@ const plans: readonly (readonly [string, readonly Report[], RegExp, Wish?])[] = 
   ["the same restore on each host", ["x", "y"].map((name) => holder(name, { ...led, memberId: "x", voters: 1 })), /^prevail Keep the cluster of "x".*--from y/],
   ["no majority in copies of one member", ["x", "y"].map((name) => holder(name, { memberId: "x" })), /^continue/],
   ["that a restore brings back deleted users", [empty("x", {})], /deleted since then work again/],
+  ["no second recovery beside one whose member still runs", [{ ...holder("x", led), isOrdered: true }], /^stuck "x" is recovering/],
   ["no second recovery beside one", [holder("x", {}, "recovering"), empty("y", {})], /^stuck "x" is recovering/],
 ];
 for (const [name, reports, expected, wish = { source: "best" } as const] of plans) {

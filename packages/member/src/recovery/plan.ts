@@ -81,10 +81,14 @@ export function planRecovery(survey: Survey, wish: Wish): Plan {
   };
 }
 
+function isRecovering({ isOrdered, standby }: Report): boolean {
+  return isOrdered || standby?.reason === "recovering";
+}
+
 function progressOf(reports: readonly Report[], sides: readonly Side[]): Progress {
   const serving = sides.find(({ hasLeader }) => hasLeader);
   return {
-    isBusy: reports.some(({ standby }) => standby?.reason === "recovering"),
+    isBusy: reports.some(isRecovering),
     failures: reports.flatMap(({ name, failure }) =>
       failure === "" ? [] : { name, cause: failure },
     ),
@@ -106,7 +110,7 @@ function compareSides(one: Side, other: Side): number {
 
 function choose(survey: Survey, sides: readonly Side[], wish: Wish): Choice {
   const { reports } = survey;
-  const busy = reports.find(({ standby }) => standby?.reason === "recovering");
+  const busy = reports.find(isRecovering);
   if (busy !== undefined) return without("stuck", `${quoted(busy)} is recovering; wait for it.`);
   if (wish.source === "upload" || wish.source === "empty") {
     const isEmpty = wish.source === "empty";

@@ -100,9 +100,11 @@ export class Recovery {
   /** The state of this process. */
   get report(): Report {
     const data = this.#member ? describeData(this.#member, this.#generation) : this.#data;
+    const isOrdered = this.isOrdered && this.#order?.kind !== "prevail";
     return {
       name: this.#options.name,
-      standby: this.isOrdered && this.#order?.kind !== "prevail" ? recovering : this.standby,
+      standby: this.standby && (isOrdered ? recovering : this.standby),
+      isOrdered,
       data: data && { ...data, ...this.#generation },
       backup: this.#backup,
       failure: this.#failure,
@@ -345,7 +347,7 @@ function reportOfOldRelease(url: string, response: JoinResponse): Report {
     revision: 0,
     appliedIndex: 0,
   };
-  return { name: url, standby: undefined, data, backup: undefined, failure: "" };
+  return { name: url, standby: undefined, isOrdered: false, data, backup: undefined, failure: "" };
 }
 
 /** Describes the data of a member, which need not be running. */

@@ -57,6 +57,8 @@ export interface Report {
   readonly name: string;
   /** The reason why it serves no clients; undefined while its member runs. */
   readonly standby: Standby | undefined;
+  /** Whether it must make a new cluster. Its member may still run, and others must reckon with that. */
+  readonly isOrdered: boolean;
   /** The data of its member; undefined if there are none that can be read. */
   readonly data: DataReport | undefined;
   readonly backup: BackupReport | undefined;

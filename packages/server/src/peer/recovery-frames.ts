@@ -14,7 +14,7 @@ export function toOrder(value: unknown): Order | undefined {
 /** Reads a report; undefined if there is none. */
 export function toReport(value: unknown): Report | undefined {
   if (value === undefined) return undefined;
-  const { fields, text } = readerOf(value);
+  const { fields, text, flag } = readerOf(value);
   const standby = readerOf(fields["standby"]);
   const reason = standbyReasons.find((each) => each === standby.text("reason"));
   const [data, backup] = [readerOf(fields["data"]), readerOf(fields["backup"])];
@@ -27,6 +27,7 @@ export function toReport(value: unknown): Report | undefined {
     name: text("name"),
     failure: text("failure"),
     standby: reason && { reason, message: standby.text("message") },
+    isOrdered: flag("isOrdered"),
     backup:
       fields["backup"] === undefined
         ? undefined
