@@ -69,6 +69,10 @@ const founded: Generation = { generation: 0, isUnstarted: false };
 const opening: Standby = { reason: "recovering", message: "it is opening its data" };
 const starting: Standby = { reason: "joining", message: "it is starting" };
 const recovering: Standby = { reason: "recovering", message: "it is making a new cluster" };
+const removedEarly: Standby = {
+  reason: "unusable-data",
+  message: "its member was removed from the cluster before it had received any data",
+};
 
 /** The state of one process, and what it knows of the others. */
 export class Recovery {
@@ -85,6 +89,8 @@ export class Recovery {
   #backup: BackupReport | undefined;
   #order: Order | undefined;
   #orderedGeneration = 0;
+  /** The id of this process' member, once a peer has said that it was removed. */
+  #removedId: bigint | undefined;
   #failure = "";
 
   constructor(options: RecoveryOptions, dependencies: RecoveryDependencies) {
@@ -171,7 +177,11 @@ export class Recovery {
     );
     const isWhole = this.#urls().every((url) => peers.includes(url));
     if (isWhole && member.leader !== undefined) return undefined;
-    return this.#findObjection(await this.#survey(surveyIntervalMillis / 4), false);
+    const survey = await this.#survey(surveyIntervalMillis / 4);
+    // A member that knows no peers dials nobody, so no handshake tells it of its removal.
+    if (this.#removedId === member.memberId && member.state.members.members.length === 0)
+      return removedEarly;
+    return this.#findObjection(survey, false);
   }
 
   /** Notes the data of a member that is about to be closed. */
@@ -314,8 +324,11 @@ export class Recovery {
 
   async #ask(url: string, order: Order | undefined): Promise<Report> {
     const { name, peerUrls } = this.#options;
-    const request = { id: 1n, name, peerUrls, clusterId: undefined, isLearner: false, order };
+    const { memberId: id = 1n, clusterId } = this.#member ?? {};
+    const request = { id, name, peerUrls, clusterId: undefined, isLearner: false, order };
     const response = await this.#dependencies.ask(url, request);
+    const isOwn = response.kind === "member" && response.clusterId === clusterId;
+    if (isOwn && response.standing === "removed") this.#removedId = id;
     return response.report ?? reportOfOldRelease(url, response);
   }
 
