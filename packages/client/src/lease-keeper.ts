@@ -66,6 +66,8 @@ export class LeaseKeeper {
   #current: RenewalStream | undefined;
   /** Whether the last stream failed, so that the next one is opened after a pause. */
   #hasFailed = false;
+  /** A token that one member has refused, for the next stream. */
+  #oldToken: string | undefined;
   /** Ends the waits of `#reopen`; undefined while that does not run. */
   #reopening: AbortController | undefined;
 
@@ -118,7 +120,9 @@ export class LeaseKeeper {
       if (signal.aborted) continue;
       try {
         const waitMillis = Math.min(transport.options.connectMillis, this.#shareOfRest(1 / 4));
-        const open = await transport.prepareStream(path, { signal, waitMillis });
+        const oldToken = this.#oldToken;
+        const open = await transport.prepareStream(path, { signal, waitMillis, oldToken });
+        this.#oldToken = undefined;
         if (this.#current === undefined && this.#entries.size > 0) this.#open(open);
       } catch (error) {
         this.#hasFailed = !signal.aborted;
@@ -174,8 +178,14 @@ export class LeaseKeeper {
       safety: "read",
       endpoint: endpoint.name,
     });
-    if (errorClass.retry === "refresh-token") this.#transport.refuseToken(token);
-    else this.#transport.endpoints.fail(endpoint);
+    const isRefused = errorClass.retry === "refresh-token";
+    // A member that has restarted refuses a new stream, but the others still know the token. One of them is
+    // asked during the login, which takes more round trips than a renewal.
+    const isLatest = token !== undefined && token === this.#transport.token;
+    const isForgotten = isRefused && isLatest && stream.heardMillis === -Infinity;
+    if (isForgotten) this.#oldToken = token;
+    if (isRefused) this.#transport.refuseToken(token);
+    if (isForgotten || !isRefused) this.#transport.endpoints.fail(endpoint);
     this.#transport.runtime.logger?.info("Lease stream interrupted", {
       endpoint: endpoint.name,
       error: errorClass.error.message,

@@ -237,7 +237,7 @@ export class Transport {
    * Chooses an endpoint for a stream and connects to it, in a single attempt.
    *
    * @param options - `waitMillis` is how long connecting may take; `connectMillis` by default. `isBlind`
-   *   says that the responses do not name their cluster.
+   *   says that the responses do not name their cluster. `oldToken` is used without waiting for a new one.
    * @throws {@link TransportError} if the endpoint cannot be reached. Back off, then try again.
    */
   async prepareStream(
@@ -245,6 +245,7 @@ export class Transport {
     options: Pick<TransportCallOptions, "signal" | "endpoint"> & {
       waitMillis?: number;
       isBlind?: boolean;
+      oldToken?: string | undefined;
     } = {},
   ): Promise<OpenStream> {
     this.#assertOpen();
@@ -258,7 +259,8 @@ export class Transport {
       if (signal?.aborted !== true) this.endpoints.fail(picked);
       throw notConnected(path, "read", picked);
     }
-    const token = await this.#tokens?.current();
+    const login = this.#tokens?.current();
+    const token = options.oldToken ?? (await login);
     if (
       options.endpoint === undefined &&
       this.clusterChoice.mustCheck(endpoint, options.isBlind === true)

@@ -4,11 +4,18 @@ import { test } from "node:test";
 
 import { services } from "@quorate/api";
 import { connect, Mirror, type ClientOptions } from "@quorate/client";
-import { CallError, type BidiCall, type BidiListener, type Channel } from "@quorate/client/sim";
+import {
+  CallError,
+  type BidiCall,
+  type BidiListener,
+  type CallSettings,
+  type Channel,
+} from "@quorate/client/sim";
 import { deferred, within } from "@quorate/platform";
 import { SeededRandom, SimClock, SimScheduler, SimTimers } from "@quorate/platform/sim";
 
 const { leaseGrant, leaseKeepAlive } = services.lease;
+const { authenticate } = services.auth;
 const header = { revision: 7 };
 
 interface Network {
@@ -20,6 +27,10 @@ interface Network {
   responseMillis: number;
   /** `silent` loses whatever is sent, and the connections that have lost something stay dead. */
   state: "up" | "refusing" | "silent";
+  /** How long a login takes. It gives the tokens "1", "2" and so on. */
+  loginMillis?: number;
+  /** The error with which a member responds to a renewal, if any. */
+  refusalOf?: (endpoint: string, token: string | undefined) => CallError | undefined;
 }
 
 function responseTo(path: string, request: Uint8Array): Uint8Array {
@@ -42,10 +53,15 @@ function start(given: Partial<Network>, options: Partial<ClientOptions> = {}, se
   const timers = new SimTimers(scheduler);
   const calls = new Set<(error: CallError) => void>();
   const counts = { connections: 0, requests: 0 };
-  const createChannel = (): Channel => {
+  let logins = 0;
+  const createChannel = (name: string): Channel => {
     let opened: Promise<boolean> | undefined;
     let isDead = false;
-    const open = (path: string, deadlineMillis = 1e9, listener: BidiListener): BidiCall => {
+    const open = (path: string, settings: CallSettings, listener: BidiListener): BidiCall => {
+      const [deadlineMillis = 1e9, token] = [
+        settings.deadlineMillis,
+        settings.headers.get("token"),
+      ];
       const end = (error: CallError): void => {
         if (calls.delete(end)) queueMicrotask(() => listener.onEnd(error));
       };
@@ -55,8 +71,18 @@ function start(given: Partial<Network>, options: Partial<ClientOptions> = {}, se
       const write = (request: Uint8Array): void => {
         counts.requests += 1;
         if ((isDead ||= network.state === "silent")) return;
+        if (path === authenticate.path && network.loginMillis !== undefined) {
+          const response = authenticate.encodeResponse({ token: String((logins += 1)) });
+          timers.setTimer(
+            network.loginMillis,
+            () => calls.has(end) && listener.onMessage(response),
+          );
+          return;
+        }
         timers.setTimer(isCheck ? network.roundTripMillis : network.responseMillis, () => {
-          if (calls.has(end)) listener.onMessage(responseTo(path, request));
+          const refusal = path === leaseKeepAlive.path && network.refusalOf?.(name, token);
+          if (refusal) end(refusal);
+          else if (calls.has(end)) listener.onMessage(responseTo(path, request));
         });
       };
       return { write, cancel: () => end(new CallError(1, "Cancelled on client")) };
@@ -72,9 +98,9 @@ function start(given: Partial<Network>, options: Partial<ClientOptions> = {}, se
         }
         return (await within(timers, waitMillis, opened, signal)) === true;
       },
-      unary: (path, request, { deadlineMillis }, onOutcome) => {
+      unary: (path, request, settings, onOutcome) => {
         let response: Uint8Array | undefined;
-        const call = open(path, deadlineMillis, {
+        const call = open(path, settings, {
           onMessage: (message) => {
             response = message;
             call.cancel();
@@ -85,7 +111,7 @@ function start(given: Partial<Network>, options: Partial<ClientOptions> = {}, se
         return call;
       },
       serverStream: () => assert.fail("no such call"),
-      bidiStream: (path, { deadlineMillis }, listener) => open(path, deadlineMillis, listener),
+      bidiStream: open,
       close: () => undefined,
     };
   };
@@ -203,4 +229,31 @@ test("A lease survives an outage that ends shortly before its deadline", async (
         assert.equal(lease.isAlive(), true, `${state}, ${endpoints}, seed ${seed}`);
         client.close();
       }
+});
+
+test("A lease is kept if its member dies, and the next one or all have forgotten the token", async () => {
+  const auth = { user: "ann", password: "secret" };
+  // Sites that are 300 ms apart. All members forget a token only if they were all restarted.
+  const far = { connectMillis: 600, roundTripMillis: 300, loginMillis: 2_200 };
+  for (const [forgetful, responseMillis] of [
+    [1, 1_200],
+    [5, 600],
+  ] as const) {
+    const { client, network, pass, settle } = start(
+      { ...far, responseMillis },
+      { endpoints: clusters[1] ?? "", auth },
+    );
+    const lease = await settle(client.lease.hold(10));
+    await pass(20_000);
+    const asked = new Set<string>();
+    network.refusalOf = (endpoint, token) => {
+      const place = [...asked.add(endpoint)].indexOf(endpoint);
+      if (place === 0) return new CallError(14, "Connection dropped");
+      const isForgotten = place <= forgetful && token === "1";
+      return isForgotten ? new CallError(16, "etcdserver: invalid auth token") : undefined;
+    };
+    await pass(20_000);
+    assert.equal(lease.isAlive(), true, `${forgetful} have forgotten it`);
+    client.close();
+  }
 });
