@@ -255,15 +255,16 @@ export class AggregatorSender {
 export function balancerOf(backends: readonly Backend[], random: SeededRandom): SenderTarget {
   const switchChance = random.pick([0, 0.1, 1]);
   let turn = random.nextInt(backends.length);
+  let wasRefused = false;
   return {
     name: "balancer",
     take: (input, answer) => {
-      if (random.chance(switchChance)) turn += 1;
+      if (random.chance(switchChance) || wasRefused) turn += 1;
       const ready = backends.filter(({ isReady }) => isReady);
       const backend = ready[turn % ready.length];
       if (backend === undefined) return answer(false);
       backend.take(input, (isTaken) => {
-        if (!isTaken) turn += 1;
+        wasRefused = !isTaken;
         answer(isTaken);
       });
     },
