@@ -423,7 +423,8 @@ export class Catalog implements Disposable {
       else if (this.#spellings.get(lower) === rows.name) this.#spellings.delete(lower);
       return changed;
     });
-    const shown = this.#grace.filter(update, changes);
+    const { clusterId } = this.client.clusterChoice.known.state;
+    const shown = this.#grace.filter(update, clusterId, changes);
     this.#group(shown, topics);
     // The grace period after a restore delays only the views of services, so nodes' topics have changed.
     if (shown !== changes) for (const { name } of touched) topics.add("checks").add(`node:${name}`);

@@ -15,7 +15,7 @@ import { hostPortOf, type Instance } from "./views.ts";
 export type Change = readonly [previous: Instance | undefined, next: Instance | undefined];
 
 const graceMillis = 10_000;
-/** A recovery, or a restore with the usual bump, raises the revision by more than this. */
+/** A restore with the usual bump, which may keep the cluster id, raises the revision by more than this. */
 const restoreJump = 500_000_000;
 
 /**
@@ -29,6 +29,7 @@ export class RestoreGrace {
   readonly #held = new Map<string, Change>();
   #timer: Timer | undefined;
   #revision = 0;
+  #clusterId = 0n;
 
   /** @param onEnd - Receives the changes that are still delayed when the grace period ends. */
   constructor(timers: Timers, onEnd: (changes: readonly Change[]) => void) {
@@ -36,10 +37,20 @@ export class RestoreGrace {
     this.#onEnd = onEnd;
   }
 
-  /** @returns The changes to show now. */
-  filter(update: MirrorUpdate<Row>, changes: readonly Change[]): readonly Change[] {
-    const isRestore = update.isReload && this.#revision > 0 && hasGoneBack(update, this.#revision);
-    this.#revision = update.revision;
+  /**
+   * @param clusterId - The cluster that the update comes from. Each recovery makes a new one.
+   * @returns The changes to show now.
+   */
+  filter(
+    update: MirrorUpdate<Row>,
+    clusterId: bigint,
+    changes: readonly Change[],
+  ): readonly Change[] {
+    const isRestore =
+      update.isReload &&
+      this.#revision > 0 &&
+      (clusterId !== this.#clusterId || hasGoneBack(update, this.#revision));
+    [this.#revision, this.#clusterId] = [update.revision, clusterId];
     if (isRestore) {
       this.#timer?.cancel();
       this.#timer = this.#timers.setTimer(graceMillis, () => this.#end());
