@@ -33,8 +33,10 @@ async function start(passesOriginals: boolean) {
   };
   const log = await Log.open(options, { ...runtime, currentConfig: () => config });
   const [levels, queued]: [string[], Uint8Array[]] = [[], []];
+  const missing: string[] = [];
   const term: Term = {
     signal: new AbortController().signal,
+    missing,
     append: (entry) => {
       if (entry.kind === "request") queued.push(...(entry.originals?.requests ?? []));
       log.append(1, entry);
@@ -63,7 +65,7 @@ async function start(passesOriginals: boolean) {
       isForwarded,
     });
   };
-  return { write, levels, queued };
+  return { write, levels, queued, missing };
 }
 
 test("Sequencer waits for a sync only for pass-through samples, and for their copies", async () => {
@@ -87,4 +89,13 @@ test("Sequencer takes an old sample for a copy if its sender's other queue is pa
     queued.map((each) => decodeQueued(each).mayBeCopy === true),
     [false, false, true, false],
   );
+});
+
+test("Sequencer refuses samples at once while a missing member holds up all commits", async () => {
+  const { write, levels, missing } = await start(true);
+  missing.push("b");
+  await assert.rejects(write(0), { name: "NotReadyError", message: /or a follower/ });
+  assert.deepEqual(levels, []);
+  missing.pop();
+  await write(0);
 });

@@ -80,14 +80,15 @@ export class Sequencer {
 
   /** Why samples cannot be accepted now; undefined if they can. */
   problem(canRepeat: boolean = true): string | undefined {
-    const { log, hasCurrentRules } = this.#dependencies;
+    const { log, term, hasCurrentRules } = this.#dependencies;
     // StatsD samples are accepted even without current rules or a working disk, because their senders
     // never retry.
     if (canRepeat && !hasCurrentRules())
       return "the leader waits for the store to confirm its rules, which may have changed";
     if (log.diskProblem !== undefined)
       return canRepeat ? `the leader waits for its disk (${log.diskProblem})` : undefined;
-    if (this.#overdue !== undefined) return unconfirmed;
+    // A missing member may lead by now, and close windows while the sender waits here.
+    if (this.#overdue !== undefined || (canRepeat && term.missing.length > 0)) return unconfirmed;
     return log.queue.isFull ? "the receivers do not accept the results" : undefined;
   }
 

@@ -4,6 +4,8 @@ import type { Entry } from "../storage/entry.ts";
 export interface Term {
   /** Aborts when the term is over, with a `NotReadyError`. */
   readonly signal: AbortSignal;
+  /** The ids of the members that hold up all commits, until they return or the store has a set without them. */
+  readonly missing: readonly string[];
   /** Appends an entry to the log, and applies it. @throws The signal's reason. */
   append(entry: Entry): void;
   /**

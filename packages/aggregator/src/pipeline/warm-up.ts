@@ -55,6 +55,7 @@ export async function warmUp(
     );
     const term: Term = {
       signal: new AbortController().signal,
+      missing: [],
       append: (entry) => log.append(1, entry),
       committed: () => Promise.resolve(),
       isPresent: () => true,

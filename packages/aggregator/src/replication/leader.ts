@@ -126,7 +126,6 @@ export class Leader implements Term {
     return this.#committed.written >= 0;
   }
 
-  /** The ids of the members that hold up all commits, until they return or the store has a set without them. */
   get missing(): readonly string[] {
     const present = [...this.#followers].filter(isAwaited).map(({ replica }) => replica);
     return [...this.#members].filter((each) => !present.includes(each)).map(idOf);
