@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { json } from "node:stream/consumers";
 import { test } from "node:test";
 import fc from "fast-check";
-import { connect, prefixEnd } from "@quorate/client";
+import { connect, op, prefixEnd } from "@quorate/client";
 import type { ClusterView, KeyList, Page, Queue, ServiceNames } from "@quorate/console";
 import { keyBytes, keyText } from "@quorate/platform/internal";
 import { startAgent } from "../../../test/support/agent-program.ts";
@@ -138,7 +138,12 @@ test("while a large catalog loads, the services are listed by name", async () =>
   await using cluster = await ClusterProcesses.start(1);
   await using client = connect({ endpoints: cluster.endpoints });
   const keys = Array.from({ length: 2_000 }, (_, at) => `a%2F${at % 2}/node/${at}`);
-  await Promise.all(keys.map((key) => client.put(`/quorate/catalog/services/${key}`, "")));
+  const puts = keys.map((key) => op.put(`/quorate/catalog/services/${key}`, ""));
+  while (puts.length > 0)
+    await client
+      .txn()
+      .then(...puts.splice(0, 100))
+      .commit();
   const read = async (query: string) =>
     (await (
       await fetch(`http://${cluster.member(0).endpoint}/console/api/services?${query}`)
