@@ -56,6 +56,7 @@ const plans: readonly (readonly [string, readonly Report[], RegExp, Wish?])[] = 
   ["two majorities with one cluster id", [holder("x", { ...led, voters: 1, knownIds: ["x"], revision: 5 }), holder("y", led), holder("z", led)], /^prevail Keep the cluster of "y", "z".*only on "x"/],
   ["a member that its cluster does not know", [holder("w", { knownIds: ["w"] }), holder("y", led), holder("z", led)], /^prevail .*only on "w"/],
   ["no majority in two members whose logs have diverged", [holder("x", { knownIds: ["x", "z"], revision: 9_000 }), holder("y", { knownIds: ["y", "z"] })], /^continue Continue with "x".*only on "y".*--from y/],
+  ["a diverged log that only a third member links to the survivor", [holder("x", { voters: 5, knownIds: ["x", "z"], lastTerm: 3 }), holder("y", { voters: 5, knownIds: ["y", "z"] }), holder("z", { voters: 5 }, "unusable-data")], /^continue Continue with "x".*only on "y",.*--from y/],
   ["a member that lags behind the list of members", [holder("x", { knownIds: ["x"], voters: 0, isVoter: false }), holder("y", led), holder("z", led)], /^well/],
   ["the same restore on each host", ["x", "y"].map((name) => holder(name, { ...led, memberId: "x", voters: 1 })), /^prevail Keep the cluster of "x".*--from y/],
   ["no majority in copies of one member", ["x", "y"].map((name) => holder(name, { memberId: "x" })), /^continue/],

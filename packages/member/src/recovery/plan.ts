@@ -1,6 +1,6 @@
 /** Works out from the reports what `quoratectl recover` should do, and says it in sentences. */
 import type { BackupReport, Order, Report } from "./report.ts";
-import { type Holder, namesOf, type Side, sidesOf } from "./rivals.ts";
+import { type Holder, namesOf, type Side, sidesOf, strangersOf } from "./rivals.ts";
 
 /** The operator's choice of data. */
 export type Wish =
@@ -138,7 +138,8 @@ function choose(survey: Survey, sides: readonly Side[], wish: Wish): Choice {
   const saved = name === undefined ? newestBackup(reports) : undefined;
   if (saved !== undefined && (survivor === undefined || isNewer(saved.backup, survivor)))
     return restore(saved, sides.filter(hasLog), survey);
-  if (survivor !== undefined) return continueWith(survivor, others, survey);
+  if (side !== undefined && survivor !== undefined)
+    return continueWith(survivor, [...strangersOf(survivor, side), ...others], survey);
   return without(
     "stuck",
     name === undefined

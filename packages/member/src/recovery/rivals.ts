@@ -62,13 +62,6 @@ export function sidesOf(reports: readonly Report[]): readonly Side[] {
  * if nobody links them, as when their logs have diverged.
  */
 function splitByMajority(members: readonly Holder[]): readonly (readonly Holder[])[] {
-  const knows = ({ data: one, name }: Holder, { data: other, name: second }: Holder): boolean => {
-    if (one.memberId === "" || other.memberId === "") return true;
-    // The same restore on several hosts gives them all one id.
-    return one.memberId === other.memberId
-      ? name === second
-      : one.knownIds.includes(other.memberId);
-  };
   const majorities: (readonly Holder[])[] = [];
   for (const member of members.toSorted((one, other) => (one.name < other.name ? -1 : 1))) {
     const circle = members.filter((each) => knows(member, each) && knows(each, member));
@@ -89,6 +82,17 @@ function splitByMajority(members: readonly Holder[]): readonly (readonly Holder[
   }
   const sides = majorities.map((circle) => members.filter((each) => majorityOf(each) === circle));
   return [...sides, ...rest];
+}
+
+/** The members of a side that only others link to `member`, and that may so have writes of another history. */
+export function strangersOf(member: Holder, { members }: Side): readonly Side[] {
+  return sidesOf(members.filter((each) => !knows(each, member) && !knows(member, each)));
+}
+
+function knows({ data: one, name }: Holder, { data: other, name: second }: Holder): boolean {
+  if (one.memberId === "" || other.memberId === "") return true;
+  // The same restore on several hosts gives them all one id.
+  return one.memberId === other.memberId ? name === second : one.knownIds.includes(other.memberId);
 }
 
 function countVoters(members: readonly Holder[]): number {
