@@ -52,7 +52,9 @@ export class HttpListener {
     this.#certificates = new Certificates({ ...tls, trustedCaFile, isCertificateRequired }, logger);
     const refusals = new RefusalLog({ clock: new NodeClock(), logger });
     const acceptor = new TlsAcceptor(this.#certificates.server, {
-      onAccepted: (socket) => http.emit("connection", socket),
+      // A handshake can end after `close`.
+      onAccepted: (socket) =>
+        this.#port.listening ? http.emit("connection", socket) : socket.destroy(),
       onRefused: ({ remoteAddress, remotePort }, reason) => {
         if (reason !== undefined) refusals.add(`${remoteAddress}:${remotePort}`, reason);
       },

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { get } from "node:https";
 import { join } from "node:path";
@@ -151,7 +152,7 @@ test("PreparedResponse compresses only for a client that accepts gzip", async ()
   }
 });
 
-test("a listener with TLS serves only clients of its CA", async () => {
+test("a listener with TLS serves only clients of its CA, and none once it is closed", async () => {
   const pem = (name: string) => join(import.meta.dirname, `../../grpc/test/testdata/${name}.pem`);
   const tls = { certFile: pem("server"), keyFile: pem("server-key"), clientCaFile: pem("ca") };
   const listener = new HttpListener((_request, response) => response.end("ok"), undefined, tls);
@@ -163,8 +164,12 @@ test("a listener with TLS serves only clients of its CA", async () => {
     });
   await assert.rejects(ask({}), /certificate required/);
   const alice = { cert: readFileSync(pem("client")), key: readFileSync(pem("client-key")) };
+  // Accepted before the next connection, but its handshake comes after the close.
+  const socket = new Socket().connect(port, "127.0.0.1");
+  await once(socket, "connect");
   assert.equal(await text(await ask(alice)), "ok");
   await listener.close();
+  await assert.rejects(ask({ ...alice, socket, agent: false }), { code: /ECONNRESET|EPIPE/ });
 });
 
 test("guardOf accepts a program's own names, and others only where no page can use them", async () => {
