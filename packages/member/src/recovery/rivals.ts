@@ -84,7 +84,7 @@ function splitByMajority(members: readonly Holder[]): readonly (readonly Holder[
   return [...sides, ...rest];
 }
 
-/** The members of a side that only others link to `member`, and that may so have writes of another history. */
+/** The members that neither know `member` nor are known to it, as sides. Their logs may have diverged from its own. */
 export function strangersOf(member: Holder, { members }: Side): readonly Side[] {
   return sidesOf(members.filter((each) => !knows(each, member) && !knows(member, each)));
 }
