@@ -176,6 +176,7 @@ export class SelfHealingServer {
       if (this.#clock.monotonicMillis() >= this.#retryAtMillis && isRebuildDue(member))
         throw new OverruledError("its data differ from those of the majority");
       const standby = await recovery.check(member);
+      if (standby === "removed") throw removal;
       if (standby !== undefined) throw new StandbyError(standby);
     }
   }

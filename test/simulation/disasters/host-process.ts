@@ -175,6 +175,7 @@ export class HostProcess {
     while (await sleep(this.timers, surveyIntervalMillis, stopped)) {
       if (isRebuildDue(member)) throw new OverruledError("its data differ");
       const standby = await this.recovery.check(member);
+      if (standby === "removed") throw new RemovedError("it was removed from the cluster");
       if (standby !== undefined) throw new StandbyError(standby);
     }
   }

@@ -69,10 +69,6 @@ const founded: Generation = { generation: 0, isUnstarted: false };
 const opening: Standby = { reason: "recovering", message: "it is opening its data" };
 const starting: Standby = { reason: "joining", message: "it is starting" };
 const recovering: Standby = { reason: "recovering", message: "it is making a new cluster" };
-const removedEarly: Standby = {
-  reason: "unusable-data",
-  message: "its member was removed from the cluster before it had received any data",
-};
 
 /** The state of one process, and what it knows of the others. */
 export class Recovery {
@@ -167,7 +163,7 @@ export class Recovery {
   }
 
   /** Why the running member must stop; undefined if it may go on. Call it every {@link surveyIntervalMillis}. */
-  async check(member: Member): Promise<Standby | undefined> {
+  async check(member: Member): Promise<Standby | "removed" | undefined> {
     if (this.#order?.kind === "prevail") await this.#carryOut(this.#order);
     if (this.isOrdered) return recovering;
     const peers = member.state.members.members.flatMap(({ id, peerUrls }) =>
@@ -180,7 +176,7 @@ export class Recovery {
     const survey = await this.#survey(surveyIntervalMillis / 4);
     // A member that knows no peers dials nobody, so no handshake tells it of its removal.
     if (this.#removedId === member.memberId && member.state.members.members.length === 0)
-      return removedEarly;
+      return "removed";
     return this.#findObjection(survey, false);
   }
 
