@@ -56,7 +56,10 @@ const plans: readonly (readonly [string, readonly Report[], RegExp, Wish?])[] = 
   ["two majorities with one cluster id", [holder("x", { ...led, voters: 1, knownIds: ["x"], revision: 5 }), holder("y", led), holder("z", led)], /^prevail Keep the cluster of "y", "z".*only on "x"/],
   ["a member that its cluster does not know", [holder("w", { knownIds: ["w"] }), holder("y", led), holder("z", led)], /^prevail .*only on "w"/],
   ["no majority in two members whose logs have diverged", [holder("x", { knownIds: ["x", "z"], revision: 9_000 }), holder("y", { knownIds: ["y", "z"] })], /^continue Continue with "x".*only on "y".*--from y/],
-  ["a diverged log that only a third member links to the survivor", [holder("x", { voters: 5, knownIds: ["x", "z"], lastTerm: 3 }), holder("y", { voters: 5, knownIds: ["y", "z"] }), holder("z", { voters: 5 }, "unusable-data")], /^continue Continue with "x".*only on "y",.*--from y/],
+  ["a diverged log that only a third member links to the survivor", [holder("x", { voters: 5, knownIds: ["x", "z"], lastTerm: 3 }), holder("y", { voters: 5, knownIds: ["y", "z"] }), holder("z", { voters: 5 }, "unusable-data")], /^continue Continue with "x".*only on "y", "z".*--from y/],
+  ["a log that ends in another term than the survivor's", [holder("x", { lastTerm: 3 }), holder("y", {}, "unusable-data")], /^continue Continue with "x".*only on "y"/],
+  ["a last copy that has seen the survivor diverge", [holder("x", {}, "last-copy"), holder("y", { knownIds: ["y", "z"] }, "last-copy")], /^continue Continue with "x".*only on "y"/],
+  ["no other history in a log that lags or is empty", [holder("x", { voters: 7 }), holder("y", { voters: 7, lastIndex: 40 }), holder("z", { lastTerm: 0, lastIndex: 0 })], /^continue Continue with "x".*has not received\.$/],
   ["a member that lags behind the list of members", [holder("x", { knownIds: ["x"], voters: 0, isVoter: false }), holder("y", led), holder("z", led)], /^well/],
   ["the same restore on each host", ["x", "y"].map((name) => holder(name, { ...led, memberId: "x", voters: 1 })), /^prevail Keep the cluster of "x".*--from y/],
   ["no majority in copies of one member", ["x", "y"].map((name) => holder(name, { memberId: "x" })), /^continue/],
@@ -87,6 +90,8 @@ const objections = [
   ["ignores a restore that has not served", founded, [holder("x", { ...other, voters: 1, generation: 5, isUnstarted: true })], false, "serve"],
   ["does not start on a restore beside a working cluster", { generation: 5, isUnstarted: true }, [holder("x", led)], true, "wait"],
   ["starts only when an older cluster has stopped", recovered, [holder("x", led)], true, "wait"],
+  ["also waits for an older minority", recovered, [holder("x")], true, "wait"],
+  ["starts beside an older minority that stands by", recovered, [holder("x", {}, "other-cluster")], true, "serve"],
   ["does not stop for an older cluster", recovered, [holder("x", led)], false, "serve"],
 ] as const;
 for (const [name, own, others, isStarting, expected] of objections) {

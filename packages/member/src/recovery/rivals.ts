@@ -84,9 +84,14 @@ function splitByMajority(members: readonly Holder[]): readonly (readonly Holder[
   return [...sides, ...rest];
 }
 
-/** The members that neither know `member` nor are known to it, as sides. Their logs may have diverged from its own. */
+/**
+ * The members whose logs may have diverged from that of `member`, as sides. A log counts as a part of the same history
+ * only if it ends in the same term, and the two members know each other.
+ */
 export function strangersOf(member: Holder, { members }: Side): readonly Side[] {
-  return sidesOf(members.filter((each) => !knows(each, member) && !knows(member, each)));
+  const isInLine = (each: Holder): boolean =>
+    each.data.lastTerm === member.data.lastTerm && knows(each, member) && knows(member, each);
+  return sidesOf(members.filter((each) => each.data.lastIndex > 0 && !isInLine(each)));
 }
 
 function knows({ data: one, name }: Holder, { data: other, name: second }: Holder): boolean {
@@ -131,11 +136,13 @@ export function findObjection(
     const message = `a later recovery has made another cluster, of ${namesOf(latest)}; this member joins it once it has a leader`;
     return object(message, latest.hasLeader);
   }
-  for (const rival of started.filter(({ hasMajority }) => hasMajority)) {
+  for (const rival of started) {
     const says = `--join also leads to another cluster, of ${namesOf(rival)}`;
-    if (own.isUnstarted || rival.generation === own.generation)
+    const isOlder = !own.isUnstarted && rival.generation < own.generation;
+    if (!isOlder && rival.hasMajority)
       return object(`${says}; run "quoratectl recover" to choose one`);
-    if (isStarting && rival.members.some(({ standby }) => standby === undefined))
+    // Even one without a majority: it may regain that before it has noticed this cluster.
+    if (isOlder && isStarting && rival.members.some(({ standby }) => standby === undefined))
       return object(`${says}; it is older, and must stop first`);
   }
   return undefined;
