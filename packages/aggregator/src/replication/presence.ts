@@ -6,8 +6,8 @@ import { sleep } from "@quorate/platform";
 const ttlSeconds = 24 * 3_600;
 const renewalMillis = 3_600_000;
 const retryMillis = 10_000;
-/** An instance that stops waits no longer than this for the store. */
-const revokeMillis = 1_000;
+/** An instance that stops waits no longer than this for the store, whose members may be restarting too. */
+const revokeMillis = 5_000;
 
 /** A running instance or router. */
 interface Presence {
@@ -30,7 +30,7 @@ export async function keepPresent(
 ): Promise<void> {
   const revoke = async (lease: bigint | undefined): Promise<void> => {
     if (lease === undefined || lease === 0n) return;
-    await client.lease.revoke(lease, { deadlineMillis: revokeMillis }).catch(() => undefined);
+    await client.lease.revoke(lease, { deadlineMillis: revokeMillis });
   };
   const announcer = new RefusalAnnouncer(client, { program: role, name: id });
   let lease: bigint | undefined;
@@ -45,14 +45,20 @@ export async function keepPresent(
       });
       [lease, pauseMillis] = [granted, renewalMillis];
       // The previous lease is from the last renewal, or from before a crash.
-      await revoke(previous?.lease);
+      await revoke(previous?.lease).catch(() => undefined);
       await announcer.succeeded(signal);
     } catch (error) {
-      await revoke(granted);
+      await revoke(granted).catch(() => undefined);
       if (!(error instanceof EtcdError) && !signal.aborted) throw error;
       await announcer.failed(error, signal);
       pauseMillis = retryMillis;
     }
   }
-  await revoke(lease);
+  await revoke(lease).catch((error: unknown) => {
+    const fields = { key: prefix + id, reason: String(error) };
+    client.runtime.logger?.warn(
+      `Cannot deregister; the doctor will report this ${role} as down`,
+      fields,
+    );
+  });
 }
