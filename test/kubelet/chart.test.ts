@@ -17,6 +17,8 @@ const pauseMaxMillis = 30_000;
 const comebackSeconds = 90;
 /** The aggregator's default, by which results trail their samples. */
 const latenessMillis = 15_000;
+/** The pause in this step is the start of the node's only agent, which other releases' starts would slow down. */
+const eviction = "all pods are evicted";
 /** Requests with which all releases fit on two cores. */
 const resources = { requests: { cpu: "20m", memory: "64Mi" } };
 
@@ -99,6 +101,16 @@ function lossesOf(plan: string): (write: clients.Write) => boolean {
   return ({ revision }) => revision > Number(kept.replaceAll(",", ""));
 }
 
+const turns: { readonly isAlone: boolean; readonly end: Promise<void> }[] = [];
+
+/** Lets the steps of both releases run side by side, except those that need the node's processors alone. */
+function inTurn(isAlone: boolean, body: () => Promise<void>): Promise<void> {
+  const earlier = turns.filter((turn) => isAlone || turn.isAlone).map(({ end }) => end);
+  const end = Promise.allSettled(earlier).then(body);
+  turns.push({ isAlone, end });
+  return end;
+}
+
 async function live(t: TestContext, way: Way): Promise<void> {
   const operator = new Operator(way);
   // The chart of 0.2.0 has no admin pod.
@@ -110,7 +122,7 @@ async function live(t: TestContext, way: Way): Promise<void> {
   // The reporter holds back all results of the second release until the first has ended.
   const plainStep = (name: string, body: () => Promise<void>) =>
     subtest(name, () =>
-      body().catch((error: unknown) => {
+      inTurn(name === eviction, body).catch((error: unknown) => {
         console.log(`${way}: FAILED ${name}: ${error}`);
         throw error;
       }),
@@ -183,7 +195,7 @@ async function live(t: TestContext, way: Way): Promise<void> {
     assert.deepEqual(await findHoldersOfRoot(operator), []);
   };
   await step("it is upgraded", upgrade, "upgrade");
-  await step("all pods are evicted", async () => {
+  await step(eviction, async () => {
     discovery.isAgentAway = true;
     const suffixes = ["", "-agent", "-aggregator", "-router", "-admin"];
     await Promise.all(suffixes.map((suffix) => operator.evict(`quorate${suffix}`)));
