@@ -15,6 +15,9 @@ import { build } from "esbuild";
 const root = fileURLToPath(new URL("../", import.meta.url));
 const folder = join(root, "packages/server/dist/bundle");
 
+/** Every entry point of another package leads to its sources, so that a bundle has each module once. */
+const conditions = ["@quorate/source", "module"];
+
 /**
  * Bundles take other packages from their sources, but only the compiled file names the commit.
  *
@@ -45,6 +48,7 @@ export async function bundleServer() {
   const { outputFiles } = await build({
     absWorkingDir: root,
     entryPoints: ["packages/server/dist/main.js"],
+    conditions,
     outfile: "quorate.cjs",
     bundle: true,
     write: false,
@@ -113,6 +117,7 @@ export async function bundleCommandLine() {
   const { outputFiles } = await build({
     absWorkingDir: root,
     entryPoints: ["packages/ctl/dist/main.js"],
+    conditions,
     bundle: true,
     write: false,
     platform: "node",

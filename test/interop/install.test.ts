@@ -25,6 +25,22 @@ test("a package declares everything that its bundle requires", () => {
   }
 });
 
+// Two copies have two of each class, so that an error of one is unexpected to the other.
+test("no bundle has a package both from its sources and compiled", () => {
+  for (const path of ["ctl/dist/bundle/program.js", "server/dist/bundle/quorate.cjs"]) {
+    const text = readFileSync(`${root}packages/${path}`, "utf8");
+    const packagesFrom = (folder: string) =>
+      new Set(text.match(RegExp(`(?<=^ *// packages/)[\\w-]+(?=/${folder}/)`, "gm")));
+    const [sources, compiled] = [packagesFrom("src"), packagesFrom("dist")];
+    assert.ok(sources.size > 0 && compiled.size > 0, path);
+    assert.deepEqual(
+      [...compiled].filter((name) => sources.has(name)),
+      [],
+      path,
+    );
+  }
+});
+
 function dependenciesOf(folder: string): readonly string[] {
   const manifest = JSON.parse(readFileSync(`${folder}package.json`, "utf8")) as {
     readonly dependencies?: object;
