@@ -6,7 +6,7 @@
  * comes from a later recovery                     stands by, and joins it once it has a leader
  * is of the same generation, and has a majority   stands by until `quoratectl recover` has chosen
  * is of the same generation, and lacks one        serves; the other one's members stand by
-is older                                        starts once the other one's members stand by
+ * is older                                        starts once the other one's members stand by
  * ```
  *
  * A member that stands by still counts for its cluster's majority, so two equal clusters do not take turns.
