@@ -11,6 +11,7 @@ import { BackendFailedError } from "@quorate/mvcc";
 import { Tmpfs, tmpfsMissing } from "../../../test/support/tmpfs.ts";
 import { sourceArguments } from "../../../test/support/typescript/arguments.mjs";
 import { causeOfFailure } from "../src/backend/cause-of-failure.ts";
+import { LmdbEnvironment } from "../src/backend/lmdb-environment.ts";
 import { bytes, openLmdb, temporaryDirectory, wholeUnits } from "./support.ts";
 
 test("B3 a failed commit is told once with LMDB's reason and leaves whole units", async () => {
@@ -32,6 +33,21 @@ test("B3 a failed commit is told once with LMDB's reason and leaves whole units"
   const backend = await openLmdb(path);
   const unit = wholeUnits(backend, output);
   assert.ok(unit >= 3 && unit < 22, `unit ${unit}`);
+  await backend.close();
+  await directory.dispose();
+});
+
+test("B3 a read that meets a failed commit blames the disk, not the file", async (t) => {
+  const directory = await temporaryDirectory();
+  const failures: Error[] = [];
+  const path = join(directory.path, "db");
+  const backend = await openLmdb(path, { onFailure: (error) => failures.push(error) });
+  t.mock.method(LmdbEnvironment.prototype, "getVersion", () => {
+    throw new Error("Invalid argument: MDB_PANIC: Update of meta page failed");
+  });
+  const wanted = { code: "backend-failed", message: /^Cannot write to the disk of .*MDB_PANIC/ };
+  assert.throws(() => backend.getVersion(2, 0), wanted);
+  assert.equal(failures.length, 1);
   await backend.close();
   await directory.dispose();
 });

@@ -40,7 +40,13 @@ import {
   syncDirectoryOf,
   syncFile,
 } from "./database-file.ts";
-import { isDamage, isDiskFull, type DatabaseEngine, type DatabaseEnvironment } from "./database.ts";
+import {
+  followsFailedCommit,
+  isDamage,
+  isDiskFull,
+  type DatabaseEngine,
+  type DatabaseEnvironment,
+} from "./database.ts";
 import { FileSnapshot, saveSnapshot } from "./file-snapshot.ts";
 import { requireFreeSpace } from "./free-space.ts";
 import { mergeScan, removedRow } from "./merge-scan.ts";
@@ -521,7 +527,10 @@ export class FileBackend implements Backend {
 
   readonly #reportCorruption: DamageHandler = (what, cause) => {
     if (this.#isClosed) throw new BackendClosedError();
-    const error = new StoreCorruptError(what, { path: this.#path, cause });
+    // A read can meet a failed commit before the commit's own error arrives.
+    const error = followsFailedCommit(cause)
+      ? new BackendFailedError(`write to the disk of "${this.#path}"`, cause)
+      : new StoreCorruptError(what, { path: this.#path, cause });
     this.#fail(error);
     throw error;
   };
