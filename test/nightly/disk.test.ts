@@ -63,6 +63,12 @@ async function writeTo(member: MemberProcess, file: File, path: string): Promise
   }
 }
 
+/** LMDB tells a read that comes first only that the commit has failed, not why. */
+function reasonFor(file: File, error: keyof typeof errorTexts): RegExp {
+  const text = errorTexts[error];
+  return file === "database" ? RegExp(`${text.source}|Cannot write to the disk .*MDB_PANIC`) : text;
+}
+
 async function assertEndedWith(member: MemberProcess, reason: RegExp): Promise<void> {
   const { code, signal } = await member.ended();
   const log = member.log.slice(-5).join("\n");
@@ -88,7 +94,7 @@ for (const size of [1, 3]) {
         });
         await writeTo(member, file, path);
       }
-      await assertEndedWith(member, errorTexts[error]);
+      await assertEndedWith(member, reasonFor(file, error));
       const others = cluster.members.filter((each) => each !== member);
       await assertServes(others, servingMaxMillis);
       await member.start();
