@@ -294,8 +294,12 @@ export class Output {
 
   /** Closes the window that ends at `endMillis`, even an empty one, and those before it that were filled in. */
   close(endMillis: number, results: Results): void {
-    while (this.#silentMillis < Infinity && this.firstEndMillis < endMillis)
-      this.#close(this.firstEndMillis, results, true);
+    while (this.#silentMillis < Infinity && this.firstEndMillis < endMillis) {
+      if (results.wants(this, endMillis - this.plan.windowMillis))
+        this.#close(this.firstEndMillis, results, true);
+      // The shard has moved, and its new owner may have sent newer results already.
+      else this.#windows.shift();
+    }
     this.#close(endMillis, results, false);
   }
 

@@ -61,6 +61,20 @@ test("a silent sender gives no results, and its delayed samples fill in their ow
   assert.deepEqual(it.close(120), totals({ 60: 50, 80: 70, 100: 90, 120: 110 }));
 });
 
+test("a backlog that arrives after a cut-over counts at the new owner alone", () => {
+  const [former, next] = [true, false].map((isFormer) => {
+    const owns = (_: string, startMillis: number) => startMillis < 100_000 === isFormer;
+    const { ownership } = new Harness(rules).aggregation.options;
+    const it = new Harness(rules, { ownership: { ...ownership, owns } });
+    it.add(scrapes("a", 5, 45));
+    it.close(100);
+    it.add(scrapes("a", 55, 115));
+    return it.close(120);
+  });
+  assert.deepEqual(former, {});
+  assert.deepEqual(next, totals({ 100.001: 0, 120: 20 }));
+});
+
 test("the backlog of one sender among others makes no spike", () => {
   const it = begun("a", "b");
   it.add(scrapes("a", 45, 115));
