@@ -213,8 +213,9 @@ export class Aggregation {
 
   /** Tells the tracker where the open windows begin. Call it after adding groups or closing windows. */
   noteClosed(): void {
-    const ends = this.outputs.groups.map(({ closedMillis }) => closedMillis);
-    this.tracker.openMillis = ends.length === 0 ? -Infinity : Math.min(...ends);
+    // The history checks its length only once a round, perhaps just after a close. So it gets a window to spare.
+    const starts = this.outputs.groups.map((group) => group.closedMillis - group.windowMillis);
+    this.tracker.historyMillis = starts.length === 0 ? -Infinity : Math.min(...starts);
   }
 
   #resultsOf(level: number, emit: Emit, end: Results["end"]): Results {

@@ -254,7 +254,7 @@ export class Ingester {
     const { table, bindings, binder, tracker } = this.#aggregation;
     const sample = this.#sample;
     const { atMillis } = sample;
-    const mayBegin = tracker.openMillis === -Infinity || tracker.beganMillis === Infinity;
+    const mayBegin = tracker.historyMillis === -Infinity || tracker.beganMillis === Infinity;
     if (atMillis < tracker.beganMillis && mayBegin) tracker.beganMillis = atMillis;
     if (this.#row === absent) return this.#ingestFirst(statedType);
     const passes = tracker.ingestUsual(this.#row, statedType, sample);

@@ -55,8 +55,8 @@ const { hasEnded, hasRestarted, mayBeNew, mayHaveEnded } = seriesFlags;
 export class Tracker {
   /** The timestamp of the first sample that was ever ingested. */
   beganMillis: number = Infinity;
-  /** The start of the oldest window that is still open, of any length. */
-  openMillis: number = -Infinity;
+  /** The time back to which the history must reach; -Infinity until windows have been closed. */
+  historyMillis: number = -Infinity;
   readonly #options: TrackerOptions;
   readonly #table: SeriesTable;
   readonly #bindings: BindingTable;
@@ -124,7 +124,7 @@ export class Tracker {
       if (increase < 0) return undefined;
       pending.add(owner, increase, atMillis);
     }
-    history.push(row, state, atMillis, this.openMillis);
+    history.push(row, state, atMillis, this.historyMillis);
     noteInterval(state, millis);
     state.lastMillis = atMillis;
     state.lastValue = state.baseline = value;
@@ -144,7 +144,7 @@ export class Tracker {
     if (!Number.isFinite(value) || pending.countsFirstValues(id)) return false;
     if (pending.needsIncreases(id)) pending.add(id, 0, atMillis);
     const state = states.read(row, this.#state);
-    history.push(row, state, atMillis, this.openMillis);
+    history.push(row, state, atMillis, this.historyMillis);
     state.lastMillis = atMillis;
     state.lastValue = value;
     advanceCounter(state, value);
@@ -286,7 +286,7 @@ export class Tracker {
    */
   #advance(row: number, binding: Binding, state: SeriesState, sample: Sample): void {
     const { atMillis, value } = sample;
-    if (sample.canRepeat) this.#table.history.push(row, state, atMillis, this.openMillis);
+    if (sample.canRepeat) this.#table.history.push(row, state, atMillis, this.historyMillis);
     this.#bridge(row, binding, state, sample, 1);
     if (hasInterval(binding, state, sample)) noteInterval(state, atMillis - state.lastMillis);
     state.lastMillis = atMillis;

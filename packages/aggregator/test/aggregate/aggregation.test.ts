@@ -385,3 +385,16 @@ test("a table in reserved memory survives a checkpoint, and grows afterwards", (
   scrape(70_000, 90);
   assert.equal(Object.values(harness.close(120)).at(-1), 40_000 * 30 + 30_000 * 10);
 });
+
+test("a copy of a sample is recognized for as long as its window is open", () => {
+  const it = new Harness("rules: [{ match: size, by: [], outputs: [sum_samples], interval: 10s }]");
+  // The smallest ring of earlier states holds 16 s of these, and a window is open for 18 s.
+  const scrape = (seconds: number): Given[] =>
+    Array.from({ length: 64 }, (_, pod) => [`size{pod="${pod}"}`, seconds, seconds]);
+  for (let seconds = 5; seconds < 100; seconds++) {
+    it.add(scrape(seconds));
+    it.close(seconds - 8);
+    const oldest = Math.max(5, 10 * Math.floor((seconds - 8) / 10));
+    assert.deepEqual(it.add(scrape(oldest)), { repeated: 64 }, `at ${seconds} s`);
+  }
+});
