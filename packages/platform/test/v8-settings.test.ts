@@ -2,8 +2,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ChildProgram } from "../../../test/support/child-program.ts";
 
-for (const [name, call, maxMebibytes] of [
+const fill =
+  "for (const kept = []; kept.length < 2_000; await turn()) kept.push(Array(10_000).fill(0));";
+/** A collection that shrinks the space in Node 24, and frees one of its two halves. */
+const shrink = 'gc({ type: "major", execution: "sync", flavor: "last-resort" }); await turn();';
+
+for (const [name, call, maxMebibytes, ...more] of [
   ["tuneV8", "", 32],
+  ["after V8 has shrunk it, tuneV8", fill + shrink, 32, "--expose-gc", "--min-semi-space-size=4"],
   ["startWithSmallHeap", "startWithSmallHeap(8 * 2 ** 20)();", 16],
 ] as const) {
   test(`${name} bounds the space for new objects, even if all of them survive`, async () => {
@@ -14,11 +20,11 @@ for (const [name, call, maxMebibytes] of [
       import { startWithSmallHeap } from "@quorate/platform/internal";
       tuneV8();
       ${call}
-      for (const kept = []; kept.length < 2_000; await turn()) kept.push(Array(10_000).fill(0));
+      ${fill}
       const space = getHeapSpaceStatistics().find((each) => each.space_name === "new_space");
       console.log(String(space.space_size / 2 ** 20));`;
     // V8's limit is that of Node 24.
-    const flags = ["--max-semi-space-size=64", "--input-type=module", "--eval", program];
+    const flags = ["--max-semi-space-size=64", ...more, "--input-type=module", "--eval", program];
     const { stdout, stderr } = await ChildProgram.run(process.execPath, flags);
     assert.ok(Number.parseFloat(stdout) <= maxMebibytes, `${stdout} MiB ${stderr}`);
   });

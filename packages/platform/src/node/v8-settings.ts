@@ -69,7 +69,9 @@ export function tuneV8(headroomBytes?: number): void {
  */
 function boundYoungSpace(): void {
   const space = getHeapSpaceStatistics().find(({ space_name: name }) => name === "new_space");
-  const room = Math.floor(young.maxBytes / (space?.space_size || 1));
+  // The space has two halves. `space_size` leaves out the empty one when V8 has freed it for a moment.
+  const halfBytes = space === undefined ? 0 : space.space_used_size + space.space_available_size;
+  const room = Math.floor(young.maxBytes / (2 * halfBytes || 1));
   const factor = Math.max(1, Math.min(young.maxFactor, room));
   if (factor === growth.tuned) return;
   growth.tuned = factor;
