@@ -150,6 +150,8 @@ export function suspect(world: World, machine: Machine): void {
 
 /** A bit of the log or of a row flips where checksums must tell: the member has to refuse. */
 async function flipBit({ world, machine, random, hit }: Blow): Promise<void> {
+  // A removed member never starts again, so it would not read its files.
+  if (machine.isRetired) return;
   const file = random.pick(["log", "store"] as const);
   machine.hold();
   machine.crash("kill");
