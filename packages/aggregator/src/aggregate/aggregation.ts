@@ -211,7 +211,7 @@ export class Aggregation {
     yield* this.outputs.forget(beforeMillis, this.options.seriesTtlMillis);
   }
 
-  /** Tells the tracker where the open windows begin. Call it after adding groups or closing windows. */
+  /** Tells the tracker how far back it needs the history of samples. Call it after adding groups or closing windows. */
   noteClosed(): void {
     // The history checks its length only once a round, perhaps just after a close. So it gets a window to spare.
     const starts = this.outputs.groups.map((group) => group.closedMillis - group.windowMillis);

@@ -297,7 +297,7 @@ export class Output {
     while (this.#silentMillis < Infinity && this.firstEndMillis < endMillis) {
       if (results.wants(this, endMillis - this.plan.windowMillis))
         this.#close(this.firstEndMillis, results, true);
-      // The shard has moved, and its new owner may have sent newer results already.
+      // The shard has moved. Its new owner gets the backlog too, and may have sent newer results already.
       else this.#windows.shift();
     }
     this.#close(endMillis, results, false);

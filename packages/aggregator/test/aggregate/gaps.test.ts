@@ -69,10 +69,10 @@ test("a backlog that arrives after a cut-over counts at the new owner alone", ()
     it.add(scrapes("a", 5, 45));
     it.close(100);
     it.add(scrapes("a", 55, 115));
-    return it.close(120);
+    return [it.close(120), [...it.aggregation.leftOut]];
   });
-  assert.deepEqual(former, {});
-  assert.deepEqual(next, totals({ 100.001: 0, 120: 20 }));
+  assert.deepEqual(former, [{}, []]);
+  assert.deepEqual(next, [totals({ 100.001: 0, 120: 20 }), [["x_total", 50]]]);
 });
 
 test("the backlog of one sender among others makes no spike", () => {
