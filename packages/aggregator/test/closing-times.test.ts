@@ -163,6 +163,14 @@ test("windows wait while all routers are silent, and then for the senders", () =
   assert.deepEqual(run(10, sound), [10, 10]);
 });
 
+test("after a short silence of all routers, the first one back does not speak for the others", () => {
+  const { run, times } = createTimes();
+  const beat = () => (times.heardFrom("router"), run(1, {}).at(-1));
+  run(20, sound);
+  assert.deepEqual([beat(), beat(), run(3, {}).at(-1)], [11, 11, 14]);
+  assert.deepEqual([beat(), beat(), beat(), beat()], [15, 16, 17, 11]);
+});
+
 test("a replica that has copied a routed state waits for routers that it has never heard", () => {
   const { run, times } = createTimes();
   times.restored(0, start * 1_000, true);

@@ -12,6 +12,8 @@ export const silenceMillis = 5_000;
 
 /** The interval of all regular checks. Waits are counted in ticks, so that a stalled process blames nobody. */
 export const tickMillis = 250;
+/** The interval of a router's heartbeats. No window closes beyond the last one, so this adds to the delay of results. */
+export const heartbeatMillis = 500;
 /** The pause before a failed call to the store is tried again. */
 export const retryMillis = 1_000;
 /** A shard set whose replicas have all been down for this long is not waited for any more. */

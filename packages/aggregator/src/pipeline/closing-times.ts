@@ -1,6 +1,6 @@
 import type { Clock } from "@quorate/platform";
 import type { Held } from "../model/routed-part.ts";
-import { patienceMillis, silenceMillis } from "../model/times.ts";
+import { heartbeatMillis, patienceMillis, silenceMillis } from "../model/times.ts";
 import { Rhythm } from "./rhythm.ts";
 
 /** The wait for senders after an interruption: how long ago it began, and how long it lasts. */
@@ -58,6 +58,8 @@ export class ClosingTimes {
   #firstMillis = Infinity;
   /** The monotonic time of the last message, if a router sent it. */
   #routedMillis = -Infinity;
+  /** Monotonic times: the last message before a silence of all routers, and by when all of them are back. */
+  #routersPause = { sinceMillis: -Infinity, untilMillis: -Infinity };
   #hasHeard = false;
   #holds: readonly Hold[] = [];
 
@@ -139,7 +141,12 @@ export class ClosingTimes {
   /** Reports any message. Routers send two each second, so their silence is an interruption. */
   heardFrom(origin: "router" | "sender"): void {
     const now = this.#clock.monotonicMillis();
-    if (origin === "router" && this.#areRoutersSilent(now)) this.#wake(now, this.#routedMillis);
+    const quietMillis = origin === "router" ? this.#routersQuietMillis(now) : 0;
+    if (quietMillis > silenceMillis) this.#wake(now, this.#routedMillis);
+    // The first message after a silence may be old, or from a router that holds nothing. TCP doubles its
+    // backoff, so the other messages may need as long again.
+    else if (quietMillis > 2 * heartbeatMillis)
+      this.#routersPause = { sinceMillis: this.#routedMillis, untilMillis: now + quietMillis };
     this.#routedMillis = origin === "router" ? now : -Infinity;
     this.#hasHeard = true;
   }
@@ -204,7 +211,10 @@ export class ClosingTimes {
     if (this.#isInterrupted(now)) this.#wake(now, this.#seenMillis);
     this.#seenMillis = now;
     // A router reports what it holds back in its messages, so nothing is known of the time since the last one.
-    let closableMillis = this.nowMillis - this.#routersQuietMillis(now) - this.#latenessMillis;
+    const pause = this.#routersPause;
+    const unknownMillis =
+      now < pause.untilMillis ? now - pause.sinceMillis : this.#routersQuietMillis(now);
+    let closableMillis = this.nowMillis - unknownMillis - this.#latenessMillis;
     this.reason = undefined;
     const limit = (millis: number, reason: string): void => {
       if (millis < closableMillis) [closableMillis, this.reason] = [millis, reason];

@@ -28,7 +28,7 @@ import {
   type RoutedPart,
   withoutRejected,
 } from "../model/routed-part.ts";
-import { lostMillis, retryMillis, tickMillis } from "../model/times.ts";
+import { heartbeatMillis, lostMillis, retryMillis, tickMillis } from "../model/times.ts";
 import type { Counter, Taps } from "../pipeline/sequencer.ts";
 import { SteadyClock } from "../pipeline/steady-clock.ts";
 import { earlierRelease } from "../replication/http-peers.ts";
@@ -57,8 +57,7 @@ export interface RouterOptions extends StoreWatchOptions {
   readonly downShardSet?: "retry" | "drop" | undefined;
 }
 
-/** No window closes beyond the last heartbeat, so this adds to the delay of results. */
-const heartbeatTicks = 500 / tickMillis;
+const heartbeatTicks = heartbeatMillis / tickMillis;
 /** A request that waits for a shard set for this long is reported to all others. */
 const slowMillis = 500;
 /** A silent leader is noticed after five seconds, and by default replaced within ten more. */
