@@ -13,6 +13,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
+import { inspect } from "node:util";
 import { connect } from "@quorate/client";
 import { parseMetric, parseRules } from "@quorate/rules";
 import { findExpressions } from "../../packages/rule-tools/src/expressions/find-expressions.ts";
@@ -275,12 +276,18 @@ async function seriesAt(prometheus: Prometheus, millis: number): Promise<Set<str
 /** Waits until every target, and every result of the service, has later samples at the receiver. */
 async function delivered(receiver: Prometheus, millis: number): Promise<void> {
   const isLater = (name: string): string => `timestamp(${name}) > ${millis / 1_000 + 4}`;
+  const isUp = `${isLater("up")} and up == 1`;
   const query =
-    `count(${isLater("up")} and up == 1) == ${podCount + 5} ` +
+    `count(${isUp}) == ${podCount + 5} ` +
     `and count(${isLater("shop_connections")}) == count(shop_connections)`;
   await until(waitMillis, "samples at the receiver", async () => {
     await pause(500);
     return (await receiver.evaluate(query, at(Date.now()))).size > 0 || undefined;
+  }).catch(async (cause: unknown) => {
+    const behind = `time() - timestamp(shop_connections) unless ${isLater("shop_connections")}`;
+    const lacking = await receiver.evaluate(`(up unless (${isUp})) or (${behind})`, at(Date.now()));
+    const list = inspect(lacking, { maxArrayLength: 20 });
+    throw new Error(`These series are down or behind: ${list}`, { cause });
   });
 }
 
