@@ -170,6 +170,13 @@ test("a request is not read beyond the first limit that it exceeds", () => {
   }
 });
 
+test("too many OTLP resources are refused before the first one is read", () => {
+  const invalid = shapes.otlp["a long name"]?.(100_000) ?? assert.fail();
+  const many = shapes.otlp["resources with a point"]?.(2e6) ?? assert.fail();
+  assert.throws(() => count("otlp", invalid), /bytes in the name/);
+  assert.throws(() => count("otlp", Buffer.concat([invalid, many])), /250000 OTLP resources/);
+});
+
 test("a request that was already acknowledged is read again without limits", () => {
   const bytes = shapes["prometheus-1"]["empty samples"]?.(5e6) ?? assert.fail();
   assert.equal(count("prometheus-1", bytes, true), 2_500_000);

@@ -91,6 +91,7 @@ function nestedValue(size: number): Buffer {
 const otlp: Shapes = {
   "empty resources": (size) => fill(size, field(1)),
   "resources with a scope": (size) => fill(size, field(1, field(2))),
+  "resources with a point": (size) => fill(size, field(1, metric("a", 5, field(1)))),
   "empty metrics": (size) => field(1, field(2, fill(size, field(2)))),
   "empty points": (size) => field(1, metric("a", 5, fill(size, field(1)))),
   "empty attributes": (size) => field(1, metric("a", 5, field(1, fill(size, field(7))))),

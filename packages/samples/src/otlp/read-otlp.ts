@@ -13,7 +13,7 @@
  * the resource or the metric's name, then for the nested messages.
  */
 import type { BatchWriter } from "../batch-writer.ts";
-import { Allowance, SeriesAllowance } from "../input-limits.ts";
+import { Allowance, type InputBudget, SeriesAllowance } from "../input-limits.ts";
 import { InputError } from "../input-error.ts";
 import { MetadataWriter, metricTypes } from "../metadata-writer.ts";
 import type { Input } from "../sample-sink.ts";
@@ -35,7 +35,27 @@ import { TargetInfo } from "./target-info.ts";
  * @throws DecodeError if the request is not protobuf; InputError if it is invalid or exceeds a limit.
  */
 export function readOtlp(input: OtlpInput, title: string, writer: BatchWriter): void {
+  checkParts(input.bytes, writer.budget);
   new RequestReader(input, title, writer).read();
+}
+
+/** Refuses too many resources, scopes and metrics before any is read, because each resource and scope costs a hash. */
+function checkParts(bytes: Uint8Array, budget: InputBudget): void {
+  const reader = new FieldReader(bytes, budget);
+  const parts = new Allowance(budget, "OTLP resources, scopes and metrics");
+  const count = (message: schema.Message<string>): void => {
+    for (let field; (field = reader.next(message));) {
+      if (field === "resource" || field === "scope") reader.skip();
+      else {
+        parts.spend();
+        const outerEnd = reader.enter();
+        if (field === "metrics") reader.wire.offset = reader.wire.end;
+        else count(field === "scopeMetrics" ? schema.scopeMetrics : schema.resourceMetrics);
+        reader.leave(outerEnd);
+      }
+    }
+  };
+  count(schema.request);
 }
 
 type OtlpInput = Pick<Input, "bytes" | "receivedMillis" | "otlp">;
@@ -56,7 +76,6 @@ class RequestReader {
   readonly #series: SeriesWriter;
   readonly #metadata: MetadataWriter;
   readonly #targetInfo = new TargetInfo();
-  readonly #parts: Allowance;
   /**
    * Caches translated names by OTLP metric name, since a collector sends the same metrics for many
    * resources.
@@ -78,7 +97,6 @@ class RequestReader {
     this.#point = new Point(this.#reader, attributes, allowance);
     this.#series = new SeriesWriter(writer, allowance);
     this.#metadata = new MetadataWriter(writer);
-    this.#parts = new Allowance(writer.budget, "OTLP resources, scopes and metrics");
   }
 
   read(): void {
@@ -88,7 +106,6 @@ class RequestReader {
 
   #readResource(): void {
     const reader = this.#reader;
-    this.#parts.spend();
     this.#place.resource += 1;
     this.#place.scope = -1;
     this.#firstMillis = Infinity;
@@ -106,7 +123,6 @@ class RequestReader {
 
   #readScope(resource: Resource): void {
     const reader = this.#reader;
-    this.#parts.spend();
     this.#place.scope += 1;
     this.#place.metric = -1;
     const outerEnd = reader.enter();
@@ -120,7 +136,6 @@ class RequestReader {
 
   #readMetric(resource: Resource, stream: Uint8Array): void {
     const reader = this.#reader;
-    this.#parts.spend();
     this.#place.metric += 1;
     const outerEnd = reader.enter();
     const { offset } = reader.wire;
