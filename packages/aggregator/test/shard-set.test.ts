@@ -184,6 +184,21 @@ test("after the first placement, a newcomer waits for the heir of the state, whi
   assert.equal(passing.length, 1, "shard sets that keep the earlier pass-through samples");
 });
 
+test("a leader gives its state to no follower that has missed its move to another shard set", async () => {
+  const { world, a, b } = await createPair();
+  b.kill();
+  const placed = [{ id: "a", url: "http://a:1", isolationGroup: "a" }];
+  await world.settle(new PlacementStore(world.client).create(placed, { replicas: 1 }));
+  await world.wait(5);
+  assert.deepEqual([leads(a), a.replica.shardSetNumber], [[true], 1]);
+  const report = { replica: "b/1", term: 0, index: 0, written: 0, synced: 0 };
+  async function* hello() {
+    yield { kind: "hello", leaderTerm: 1, shardSet: 0, ...report } as const;
+  }
+  const { value } = await world.settle(a.replica.serveLog(hello()).next());
+  assert.deepEqual(value, [{ kind: "refused", reason: "it is not in shard set 0" }]);
+});
+
 test("the next owner of a shard learns the types of metrics from the former one", async () => {
   const world = new Replicas();
   const store = new PlacementStore(world.client);

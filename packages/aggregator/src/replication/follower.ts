@@ -141,7 +141,8 @@ export class Follower {
         arrived = batch.value.toReversed();
       }
     };
-    connection.write({ kind: "hello", leaderTerm: this.term, ...reportOf(log) });
+    const { shardSet } = this.#leader;
+    connection.write({ kind: "hello", leaderTerm: this.term, shardSet, ...reportOf(log) });
     log.onProgress = report;
     this.#report = () => {
       report();

@@ -178,13 +178,19 @@ export class Leader implements Term {
   }
 
   /** Streams the log to one follower, until its messages or the term end. */
-  async *serve(messages: AsyncIterable<FollowerMessage>): AsyncGenerator<readonly LeaderMessage[]> {
+  async *serve(
+    messages: AsyncIterable<FollowerMessage>,
+    shardSet: number | undefined,
+  ): AsyncGenerator<readonly LeaderMessage[]> {
     const { tail } = this.#dependencies.log;
     const incoming = messages[Symbol.asyncIterator]();
     const first = await incoming.next();
     const hello = first.done === true ? undefined : first.value;
     if (hello?.kind !== "hello" || hello.leaderTerm > this.term || this.signal.aborted)
       return yield [{ kind: "refused", reason: "it no longer leads" }];
+    // A follower that has missed a placement would give up its state for one that lacks its own shards.
+    if ((hello.shardSet ?? shardSet) !== shardSet)
+      return yield [{ kind: "refused", reason: `it is not in shard set ${hello.shardSet}` }];
     const connection = new AbortController();
     const follower = this.#connect(hello, connection);
     void this.#listen(follower, incoming, connection);

@@ -27,8 +27,8 @@ export interface Report extends Position {
 
 /** What a follower says. It begins with `hello`, and sends `confirm` only once its log is the leader's. */
 export type FollowerMessage =
-  /** `leaderTerm` is that of the leader that it means to follow. */
-  | ({ readonly kind: "hello"; readonly leaderTerm: number } & Report)
+  /** `leaderTerm` and `shardSet` are those of the leader that it means to follow. Earlier releases name no shard set. */
+  | ({ readonly kind: "hello"; readonly leaderTerm: number; readonly shardSet?: number } & Report)
   | ({ readonly kind: "confirm" } & Report)
   | { readonly kind: "revisions"; readonly revisions: Revisions }
   | { readonly kind: "waiting" };

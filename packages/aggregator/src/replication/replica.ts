@@ -231,7 +231,7 @@ export class Replica {
   ): AsyncGenerator<readonly LeaderMessage[]> {
     const leader = this.shardSet?.leadership?.leader;
     if (leader === undefined) yield [{ kind: "refused", reason: "it does not lead" }];
-    else yield* leader.serve(messages);
+    else yield* leader.serve(messages, this.#place.shardSet);
   }
 
   /** Streams a part of the state to another instance. @throws NotReadyError */
