@@ -62,6 +62,20 @@ test("a recovery after an outage excuses neither two jobs at once nor a token th
   assert.match(await judge(lock, [restore, ...owners]), /owns with token 2 after/);
 });
 
+test("a lock may be vacant for one more TTL with each further member that is killed", async () => {
+  const vacant = (end: number, ...killed: number[]): Promise<string> => {
+    const down = { source: "rig", host: "m1", how: "down" };
+    const kills = killed.flatMap((at) =>
+      ["impaired", "recovered"].map((kind) => ({ ...down, kind, at })),
+    );
+    return judge(lock, kills, end);
+  };
+  assert.match(await vacant(36_000), /nobody owned it for 36/);
+  assert.match(await vacant(36_000, 9_000, 9_001), /nobody owned it for 36/);
+  assert.equal(await vacant(36_000, 9_000, 18_000), "");
+  assert.match(await vacant(46_000, 9_000, 18_000), /nobody owned it for 46/);
+});
+
 test("patroni rejects two primaries, a lost row, and a demotion by a short trouble", async () => {
   const run = ({ since = 51_000, runs = [[1, 2]], recoveredAt = 55_000 }): Promise<string> => {
     const records = [

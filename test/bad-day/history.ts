@@ -103,7 +103,7 @@ export class History {
 export function silences(
   entries: readonly Entry[],
   spans: readonly Span[],
-  limitMillis: number,
+  limit: number | ((silence: Span) => number),
   what: string,
 ): Finding[] {
   return spans.flatMap(({ begin, end }) => {
@@ -112,6 +112,8 @@ export function silences(
       const previous = inside[index - 1];
       const since = previous?.at ?? begin;
       const millis = (next?.at ?? end) - since;
+      const limitMillis =
+        typeof limit === "number" ? limit : limit({ begin: since, end: since + millis });
       if (millis <= limitMillis) return [];
       const says = `${what} for ${seconds(millis)} from ${seconds(since)} on`;
       return { at: since + limitMillis, says, evidence: [previous ?? [], next ?? []].flat() };

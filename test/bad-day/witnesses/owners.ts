@@ -3,14 +3,26 @@
  * election. Each records its fencing token at moments when it owns. In the order of time the tokens
  * never fall, so there is one owner at a time (K1, K3); and there always is one again soon (R2).
  */
-import { type History, silences } from "../history.ts";
+import { type History, silences, type Span } from "../history.ts";
 import type { Finding } from "../journal.ts";
 import { currentRelease, etcdctl, goProgram } from "../prepare.ts";
 import { job, ttlSeconds } from "./holders.ts";
 import { runClient, script, type Witness } from "./witness.ts";
 
-/** A dead owner's lease has to end, and a new leader of the store grants it its whole TTL again. */
-const vacancyMaxMillis = (2 * ttlSeconds + 15) * 1_000;
+/** A dead owner's lease has to end, and each new leader of the store grants it its whole TTL again. */
+function vacancyMaxMillis({ journal, hosts }: History, { begin, end }: Span): number {
+  const kills = journal
+    .of<{ how: string }>("rig", "impaired")
+    .filter(
+      ({ at, host, how }) =>
+        at > begin && at < end && how === "down" && hosts.members.includes(host),
+    );
+  // Members that go down within a second of each other cause one election.
+  const elections = kills.filter(
+    ({ at }, index) => at - (kills[index - 1]?.at ?? -Infinity) > 1_000,
+  );
+  return ((1 + Math.max(1, elections.length)) * ttlSeconds + 15) * 1_000;
+}
 
 export const lock = owners("lock", 2);
 export const election = owners("elect", 8);
@@ -49,6 +61,7 @@ function check(history: History, name: string): Finding[] {
     const says = `${entry.host} owns with token ${entry.token} after ${previous.host} with ${previous.token} (K1)`;
     return { at: entry.at, says, evidence: [previous, entry] };
   });
-  const vacancies = silences(owning, history.served([]), vacancyMaxMillis, "nobody owned it");
+  const limit = (vacancy: Span): number => vacancyMaxMillis(history, vacancy);
+  const vacancies = silences(owning, history.served([]), limit, "nobody owned it");
   return [...overlaps, ...vacancies];
 }
