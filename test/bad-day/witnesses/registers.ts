@@ -56,16 +56,16 @@ export function operationsOf({ journal }: History): Operation[] {
 /** Each key is judged between two restores. */
 function checkValues(history: History, operations: readonly Operation[]): Finding[] {
   const { restores } = history;
-  const found = new Set(operations.map((each) => each.found));
-  // A write with an unknown outcome that nobody saw may as well not have happened.
-  const relevant = operations.filter((each) => !each.error || found.has(each.value ?? "none"));
   const lives = [{ end: 0, bumpedTo: 0 }, ...restores].flatMap((start, index) => {
     const next = restores[index] ?? { end: Infinity, bumpedTo: Infinity };
-    const life = relevant.filter(({ revision, call, at }) => {
+    const life = operations.filter(({ revision, call, at }) => {
       if (revision === undefined) return at > start.end && call < next.end;
       return revision >= start.bumpedTo && revision < next.bumpedTo;
     });
-    return [...groupBy(life, ({ key }) => key).values()];
+    const found = new Set(life.map((each) => each.found));
+    // A write with an unknown outcome that nobody saw in this life may as well not have happened in it.
+    const relevant = life.filter((each) => !each.error || found.has(each.value ?? "none"));
+    return [...groupBy(relevant, ({ key }) => key).values()];
   });
   return findMisfits(history, lives, "P1");
 }
