@@ -60,7 +60,12 @@ export function judgeAges(looks: readonly Look[], usualMillis: number, delays: r
     const newestMillis = looks[index]?.newestMillis ?? 0;
     const limitMillis = delays.reduce((sum, { atMillis: begin, extraMillis, lasts }) => {
       const end = lasts === true ? Infinity : begin + extraMillis;
-      const applies = atMillis >= begin && atMillis <= end + usualMillis && newestMillis < end;
+      // A trouble that begins before the samples are fresh again prolongs this one.
+      const laterMillis = delays
+        .filter((each) => each.atMillis > begin && each.atMillis <= end + usualMillis)
+        .reduce((total, each) => total + each.extraMillis, 0);
+      const lastMillis = end + usualMillis + laterMillis;
+      const applies = atMillis >= begin && atMillis <= lastMillis && newestMillis < end;
       return applies ? sum + extraMillis : sum;
     }, usualMillis);
     return { atMillis, limitMillis, millis: atMillis - newestMillis };

@@ -182,6 +182,7 @@ describe("judgeAges", () => {
   const prompt: Series = (second) => second - 1;
   const stalled = (last: number): Series => except(prompt, 110, last, () => 99);
   const failover: Delay = { atMillis: 100_000, extraMillis: 20_000 };
+  const next: Delay = { ...failover, atMillis: 125_000 };
   const judge = ([newest, ...delays]: readonly [Series, ...Delay[]]) => {
     const looks = [...valuesOf(newest)].map(([atMillis, second]) => {
       return { atMillis, newestMillis: second * 1_000 };
@@ -190,8 +191,13 @@ describe("judgeAges", () => {
   };
   check(
     judge,
-    { "a prompt receiver": [prompt], "a stall within a trouble's limit": [stalled(120), failover] },
     {
+      "a prompt receiver": [prompt],
+      "a stall within a trouble's limit": [stalled(120), failover],
+      "a stall through two troubles in a row": [stalled(140), failover, next],
+    },
+    {
+      "a stall beyond the limit of two troubles": [stalled(150), failover, next],
       "a receiver that is always behind": [(second) => second - 6],
       "a stall without a trouble": [stalled(110)],
       "a stall beyond a trouble's limit": [stalled(130), failover],
