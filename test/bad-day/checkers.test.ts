@@ -3,13 +3,14 @@ import assert from "node:assert/strict";
 import { devNull } from "node:os";
 import { test } from "node:test";
 import { History } from "./history.ts";
-import { hostsOf } from "./hosts.ts";
+import { addressOf, hostsOf } from "./hosts.ts";
 import { Journal } from "./journal.ts";
 import { consulLock } from "./witnesses/consul-lock.ts";
 import { ledger } from "./witnesses/ledger.ts";
 import { lock } from "./witnesses/owners.ts";
 import { patroni } from "./witnesses/patroni.ts";
 import { rights } from "./witnesses/rights.ts";
+import { services } from "./witnesses/services.ts";
 import type { Witness } from "./witnesses/witness.ts";
 
 const hosts = { ...hostsOf(3), all: ["h1"] };
@@ -20,6 +21,11 @@ async function judge(witness: Witness, records: readonly object[], end = 20_000)
   for (const each of records) journal.add({ at: 0, host: "h1", source: "it", kind: "", ...each });
   const findings = await witness.check(new History(hosts, journal, { begin: 0, end }), "it");
   return findings.map(({ says }) => says).join("\n");
+}
+
+function killsAt(times: readonly number[]): object[] {
+  const down = { source: "rig", host: "m1", how: "down" };
+  return times.flatMap((at) => ["impaired", "recovered"].map((kind) => ({ ...down, kind, at })));
 }
 
 test("rights rejects a forbidden request that is granted, and requests that do not arrive", async () => {
@@ -63,17 +69,25 @@ test("a recovery after an outage excuses neither two jobs at once nor a token th
 });
 
 test("a lock may be vacant for one more TTL with each further member that is killed", async () => {
-  const vacant = (end: number, ...killed: number[]): Promise<string> => {
-    const down = { source: "rig", host: "m1", how: "down" };
-    const kills = killed.flatMap((at) =>
-      ["impaired", "recovered"].map((kind) => ({ ...down, kind, at })),
-    );
-    return judge(lock, kills, end);
-  };
+  const vacant = (end: number, ...killed: number[]) => judge(lock, killsAt(killed), end);
   assert.match(await vacant(36_000), /nobody owned it for 36/);
   assert.match(await vacant(36_000, 9_000, 9_001), /nobody owned it for 36/);
   assert.equal(await vacant(36_000, 9_000, 18_000), "");
   assert.match(await vacant(46_000, 9_000, 18_000), /nobody owned it for 46/);
+});
+
+test("only without a data directory may a dead service stay one more TTL with each further kill", async () => {
+  const isRejected = async (host: string, at: number, ...killed: number[]): Promise<boolean> => {
+    const list = { kind: "offered", by: "dig", service: "batch", addresses: [addressOf(host)], at };
+    const records = [{ host, kind: "health", isAlive: false }, ...killsAt(killed), list];
+    return /gets the dead batch/.test(await judge(services, records, at));
+  };
+  assert.ok(await isRejected("h3", 14_000));
+  assert.ok(await isRejected("h3", 27_000, 5_000));
+  assert.ok(await isRejected("h1", 27_000, 5_000, 12_000));
+  assert.ok(!(await isRejected("h3", 27_000, 5_000, 12_000)));
+  assert.ok(await isRejected("h3", 28_000, 5_000, 27_000));
+  assert.ok(await isRejected("h3", 35_000, 5_000, 12_000));
 });
 
 test("patroni rejects two primaries, a lost row, and a demotion by a short trouble", async () => {

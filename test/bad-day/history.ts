@@ -56,6 +56,15 @@ export class History {
     });
   }
 
+  /** The kills of members in a span, each of which may cause an election. Kills within a second cause one. */
+  elections({ begin, end }: Span): Entry[] {
+    return this.journal
+      .of<{ how: Impairment }>("rig", "impaired")
+      .filter(({ host, how }) => how === "down" && this.hosts.members.includes(host))
+      .filter(({ at }) => at > begin && at < end)
+      .filter(({ at }, index, kills) => at - (kills[index - 1]?.at ?? -Infinity) > 1_000);
+  }
+
   /** The longest spans of the day in which a condition holds. */
   spans(holds: (state: State) => boolean): Span[] {
     const changes = this.journal.of<{ how: Impairment }>("rig", "impaired", "recovered");

@@ -10,18 +10,8 @@ import { job, ttlSeconds } from "./holders.ts";
 import { runClient, script, type Witness } from "./witness.ts";
 
 /** A dead owner's lease has to end, and each new leader of the store grants it its whole TTL again. */
-function vacancyMaxMillis({ journal, hosts }: History, { begin, end }: Span): number {
-  const kills = journal
-    .of<{ how: string }>("rig", "impaired")
-    .filter(
-      ({ at, host, how }) =>
-        at > begin && at < end && how === "down" && hosts.members.includes(host),
-    );
-  // Members that go down within a second of each other cause one election.
-  const elections = kills.filter(
-    ({ at }, index) => at - (kills[index - 1]?.at ?? -Infinity) > 1_000,
-  );
-  return ((1 + Math.max(1, elections.length)) * ttlSeconds + 15) * 1_000;
+function vacancyMaxMillis(history: History, vacancy: Span): number {
+  return ((1 + Math.max(1, history.elections(vacancy).length)) * ttlSeconds + 15) * 1_000;
 }
 
 export const lock = owners("lock", 2);

@@ -18,8 +18,8 @@ interface List {
 
 /** The node's TTL and 5 s. */
 const returnMaxMillis = 20_000;
-/** The TTL of `batch` and 5 s. */
-const changeMaxMillis = 13_000;
+const batchTtlMillis = 8_000;
+const changeMaxMillis = batchTtlMillis + 5_000;
 /** What an election adds to that, or the grace period after a restore. */
 const troubleMillis = 13_000;
 /** A check of `batch` outlives its agent's silence by about 7 s, less the agent's start. */
@@ -65,7 +65,11 @@ function judgeNode(history: History, name: string, reader: Reader, node: string)
       const served = isAlive ? history.served([host, node]) : history.served([host], "read");
       const soon = after(served, at, changeMaxMillis);
       const isTroubled = hasTrouble(history, { begin: at - troubleMillis, end: soon });
-      const begin = isTroubled ? after(served, soon, troubleMillis) : soon;
+      let begin = isTroubled ? after(served, soon, troubleMillis) : soon;
+      // The last host's agent has no data directory, so each new leader restarts the TTL of its check.
+      if (!isAlive && node === history.hosts.clients.at(-1))
+        for (const election of history.elections({ begin: at, end: Infinity }).slice(1))
+          if (election.at < begin) begin = after(served, begin, batchTtlMillis);
       return { begin, end: own[index + 1]?.at ?? Infinity, isAlive };
     });
   const always = { begin: history.watched.begin + returnMaxMillis, end: Infinity };
