@@ -105,7 +105,7 @@ export async function joinQueue(
 ): Promise<QueuePlace> {
   const places = SessionPlaces.of(session);
   const claim = isOnePlace
-    ? { key: places.firstKey(name), free: () => undefined }
+    ? { key: places.firstKey(name), isClaimed: () => false, free: () => undefined }
     : places.claim(name);
   try {
     const createRevision = await createKey(
@@ -224,16 +224,22 @@ export function assertQueued(prefix: string, pair: KeyValue | undefined): void {
   if (pair?.lease === 0n) throw new ForeignKeyError(prefix, pair.keyText());
 }
 
-/** Leaves the queue. Returns false if the key was already gone. @internal */
-export async function leaveQueue(place: QueuePlace): Promise<boolean> {
-  const { client } = place.session;
-  const left = await client
-    .txn()
-    .if(compare.createRevision(place.key, "==", place.createRevision))
-    .then(op.delete(place.key))
-    .commit();
+/** Leaves the queue, unless the key is already gone. @internal */
+export async function leaveQueue(place: QueuePlace): Promise<void> {
+  const { session, key } = place;
+  const remove = ({ createRevision }: { readonly createRevision: number }) =>
+    session.client
+      .txn()
+      .if(compare.createRevision(key, "==", createRevision))
+      .then(op.delete(key))
+      .else(op.get(key, { keysOnly: true }))
+      .commit();
+  const left = await remove(place);
+  // A restore may have brought back an earlier place with this key, which nobody else would remove.
+  const other = left.succeeded ? undefined : left.results[0].kvs[0];
+  if (other && other.createRevision < place.createRevision && place.isClaimed())
+    await remove(other);
   place.free();
-  return left.succeeded;
 }
 
 /**
@@ -245,7 +251,7 @@ export async function leaveQueue(place: QueuePlace): Promise<boolean> {
  */
 export async function abandonPlace(place: QueuePlace): Promise<void> {
   const { client, lost } = place.session;
-  const leave = (): Promise<boolean> => leaveQueue(place);
+  const leave = (): Promise<void> => leaveQueue(place);
   try {
     await leave();
   } catch {

@@ -5,6 +5,8 @@ import type { Session } from "./session.ts";
 /** A key that one task uses. @internal */
 export interface Claim {
   readonly key: string;
+  /** Whether no other task can have used the key since. */
+  isClaimed(): boolean;
   /** Says that the key is gone from the store, so that another task may use it. Idempotent. */
   free(): void;
 }
@@ -79,10 +81,11 @@ export class SessionPlaces {
   }
 
   #add(key: string): Claim {
+    const isClaimed = (): boolean => this.#claims.get(key) === claim;
     const free = (): void => {
-      if (this.#claims.get(key) === claim) this.#claims.delete(key);
+      if (isClaimed()) this.#claims.delete(key);
     };
-    const claim = { key, free };
+    const claim = { key, isClaimed, free };
     this.#claims.set(key, claim);
     return claim;
   }

@@ -134,6 +134,33 @@ test("a key without a lease in a queue is reported, and is no leadership", async
   client.close();
 });
 
+test("a lock that is released across a restore also gives up its session's place in the copy", async () => {
+  const { store, scheduler, connectAnother } = start();
+  const settle = async <Result>(result: Promise<Result>): Promise<Result> => {
+    await scheduler.advanceAndDrain(12_000);
+    return result;
+  };
+  await using client = connectAnother();
+  const mutex = new Mutex("jobs");
+  const session = await settle(openSession(client, { ttlSeconds: 600 }));
+  const first = await settle(mutex.lock(session));
+  const copy = store.copy();
+  await settle(first.unlock());
+  for (let count = 0; count < 5; count += 1) await settle(client.put("other", ""));
+  const second = await settle(mutex.lock(session));
+  store.stop();
+  await settle(second[Symbol.asyncDispose]());
+  store.restart(copy);
+  await scheduler.advanceAndDrain(12_000);
+  assert.deepEqual([...store.copy().pairs.keys()], []);
+
+  // The key's next owner has a smaller token, too, and must keep it.
+  const third = await settle(mutex.lock(session));
+  assert.ok(third.key === second.key && third.token < second.token);
+  await settle(second.unlock());
+  assert.ok(await settle(third.isOwner()));
+});
+
 test("after a restore, watches and elections follow the restored store", async () => {
   const { store, scheduler, connectAnother } = start();
   const client = connectAnother();
