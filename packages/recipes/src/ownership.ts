@@ -132,16 +132,18 @@ export class Ownership implements AsyncDisposable {
   async #watchKey(fromRevision: number): Promise<void> {
     using over = new LinkedSignal(this.#lost.signal, this.client.closed);
     const { signal } = over;
-    let revision = fromRevision;
+    let revision: number | undefined = fromRevision;
     while (!signal.aborted) {
       try {
+        revision ??= await this.#look({ signal });
+        if (revision === undefined) return;
         const options = { startRevision: revision + 1, only: "deletes", signal } as const;
         const deletion = await this.client.watch(this.key, options).batches().next();
         if (deletion.done !== true) this.lose("key");
       } catch {
+        // The history may be compacted or replaced, so only a read of the key tells where to go on.
+        revision = undefined;
         await sleep(this.client.runtime.timers, recheckMillis, signal);
-        // The history was compacted or the watch was refused, so read the key itself.
-        revision = (await this.#look({ signal }).catch(() => undefined)) ?? revision;
       }
     }
   }

@@ -161,6 +161,27 @@ test("a lock that is released across a restore also gives up its session's place
   assert.ok(await settle(third.isOwner()));
 });
 
+test("an owner learns that a restore took its key, even if the restored store fails at once", async () => {
+  const { store, scheduler, connectAnother } = start();
+  const settle = async <Result>(result: Promise<Result>): Promise<Result> => {
+    await scheduler.advanceAndDrain(1_000);
+    return result;
+  };
+  await using client = connectAnother();
+  const session = await settle(openSession(client, { ttlSeconds: 600 }));
+  const copy = store.copy();
+  const lock = await settle(new Mutex("jobs").lock(session));
+  const events = client.watch("other").batches();
+  void events.next().catch(() => store.stop());
+  await scheduler.advanceAndDrain(1_000);
+  store.restart(copy);
+  await scheduler.advanceAndDrain(60_000);
+  assert.ok(lock.isHeld());
+  store.start();
+  await scheduler.advanceAndDrain(20_000);
+  assert.ok(session.isAlive() && !lock.isHeld());
+});
+
 test("after a restore, watches and elections follow the restored store", async () => {
   const { store, scheduler, connectAnother } = start();
   const client = connectAnother();
