@@ -36,6 +36,14 @@ function start(): Setting {
   return { store, scheduler, connectAnother };
 }
 
+/** Returns a function that lets so much time pass before it waits for a result. */
+function settling(scheduler: SimScheduler, millis: number) {
+  return async <Result>(result: Promise<Result>): Promise<Result> => {
+    await scheduler.advanceAndDrain(millis);
+    return result;
+  };
+}
+
 const web = { service: "web", id: "a", address: "10.0.0.1:80" };
 
 test("registrations with any TTL recover from outages of any length", async () => {
@@ -136,10 +144,7 @@ test("a key without a lease in a queue is reported, and is no leadership", async
 
 test("a lock that is released across a restore also gives up its session's place in the copy", async () => {
   const { store, scheduler, connectAnother } = start();
-  const settle = async <Result>(result: Promise<Result>): Promise<Result> => {
-    await scheduler.advanceAndDrain(12_000);
-    return result;
-  };
+  const settle = settling(scheduler, 12_000);
   await using client = connectAnother();
   const mutex = new Mutex("jobs");
   const session = await settle(openSession(client, { ttlSeconds: 600 }));
@@ -163,10 +168,7 @@ test("a lock that is released across a restore also gives up its session's place
 
 test("an owner learns that a restore took its key, even if the restored store fails at once", async () => {
   const { store, scheduler, connectAnother } = start();
-  const settle = async <Result>(result: Promise<Result>): Promise<Result> => {
-    await scheduler.advanceAndDrain(1_000);
-    return result;
-  };
+  const settle = settling(scheduler, 1_000);
   await using client = connectAnother();
   const session = await settle(openSession(client, { ttlSeconds: 600 }));
   const copy = store.copy();
@@ -188,10 +190,7 @@ test("after a restore, watches and elections follow the restored store", async (
   const registry = new Registry(client);
   const election = new Election(client, "jobs");
   const seen: string[] = [];
-  const settle = async <Result>(result: Promise<Result>): Promise<Result> => {
-    await scheduler.advanceAndDrain(1_000);
-    return result;
-  };
+  const settle = settling(scheduler, 1_000);
   const row = '{"address":"a:1"}';
   await settle(client.put("/quorate/registry/web/stays", row));
   const copy = store.copy();
