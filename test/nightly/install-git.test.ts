@@ -5,3 +5,4 @@ for (const scope of ["local", "global"] as const) {
   testInstallation({ manager: "npm", scope, source: "git URL" });
   testInstallation({ manager: "pnpm", scope, source: "git URL" });
 }
+testInstallation({ manager: "npm", scope: "global", source: "a packed git URL" });

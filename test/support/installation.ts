@@ -22,8 +22,8 @@ import { ClusterProcesses } from "./cluster-processes.ts";
 export interface Installation {
   readonly manager: "npm" | "pnpm";
   readonly scope: "local" | "global";
-  /** `git URL` installs the last commit, `release` what `npm run release` made, the others what is built. */
-  readonly source: "git URL" | "release" | "one file" | "a file per package";
+  /** Those with a git URL install the last commit, `release` what `npm run release` made, the others what is built. */
+  readonly source: "git URL" | "a packed git URL" | "release" | "one file" | "a file per package";
   /** The version of npm to install with. @default the one in the path */
   readonly npm?: string;
 }
@@ -158,8 +158,10 @@ async function pack(source: Installation["source"]): Promise<readonly string[]> 
   if (source === "release") return [released("quorate-VERSION.tgz")];
   const files = mkdtempSync(join(scratch, "packed-"));
   if (source === "one file") await run("npm", ["run", "prepack"], root);
-  const flags = source === "one file" ? [] : ["--workspaces"];
-  await run("npm", ["pack", "--silent", ...flags, "--pack-destination", files], root);
+  const flags = source === "a file per package" ? ["--workspaces"] : [];
+  if (source === "a packed git URL") flags.push("--allow-git=all", ...(await pack("git URL")));
+  const folder = source === "a packed git URL" ? files : root;
+  await run("npm", ["pack", "--silent", ...flags, "--pack-destination", files], folder);
   return readdirSync(files).map((name) => join(files, name));
 }
 
