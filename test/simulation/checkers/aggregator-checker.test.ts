@@ -231,12 +231,16 @@ test("checkOriginals rejects a budget that admits too many series, too few, or o
     assert.throws(() => judgeOriginals(requests, budget), { promise: "R11" });
 });
 
-test("checkOriginals lets a series lose its place only at a move that closely follows its admission", () => {
-  const judgeMove = (cutoverMillis: number, lostMillis: number) => {
-    const budget = { job: "pods", share: 1, shardSets: 2, cutoversMillis: [cutoverMillis] };
+test("checkOriginals lets a series lose its place only at a move that closely follows its admission, or is unprepared", () => {
+  const judgeMove = (cutoverMillis: number, lostMillis: number, ...unprepared: number[]) => {
+    const moves = { cutoversMillis: [cutoverMillis], unpreparedMillis: new Set(unprepared) };
+    const budget = { job: "pods", share: 1, shardSets: 2, ...moves };
     judgeOriginals([inputsOf("a").filter(({ atMillis }) => atMillis < lostMillis)], budget);
   };
   judgeMove(6_000, 6_000);
   assert.throws(() => judgeMove(6_000, 4_000), { promise: "R11" });
   assert.throws(() => judgeMove(14_000, 14_000), { promise: "R11" });
+  judgeMove(14_000, 14_000, 14_000);
+  assert.throws(() => judgeMove(14_000, 12_000, 14_000), { promise: "R11" });
+  assert.throws(() => judgeMove(14_000, 14_000, 6_000), { promise: "R11" });
 });

@@ -15,6 +15,8 @@ export interface Budget {
   readonly shardSets: number;
   /** The times at which shards have moved. @default none */
   readonly cutoversMillis?: readonly number[];
+  /** Those of them before which the store failed, so that the new owner could not find the former one. @default none */
+  readonly unpreparedMillis?: ReadonlySet<number>;
 }
 
 export interface OriginalsHistory extends Omit<AggregatorHistory, "results"> {
@@ -50,7 +52,8 @@ export function checkOriginals(history: OriginalsHistory, coverage: Coverage): v
     const fromMillis = isLimited ? Math.min(...times) : -Infinity;
     const admittedMillis = series.find((each) => each.atMillis === fromMillis)?.ackedMillis ?? 0;
     const isUncopied = (millis: number) =>
-      fromMillis < millis && millis < admittedMillis + copyMillis;
+      fromMillis < millis &&
+      (millis < admittedMillis + copyMillis || budget?.unpreparedMillis?.has(millis) === true);
     const untilMillis = Math.min(
       ...((isLimited && budget.cutoversMillis) || []).filter(isUncopied),
     );

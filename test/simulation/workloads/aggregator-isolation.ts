@@ -1,4 +1,4 @@
-/** Finds the first change of rules or shards that a working process could learn neither from the store nor from a peer. */
+/** Finds what working processes could not learn without the store: a change of rules or shards, or where a former owner is. */
 import { SimClock } from "@quorate/platform/sim";
 import type { StoreWatch } from "../../../packages/aggregator/src/replication/store-watch.ts";
 import { changesOf } from "../history/aggregator-terms.ts";
@@ -24,6 +24,8 @@ interface Change {
 export class Isolation {
   /** The virtual time from which results may follow outdated rules or shards. */
   sinceMillis = Infinity;
+  /** The cut-overs that a leader passed without the store, and before it had asked the former owner. */
+  readonly unpreparedMillis: Set<number> = new Set();
   readonly #changes: Change[] = [];
   readonly #world: World;
   readonly #replicas: readonly AggregatorReplica[];
@@ -56,6 +58,7 @@ export class Isolation {
       this.#changes.push({ kind, revision, atMillis: scheduler.nowMillis, looks: new Map() });
       this.#checkCutover(kind);
     }
+    this.#checkNewOwners();
     for (const { name, watch, isWorking, peers } of this.#processes()) {
       if (isWorking) this.#awayMillis = scheduler.nowMillis;
       for (const { kind, revision, atMillis, looks } of this.#changes) {
@@ -83,6 +86,17 @@ export class Isolation {
     if (this.#awayMillis < millis) return;
     this.#world.trace("the store applies a change after its cut-over");
     this.sinceMillis = Math.min(this.sinceMillis, millis);
+  }
+
+  #checkNewOwners(): void {
+    const nowMillis = new SimClock(this.#world.scheduler).wallMillis();
+    for (const { life, isLeading, asked } of this.#replicas) {
+      if (!isLeading || life?.program.watch.isAway !== true) continue;
+      for (const { shardSet, cutoverMillis } of life.program.log?.state.ownership.formerOwners ??
+        [])
+        if (Math.abs(nowMillis - cutoverMillis) <= lookMillis && !asked.has(shardSet))
+          this.unpreparedMillis.add(cutoverMillis);
+    }
   }
 
   *#processes() {

@@ -28,6 +28,8 @@ export interface Caller {
   readonly cuts: ReadonlySet<{ readonly replica: Host; readonly cut: Cut }>;
   /** Whoever hears when the process ends. */
   callers(): Set<() => void> | undefined;
+  /** Gets the shard sets that it asks for their admitted series. */
+  readonly asked?: Set<number>;
 }
 
 /** The time between two retransmissions. */
@@ -52,7 +54,8 @@ export function peersOf(caller: Caller, world: World, random: SeededRandom): Pee
       open(url, signal, async (replica, incoming, write) => {
         for await (const messages of replica.serveLog(incoming)) write(messages);
       }),
-    async *fetch({ url }, query, signal) {
+    async *fetch({ url, shardSet }, query, signal) {
+      if (query.kind === "places") caller.asked?.add(shardSet);
       const { messages } = await open<never, Uint8Array>(url, signal, async (replica, _, write) => {
         for await (const part of replica.serve(query)) write(encodeState(part));
       });

@@ -28,6 +28,8 @@ export class AggregatorReplica {
   readonly name: string;
   /** The partitions between this replica and those that it calls. */
   readonly cuts: Set<{ readonly replica: AggregatorReplica; readonly cut: Cut }> = new Set();
+  /** The shard sets that the present process has asked for their admitted series. */
+  readonly asked: Set<number> = new Set();
   readonly #options: ReplicaOptions;
   readonly #surroundings: Surroundings;
   readonly #random: SeededRandom;
@@ -149,6 +151,7 @@ export class AggregatorReplica {
     const { world } = this.#surroundings;
     const { aggregator, receivers } = this.#options;
     const { client, timers } = machine;
+    this.asked.clear();
     const matcher = new Matcher(client, {
       keys: ruleKeys,
       onChange: () => replica.onRules(),
@@ -169,6 +172,7 @@ export class AggregatorReplica {
             machine,
             hosts: this.#options.replicas,
             cuts: this.cuts,
+            asked: this.asked,
             callers: () => this.life?.callers,
           },
           world,

@@ -28,6 +28,14 @@ export interface AggregatorRun extends ReplicaOptions, FixedChoices {
   readonly waitMillis: number;
 }
 
+/** The part of a run that is judged. */
+interface Span {
+  readonly beganMillis: number;
+  readonly lastEndMillis: number;
+  readonly epochMillis: number;
+  readonly unpreparedMillis: ReadonlySet<number>;
+}
+
 /** The time allowed after clients are served again: for a new leader, and to send what has piled up. */
 export const catchUpMillis = 30_000;
 
@@ -53,6 +61,7 @@ export async function runSenders(
   const span = {
     beganMillis,
     epochMillis,
+    unpreparedMillis: isolation.unpreparedMillis,
     get lastEndMillis() {
       const millis = epochMillis + isolation.sinceMillis;
       return Math.min(lastEndMillis, Math.floor(millis / windowMillis) * windowMillis);
@@ -102,7 +111,7 @@ async function disturbSenders(
 /** @throws CheckFailure with the promise that is broken. */
 function judge(
   { senders, receivers, routers, aggregator, hasBudget, keptTotals }: AggregatorRun,
-  span: { beganMillis: number; lastEndMillis: number; epochMillis: number },
+  { unpreparedMillis, ...span }: Span,
   kept: ReadonlyMap<string, number>,
   truth: Truth,
   coverage: Coverage,
@@ -127,7 +136,14 @@ function judge(
     shards.map((each) => each.cutoverMillis),
   );
   const budget = hasBudget
-    ? { job: explodingJob, rollingJob, share: budgetShare, shardSets, cutoversMillis }
+    ? {
+        job: explodingJob,
+        rollingJob,
+        share: budgetShare,
+        shardSets,
+        cutoversMillis,
+        unpreparedMillis,
+      }
     : undefined;
   for (const receiver of receivers) {
     checkResults({ inputs, results, receiver, timing }, coverage);
@@ -138,6 +154,10 @@ function judge(
   const hasMoved = cutoversMillis.some((millis) => millis > 0);
   const points = [...inputs.values()].flat();
   coverage.sometimes("aggregator: shards moved", hasMoved);
+  coverage.sometimes(
+    "aggregator: a new owner could not find the former one",
+    unpreparedMillis.size > 0,
+  );
   coverage.sometimes("aggregator: rules changed", changes.rules.length > 2);
   coverage.sometimes(
     "aggregator: a sample was late",
