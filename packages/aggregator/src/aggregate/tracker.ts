@@ -591,7 +591,9 @@ function wasSilentAt(
 function hasInterval({ type }: Binding, state: SeriesState, sample: Sample): boolean {
   // Deltas and StatsD are sent only when something has happened.
   if (!sample.canRepeat || type === "delta" || type === "delta-histogram") return false;
-  return !sample.isMarker && (state.flags & hasEnded) === 0 && state.lastMillis > -Infinity;
+  // A staleness marker may come later than the scrape that it stands for, so it only gives a first estimate.
+  if (sample.isMarker && state.intervalMillis > 0) return false;
+  return (state.flags & hasEnded) === 0 && state.lastMillis > -Infinity;
 }
 
 /**

@@ -33,6 +33,14 @@ test("a pod that returns beside others adds one window's increase, and the rest 
   assert.ok(Number.isFinite(it.aggregation.leftOutMillis.get("x_total")));
 });
 
+test("a pod that was scraped only once before it was away makes no spike either", () => {
+  const it = begun("a");
+  it.add([...scrapes("a", 45, 135), ...scrapes("b", 45, 45), ['x_total{pod="b"}', 55, "stale"]]);
+  it.add(scrapes("b", 105, 135));
+  assert.deepEqual(it.close(140), totals({ 60: 50, 80: 70, 100: 90, 120: 130, 140: 170 }));
+  assert.deepEqual([...it.aggregation.leftOut], [["x_total", 50]]);
+});
+
 test("if all pods were away, their increase goes into the hole, and nothing is left out", () => {
   const it = begun("a");
   it.add([['x_total{pod="a"}', 45, "stale"], ...scrapes("a", 105, 135)]);
