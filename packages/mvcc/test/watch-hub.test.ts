@@ -237,6 +237,23 @@ test("W11 a full stream holds nobody back and takes up where it stopped", async 
   assert.equal(slowStream.statusOf(slowId), "synced");
 });
 
+test("the history is not read for watchers whose stream has filled up meanwhile", async (t) => {
+  const backend = new MemoryBackend();
+  const { store, scheduler } = await openHub({}, backend);
+  put(store, "a", "1");
+  const sink = new WatchRecorder();
+  sink.room = 1;
+  const stream = store.openWatchStream(sink);
+  const ids = Array.from({ length: 40 }, () => created(stream, { key: "a", startRevision: 2 }));
+  const scan = t.mock.method(backend, "scan");
+  settle(scheduler);
+  assert.equal(scan.mock.calls.filter((call) => call.arguments[0] === "key").length, 1);
+  sink.room = Number.POSITIVE_INFINITY;
+  stream.resume();
+  settle(scheduler);
+  for (const id of ids) assert.equal(sink.events(id).length, 1);
+});
+
 test("B19 an event for many watchers of a key is encoded once", async () => {
   const { store, scheduler } = await openHub();
   const forms = new Set<Uint8Array>();

@@ -250,6 +250,7 @@ export class WatchHub implements StreamHost {
     const [begin] = this.#positions.keys();
     if (begin === undefined) return;
     const participants = this.#choose(begin);
+    if (participants.length === 0) return;
     const end = this.#replay(begin);
     // Watchers that did not fit move to the back of the queue.
     const left = this.#positions.get(begin);
@@ -284,7 +285,7 @@ export class WatchHub implements StreamHost {
     });
   }
 
-  /** Takes watchers at `begin`, then others that the slice will reach, out of their positions. */
+  /** Takes watchers at `begin`, then others that the slice will reach, out of their positions. Parks those of full streams. */
   #choose(begin: number): readonly Watcher[] {
     const { maxRevisions, maxWatchers } = this.#limits;
     const participants: Watcher[] = [];
@@ -292,6 +293,10 @@ export class WatchHub implements StreamHost {
       for (const watcher of watchers) {
         if (participants.length >= maxWatchers) return;
         watchers.delete(watcher);
+        if (watcher.output.isFull) {
+          this.#enqueue(watcher);
+          continue;
+        }
         participants.push(watcher);
         const { group } = watcher;
         const isFirst = group.replayed === undefined;
