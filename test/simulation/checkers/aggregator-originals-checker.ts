@@ -15,7 +15,7 @@ export interface Budget {
   readonly shardSets: number;
   /** The times at which shards have moved. @default none */
   readonly cutoversMillis?: readonly number[];
-  /** Those of them before which the store failed, so that the new owner could not find the former one. @default none */
+  /** The cut-overs before which the store failed, so that the new owner could not find the former one. @default none */
   readonly unpreparedMillis?: ReadonlySet<number>;
 }
 
