@@ -35,7 +35,10 @@ export class SeriesState {
   owner: number = absent;
   /** The index of the series' previous state in the ring buffer of `History`. */
   previous: number = absent;
-  /** The time between the series' last two samples, rounded by {@link noteInterval}; 0 if unknown. */
+  /**
+   * The time between the series' last two samples, rounded by {@link noteInterval}; 0 if unknown. A
+   * staleness marker counts as a sample only while it is unknown.
+   */
   intervalMillis = 0;
   /** Whether its last two intervals agree, as they do for a target that is scraped. */
   isRegular = false;
