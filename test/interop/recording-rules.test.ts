@@ -72,6 +72,9 @@ test(`recording rules give Prometheus' values, QUORATE_FUZZ_SEED=${seed}`, async
     rules: rulesOf(cases),
     flags: [`--remote-write-url=${results.url}/api/v1/write`, "--lateness=5s"],
   });
+  // Aggregation begins with the first whole window after the first sample, and must cover all that Prometheus gets.
+  const first = { labels: { __name__: "memory_bytes" }, atMillis: beginMillis - minute };
+  await post(aggregator.url, [{ ...first, value: "stale" }], { cluster: "one" });
   await send(aggregator.url, raw.url);
   // A marker moves the senders' clock past that wait.
   const marker = { labels: { __name__: "up" }, atMillis: endMillis + backlogMillis + minute };
