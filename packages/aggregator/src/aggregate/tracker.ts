@@ -289,6 +289,7 @@ export class Tracker {
     if (sample.canRepeat) this.#table.history.push(row, state, atMillis, this.historyMillis);
     this.#bridge(row, binding, state, sample, 1);
     if (hasInterval(binding, state, sample)) noteInterval(state, atMillis - state.lastMillis);
+    state.beforeMarkerMillis = sample.isMarker ? gapStartOf(state) : Number.NaN;
     state.lastMillis = atMillis;
     state.lastValue = sample.isMarker ? Number.NaN : value;
     state.flags = (state.flags & mayBeNew) | (sample.isMarker ? hasEnded : 0);
@@ -313,8 +314,7 @@ export class Tracker {
     const isDelta = binding.type === "delta" || binding.type === "delta-histogram";
     const { intervalMillis, isRegular } = before;
     const wasStale = (before.flags & hasEnded) !== 0;
-    // A staleness marker takes the place of the first sample that is missing.
-    const fromMillis = before.lastMillis - (wasStale ? intervalMillis : 0);
+    const fromMillis = gapStartOf(before);
     const hasGap = (isRegular || wasStale) && isGap(atMillis - fromMillis, intervalMillis);
     for (const output of binding.outputs) {
       if (output.consumes !== "increase") continue;
@@ -585,6 +585,17 @@ function wasSilentAt(
   if (millis <= Math.min(2 * windowMillis, routedBeforeMillis)) return false;
   // A series with a single sample has no interval yet.
   return intervalMillis === 0 || isGap(millis, intervalMillis);
+}
+
+/** The timestamp of a series' last sample that was no staleness marker. If that is unknown, one scrape before the marker. */
+function gapStartOf({
+  flags,
+  lastMillis,
+  beforeMarkerMillis,
+  intervalMillis,
+}: SeriesState): number {
+  if ((flags & hasEnded) === 0) return lastMillis;
+  return Number.isNaN(beforeMarkerMillis) ? lastMillis - intervalMillis : beforeMarkerMillis;
 }
 
 /** Whether the time from a state to the next sample says how often the series is scraped. */

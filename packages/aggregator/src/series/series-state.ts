@@ -22,6 +22,11 @@ export class SeriesState {
   lastMillis: number = -Infinity;
   lastValue: number = Number.NaN;
   /**
+   * The timestamp of the last sample before the series' staleness markers. It is NaN if the series has not
+   * ended, and in the checkpoints of 0.2.0 and earlier.
+   */
+  beforeMarkerMillis: number = Number.NaN;
+  /**
    * The last finite value, from which a counter's next increase is measured; NaN if there is none. A
    * series of OTLP deltas needs none, and keeps the `deltaId` of its last sample here.
    */
@@ -81,6 +86,11 @@ function intervalOf(code: number): number {
   return code === 0 ? 0 : ((17 + ((code - 1) & 15)) << ((code - 1) >> 4)) - 1;
 }
 
+/** Whether a state is that of a staleness marker. It has no value, so `beforeMarkerMillis` is stored in its place. */
+function isMarker(flags: number): boolean {
+  return (flags & (seriesFlags.hasEnded | seriesFlags.mayHaveEnded)) === seriesFlags.hasEnded;
+}
+
 /** An array of {@link SeriesState}s, packed into one block of memory at 32 bytes each. */
 // Hot: test/bench/aggregator.
 export class StateArray {
@@ -127,7 +137,9 @@ export class StateArray {
     const numbers = this.#numbers;
     const packed = this.#integers[8 * at + 6] ?? 0;
     into.lastMillis = numbers[4 * at] ?? 0;
-    into.lastValue = numbers[4 * at + 1] ?? 0;
+    const second = numbers[4 * at + 1] ?? 0;
+    into.lastValue = isMarker(packed) ? Number.NaN : second;
+    into.beforeMarkerMillis = isMarker(packed) ? second : Number.NaN;
     into.baseline = numbers[4 * at + 2] ?? 0;
     into.flags = packed & 15;
     into.owner = packed >> 4;
@@ -144,7 +156,7 @@ export class StateArray {
       this.#copies[at >> blockBits] ??= copyOf(this.#block(at >> blockBits));
     const numbers = this.#numbers;
     numbers[4 * at] = state.lastMillis;
-    numbers[4 * at + 1] = state.lastValue;
+    numbers[4 * at + 1] = isMarker(state.flags) ? state.beforeMarkerMillis : state.lastValue;
     numbers[4 * at + 2] = state.baseline;
     this.#integers[8 * at + 6] = (owner << 4) | state.flags;
     const code = 2 * codeOf(state.intervalMillis) + (state.isRegular ? 1 : 0);

@@ -41,6 +41,16 @@ test("a pod that was scraped only once before it was away makes no spike either"
   assert.deepEqual([...it.aggregation.leftOut], [["x_total", 50]]);
 });
 
+test("samples that were lost before a staleness marker are part of the gap", () => {
+  const it = begun("a", "b");
+  it.add([...scrapes("a", 45, 135), ['x_total{pod="b"}', 85, "stale"]]);
+  it.add([['x_total{pod="b"}', 95, "stale"]]);
+  it.restart();
+  it.add(scrapes("b", 105, 135));
+  assert.deepEqual(it.close(140), totals({ 60: 80, 80: 100, 100: 120, 120: 160, 140: 200 }));
+  assert.deepEqual([...it.aggregation.leftOut], [["x_total", 60]]);
+});
+
 test("if all pods were away, their increase goes into the hole, and nothing is left out", () => {
   const it = begun("a");
   it.add([['x_total{pod="a"}', 45, "stale"], ...scrapes("a", 105, 135)]);

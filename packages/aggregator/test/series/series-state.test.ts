@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SeriesState, StateArray } from "../../src/series/series-state.ts";
+import { seriesFlags, SeriesState, StateArray } from "../../src/series/series-state.ts";
 
 test("StateArray.snapshot is not affected by writes and growth between its blocks", () => {
   const [states, state, count] = [new StateArray(), new SeriesState(), 100_000];
@@ -25,4 +25,13 @@ test("StateArray.snapshot is not affected by writes and growth between its block
     assert.equal(totalBytes, expected.length);
     assert.ok(Buffer.concat(read).equals(expected));
   }
+});
+
+test("StateArray keeps the value of a series that ended in format 1, as it had no staleness marker", () => {
+  const flags = seriesFlags.hasEnded | seriesFlags.mayHaveEnded;
+  const state = Object.assign(new SeriesState(), { lastMillis: 5, lastValue: 7, flags });
+  const states = new StateArray();
+  states.grow(1);
+  states.write(0, state, state.owner);
+  assert.deepEqual(states.read(0, new SeriesState()), state);
 });
