@@ -1,5 +1,6 @@
 /** A database without a checksum is restored whole or refused, in linear time and memory (S11). */
 import assert from "node:assert/strict";
+import { test } from "node:test";
 import fc from "fast-check";
 import { damage, fuzz, fuzzDamage } from "../../../test/support/fuzz.ts";
 import { growsLinearly } from "../../../test/support/growth.ts";
@@ -28,14 +29,26 @@ function emptiesBucket(file: Buffer): boolean {
   return [7, 9, 10, 11].some((id) => rest(file, id).equals(Buffer.alloc(page - 9)));
 }
 
+/** Reads all buckets, as a restore does. A bucket that names the page of a later one shows only there. */
+function rowCountsOf(file: Buffer): readonly number[] {
+  const reader = readerOf(file);
+  return Object.keys(usualBuckets).map((bucket) => [...reader.rows(bucket)].length);
+}
+
 fuzz("BoltReader yields every row or refuses", { inputs: damages, runs: 3_000 }, (how) => {
   try {
-    const reader = readerOf(damage(whole, how));
-    for (const [bucket, rows] of Object.entries(usualBuckets))
-      assert.equal([...reader.rows(bucket)].length, rows.length, bucket);
+    const expected = Object.values(usualBuckets).map((rows) => rows.length);
+    assert.deepEqual(rowCountsOf(damage(whole, how)), expected);
   } catch (error) {
     if (!(error instanceof BoltError)) throw error;
   }
+});
+
+test("a bucket that names the page of another is refused", async () => {
+  const file = Buffer.from(whole);
+  file[whole.lastIndexOf("meta") + "meta".length] = 9;
+  assert.throws(() => rowCountsOf(file), /page 9 is used twice/);
+  await assert.rejects(new Disk().restore(file), RestoreError);
 });
 
 fuzz("a restore is whole or refused", { inputs: damages, runs: 200 }, async (how) => {
