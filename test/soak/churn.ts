@@ -1,6 +1,8 @@
 /** What comes and goes during the soak. Every name is new, unless it says otherwise. */
 import assert from "node:assert/strict";
 import { Resolver } from "node:dns/promises";
+import { once } from "node:events";
+import { get } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
 
 /** An agent. */
@@ -19,12 +21,15 @@ async function put({ url }: Target, path: string, body: unknown = {}): Promise<s
   return text;
 }
 
-/** A blocking query whose client leaves. */
+/**
+ * A blocking query whose client leaves. An aborted `fetch` would leave a new, unused connection in its pool.
+ * `node:http` ends that with status 408 after a minute, which a request that takes it just then gets as its response.
+ */
 async function abandon({ url }: Target, path: string): Promise<void> {
-  await fetch(`${url}/v1/${path}index=999999999999`, { signal: AbortSignal.timeout(1_000) }).then(
-    (response) => assert.fail(`${path} did not block: ${response.status}`),
-    () => undefined,
-  );
+  const request = get(`${url}/v1/${path}index=999999999999`, {
+    signal: AbortSignal.timeout(1_000),
+  });
+  await assert.rejects(once(request, "response"), { name: "AbortError" }, `${path} did not block`);
 }
 
 export const lives: Readonly<Record<string, Life>> = {
