@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { NodeClock, NodeTimers, noopLogger } from "@quorate/platform";
+import { SimFileSystem } from "@quorate/platform/sim";
 import { planRecovery, type Wish } from "../src/recovery/plan.ts";
+import { Recovery } from "../src/recovery/recovery.ts";
 import type { DataReport, Report, Standby } from "../src/recovery/report.ts";
 import { findObjection, sidesOf } from "../src/recovery/rivals.ts";
 
@@ -79,6 +82,32 @@ test("planRecovery outbids the generation of a recovery whose clock was ahead", 
   const { order } = planRecovery({ reports, silent: [], nowMillis: hour }, { source: "best" });
   assert.deepEqual([order?.generation, order?.revision], [9 * hour + 1, 9_000]);
 });
+
+for (const [kind, reports] of [
+  ["continue", [holder("x")]],
+  ["prevail", [holder("x", { ...led, voters: 1 }), holder("y", other)]],
+] as const) {
+  test(`an order to ${kind} fails if the data of its plan were moved aside meanwhile`, async () => {
+    const files = new SimFileSystem();
+    await files.makeDirectory("/data");
+    const directories = { dataDirectory: "/data", walDirectory: undefined };
+    const recovery = new Recovery(
+      { ...directories, name: "x", peerUrls: [], joinUrls: [], surveyMillis: 0 },
+      {
+        ...{ files, clock: new NodeClock(), timers: new NodeTimers(), logger: noopLogger },
+        ask: () => assert.fail("there are no peers"),
+        findBackup: () => Promise.resolve(undefined),
+        carryOut: () => Promise.resolve(),
+      },
+    );
+    const plan = planRecovery({ reports, silent: [], nowMillis: hour }, { source: "best" });
+    assert.equal(plan.kind, kind);
+    await recovery.beginEmpty(true);
+    await recovery.execute(plan);
+    await recovery.standBy(() => Promise.resolve(false), new AbortController().signal);
+    assert.match(recovery.report.failure, /data that the plan names were moved aside/);
+  });
+}
 
 const [founded, recovered] = [0, 5].map((generation) => ({ generation, isUnstarted: false }));
 // prettier-ignore

@@ -67,6 +67,9 @@ export function planRecovery(survey: Survey, wish: Wish): Plan {
   const revisions = reports.flatMap((each) => [each.data?.revision, each.backup?.revision]);
   const revision = Math.max(...revisions.map((each) => each ?? 0));
   const file = kind === "restore" ? data : "";
+  const memberIds = reports.flatMap((each) =>
+    targets.includes(each.name) ? (each.data?.memberId ?? []) : [],
+  );
   return {
     advice: [],
     ...choice,
@@ -77,7 +80,10 @@ export function planRecovery(survey: Survey, wish: Wish): Plan {
       ...silent.map(({ url, cause }) => `${url} does not respond: ${cause}`),
     ],
     summary: summaryOf(sides),
-    order: kind === "well" || kind === "stuck" ? undefined : { kind, generation, revision, file },
+    order:
+      kind === "well" || kind === "stuck"
+        ? undefined
+        : { kind, generation, memberIds, revision, file },
   };
 }
 

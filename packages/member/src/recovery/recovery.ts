@@ -239,7 +239,12 @@ export class Recovery {
 
   async #carryOut(order: Order): Promise<void> {
     const { carryOut, logger } = this.#dependencies;
+    const keepsData = order.kind === "prevail" || order.kind === "continue";
     try {
+      if (keepsData && !order.memberIds.some((id) => id === this.report.data?.memberId))
+        throw new Error(
+          "the data that the plan names were moved aside meanwhile, to a folder old-TIME",
+        );
       await (order.kind === "prevail" ? this.#raise(order.generation) : carryOut(order));
     } catch (error) {
       this.#failure = messageOf(error);

@@ -71,6 +71,8 @@ export interface Order {
   /** `prevail` keeps the process' cluster. The others make a new one, from its data, from a backup, or from nothing. */
   readonly kind: "prevail" | "continue" | "restore" | "empty";
   readonly generation: number;
+  /** The member ids of the targets, when the plan was made. A process that has joined anew since then has another id. */
+  readonly memberIds: readonly string[];
   /** The highest revision that any process has reported. */
   readonly revision: number;
   /** A name in `--backup-dir`; empty for the file that was uploaded to this process. */

@@ -8,7 +8,8 @@ export function toOrder(value: unknown): Order | undefined {
   const kinds = ["prevail", "continue", "restore", "empty"] as const;
   const kind = kinds.find((each) => each === fields["kind"]);
   const [generation, revision] = [number("generation"), number("revision")];
-  return kind && { kind, generation, revision, file: text("file") };
+  const memberIds = [fields["memberIds"] ?? []].flat().map(String);
+  return kind && { kind, generation, memberIds, revision, file: text("file") };
 }
 
 /** Reads a report; undefined if there is none. */
