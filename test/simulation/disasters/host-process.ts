@@ -135,7 +135,11 @@ export class HostProcess {
   }
 
   #fail(error: unknown): void {
-    if (this.isAlive) this.#site.fail(new Error(`${this.host.name} ends`, { cause: error }));
+    if (!this.isAlive) return;
+    // Members with old disk images have forgotten their votes. A leader that meets a second one of its term must end.
+    if (this.#site.judge.isRolledBack && String(error).includes("two leaders in term"))
+      this.host.restart("kill");
+    else this.#site.fail(new Error(`${this.host.name} ends`, { cause: error }));
   }
 
   async #run(): Promise<void> {

@@ -32,7 +32,7 @@ export class Judge {
   #disksChangedAtMillis = 0;
   #restoresByHand = 0;
   /** Whether members may have forgotten what they had acknowledged, and kept their ids. */
-  #isRolledBack = false;
+  isRolledBack = false;
 
   constructor(site: Site) {
     this.#site = site;
@@ -136,13 +136,13 @@ export class Judge {
 
   /** Old images are about to be put back. */
   rolledBack(): void {
-    this.#isRolledBack = true;
+    this.isRolledBack = true;
   }
 
   /** A restore by hand derives its ids from the settings, so the second one uses them again. */
   restoredByHand(): void {
     this.#restoresByHand += 1;
-    this.#isRolledBack ||= this.#restoresByHand > 1;
+    this.isRolledBack ||= this.#restoresByHand > 1;
   }
 
   /** A trouble has given some host another disk. */
@@ -163,7 +163,7 @@ export class Judge {
     const { coverage } = this.#site;
     const accounted = new Set(await keysOf(this.#copyAll(false), false));
     for (const { struck, left } of this.#destructions) {
-      const surviving = new Set(await keysOf(left, this.#isRolledBack));
+      const surviving = new Set(await keysOf(left, this.isRolledBack));
       for (const key of await keysOf(struck, false)) if (!surviving.has(key)) accounted.add(key);
     }
     const lost = this.writes.filter(({ key }) => !accounted.has(key));
@@ -173,7 +173,7 @@ export class Judge {
     for (const confirmed of this.#recoveries) {
       await checkRecovery(
         confirmed,
-        { writes: this.writes, isBumped, isRolledBack: this.#isRolledBack },
+        { writes: this.writes, isBumped, isRolledBack: this.isRolledBack },
         coverage,
       );
     }
