@@ -272,6 +272,11 @@ export class Member {
     return this.#divergenceCheck.diverged;
   }
 
+  /** The last terms of this member's log, for comparing it with that of a member that is no peer. */
+  get recentHistory(): string {
+    return this.#divergenceCheck.recentHistory;
+  }
+
   /** Calls back whenever {@link Member.isQuarantined} becomes true. */
   onQuarantine(listener: () => void): void {
     this.#corruptionCheck.onQuarantine(listener);

@@ -2,6 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { NodeClock, NodeTimers, noopLogger } from "@quorate/platform";
 import { SimFileSystem } from "@quorate/platform/sim";
+import { toLogIndex, toTerm } from "@quorate/raft";
+import { TermHistory } from "../src/consensus/term-history.ts";
 import { planRecovery, type Wish } from "../src/recovery/plan.ts";
 import { Recovery } from "../src/recovery/recovery.ts";
 import type { DataReport, Report, Standby } from "../src/recovery/report.ts";
@@ -16,7 +18,7 @@ function holder(name: string, data: Partial<DataReport> = {}, reason?: Standby["
     data: {
       ...{ clusterId: "a", generation: 0, isUnstarted: false, voters: 3, isVoter: true },
       ...{ hasLeader: false, isQuarantined: false, lastTerm: 2, lastIndex: 50, appliedIndex: 50 },
-      ...{ memberId: name, knownIds: ["x", "y", "z"], revision: 8_113, ...data },
+      ...{ memberId: name, knownIds: ["x", "y", "z"], revision: 8_113, history: "", ...data },
     },
   };
 }
@@ -40,6 +42,16 @@ function empty(name: string, backup?: Partial<Report["backup"]>): Report {
   };
 }
 
+/** The data of a log whose term 3 begins at this index. */
+function term3From(index: number): Partial<DataReport> {
+  const history = new TermHistory();
+  history.addCommitted([
+    { term: toTerm(2), index: toLogIndex(index - 1) },
+    { term: toTerm(3), index: toLogIndex(index) },
+  ]);
+  return { history: history.encode(), lastTerm: 3, voters: 5 };
+}
+
 const led = { hasLeader: true };
 const other = { clusterId: "b", revision: 5 };
 
@@ -61,6 +73,8 @@ const plans: readonly (readonly [string, readonly Report[], RegExp, Wish?])[] = 
   ["no majority in two members whose logs have diverged", [holder("x", { knownIds: ["x", "z"], revision: 9_000 }), holder("y", { knownIds: ["y", "z"] })], /^continue Continue with "x".*only on "y".*--from y/],
   ["a diverged log that only a third member links to the survivor", [holder("x", { voters: 5, knownIds: ["x", "z"], lastTerm: 3 }), holder("y", { voters: 5, knownIds: ["y", "z"] }), holder("z", { voters: 5 }, "unusable-data")], /^continue Continue with "x".*only on "y", "z".*--from y/],
   ["a log that ends in another term than the survivor's", [holder("x", { lastTerm: 3 }), holder("y", {}, "unusable-data")], /^continue Continue with "x".*only on "y"/],
+  ["a log that ends in the survivor's term, which was used twice", [holder("x", term3From(20)), holder("y", { ...term3From(30), lastIndex: 40 })], /^continue Continue with "x".*only on "y"/],
+  ["no other history in a log that lags in the same term", [holder("x", term3From(20)), holder("y", { ...term3From(20), lastIndex: 40 })], /^continue Continue with "x".*has not received\.$/],
   ["a last copy that has seen the survivor diverge", [holder("x", {}, "last-copy"), holder("y", { knownIds: ["y", "z"] }, "last-copy")], /^continue Continue with "x".*only on "y"/],
   ["no other history in a log that lags or is empty", [holder("x", { voters: 7 }), holder("y", { voters: 7, lastIndex: 40 }), holder("z", { lastTerm: 0, lastIndex: 0 })], /^continue Continue with "x".*has not received\.$/],
   ["a member that lags behind the list of members", [holder("x", { knownIds: ["x"], voters: 0, isVoter: false }), holder("y", led), holder("z", led)], /^well/],

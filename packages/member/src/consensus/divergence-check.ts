@@ -64,6 +64,11 @@ export class DivergenceCheck implements MemberPart {
     return this.#diverged;
   }
 
+  /** The encoded end of this member's history: enough to compare two logs that end in the same term. */
+  get recentHistory(): string {
+    return this.#own.encode(3);
+  }
+
   /** Whether no frame and no snapshot of a peer may be taken. */
   // Hot: once for each frame.
   ignores(peer: MemberId): boolean {

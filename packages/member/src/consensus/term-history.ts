@@ -65,9 +65,10 @@ export class TermHistory {
     return history;
   }
 
-  /** A line of JSON, and a line with its checksum. */
-  encode(): string {
-    const json = JSON.stringify({ format: 1, spans: this.#spans, samples: this.#samples });
+  /** A line of JSON, and a line with its checksum. @param terms - How many of the last terms it has. */
+  encode(terms: number = termsMax): string {
+    const [spans, samples] = [this.#spans.slice(-terms), this.#samples.slice(-terms)];
+    const json = JSON.stringify({ format: 1, spans, samples });
     return `${json}\n${checksumOf(json)}\n`;
   }
 

@@ -358,6 +358,7 @@ function reportOfOldRelease(url: string, response: JoinResponse): Report {
     isQuarantined: false,
     lastTerm: 0,
     lastIndex: 1,
+    history: "",
     revision: 0,
     appliedIndex: 0,
   };
@@ -388,6 +389,7 @@ function describeData(member: Member, generation: Generation): DataReport {
     isQuarantined: member.isQuarantined,
     lastTerm: log.lastTerm,
     lastIndex: log.lastIndex,
+    history: member.recentHistory,
     revision: member.isRestoring ? 0 : member.state.store.currentRevision,
     appliedIndex: log.appliedIndex,
   };

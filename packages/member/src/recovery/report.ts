@@ -36,6 +36,8 @@ export interface DataReport extends Generation {
   readonly isQuarantined: boolean;
   readonly lastTerm: number;
   readonly lastIndex: number;
+  /** The last terms of its log, as an encoded `TermHistory`; empty if it runs 0.2.0. */
+  readonly history: string;
   /** The revision of the applied entries. The log may have more. */
   readonly revision: number;
   readonly appliedIndex: number;

@@ -11,6 +11,7 @@
  *
  * A member that stands by still counts for its cluster's majority, so two equal clusters do not take turns.
  */
+import { TermHistory } from "../consensus/term-history.ts";
 import type { DataReport, Report, Standby } from "./report.ts";
 
 /** A process with data. */
@@ -87,11 +88,16 @@ function splitByMajority(members: readonly Holder[]): readonly (readonly Holder[
 
 /**
  * The members whose logs may have diverged from that of `member`, as sides. A log counts as a part of the same history
- * only if it ends in the same term, and the two members know each other.
+ * only if it ends in the same term, the two members know each other, and their terms agree. They may never have
+ * compared those themselves, as when one has removed the other.
  */
 export function strangersOf(member: Holder, { members }: Side): readonly Side[] {
+  const historyOf = ({ data }: Holder) => TermHistory.decode(data.history) ?? new TermHistory();
   const isInLine = (each: Holder): boolean =>
-    each.data.lastTerm === member.data.lastTerm && knows(each, member) && knows(member, each);
+    each.data.lastTerm === member.data.lastTerm &&
+    knows(each, member) &&
+    knows(member, each) &&
+    !historyOf(each).divergesFrom(historyOf(member));
   return sidesOf(members.filter((each) => each.data.lastIndex > 0 && !isInLine(each)));
 }
 

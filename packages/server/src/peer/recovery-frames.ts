@@ -44,6 +44,7 @@ export function toReport(value: unknown): Report | undefined {
             voters: data.number("voters"),
             lastTerm: data.number("lastTerm"),
             lastIndex: data.number("lastIndex"),
+            history: data.text("history"),
             isUnstarted: data.flag("isUnstarted"),
             isVoter: data.flag("isVoter"),
             hasLeader: data.flag("hasLeader"),
