@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { open, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
+import { AlarmRequestAlarmAction, AlarmType } from "@quorate/api";
 import { connect, EtcdError } from "@quorate/client";
 import { SeededRandom } from "@quorate/platform/sim";
 import { ClusterProcesses } from "../support/cluster-processes.ts";
@@ -49,21 +50,24 @@ async function replace(
 ): Promise<void> {
   await member.kill();
   const others = cluster.members.filter((each) => each !== member);
-  await write(others);
   await using client = connect({ endpoints: others.map(({ endpoint }) => endpoint) });
-  const peerUrls = [`http://${member.host}:${member.peerPort}`];
-  for (const change of [
-    () => client.cluster.memberRemove({ id }),
-    () => client.cluster.memberAdd({ peerUrls }),
-  ]) {
-    // Refused until all that are left have been connected for a while.
-    await until(waitMillis, "a healthy cluster", async () => {
+  // A change is refused until all members that are left have been connected for a while.
+  const untilAccepted = (change: () => Promise<unknown>): Promise<boolean> =>
+    until(waitMillis, "a healthy cluster", async () => {
       return change().then(
         () => true,
         () => undefined,
       );
     });
+  await untilAccepted(() => client.cluster.memberRemove({ id }));
+  // A comparison of hashes may have found the damage first. Its alarm blocks all writes.
+  for (const { memberId, alarm } of (await client.maintenance.alarm({})).alarms) {
+    assert.deepEqual({ memberId, alarm }, { memberId: id, alarm: AlarmType.CORRUPT });
+    await client.maintenance.alarm({ action: AlarmRequestAlarmAction.DEACTIVATE, memberId, alarm });
   }
+  await write(others);
+  const peerUrls = [`http://${member.host}:${member.peerPort}`];
+  await untilAccepted(() => client.cluster.memberAdd({ peerUrls }));
   await rm(member.dataDirectory, { recursive: true });
   await member.start({ flags: ["--initial-cluster-state=existing"] });
 }
