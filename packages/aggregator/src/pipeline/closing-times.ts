@@ -27,7 +27,8 @@ export interface Waking {
  * sender catches up within the open windows, none is closed that it has not passed. Nothing waits for a sender
  * whose lag does not shrink, nor for one whose windows are closed already: its own outputs do (`lags.ts`).
  *
- * {@link ClosingTimes.closableMillis} lists all reasons for which a window waits.
+ * {@link ClosingTimes.closableMillis} has the reasons to wait that lie with senders and routers. No window is closed
+ * either while the leader itself cannot accept samples, for the reasons in `Sequencer.problem`.
  */
 export class ClosingTimes {
   /** Why windows wait beyond the lateness, as of the last poll; undefined if they do not. */
