@@ -1,48 +1,22 @@
-/**
- * The programs go on from what those of b6510989 wrote. Their clocks begin 90 seconds after these were
- * killed, so that no sample, token or certificate grows old.
- */
+/** The programs go on from what those of b6510989 wrote. */
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import { appendFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { setTimeout as pause } from "node:timers/promises";
 import { RuleStore } from "@quorate/rule-store";
 import { parseRules, planChanges } from "@quorate/rules";
-import { ChildProgram } from "../support/child-program.ts";
-import { until } from "../support/deadline.ts";
 import { unpackFixture } from "./fixture.ts";
-import { Receiver, scrapeAt, scrapeMillis, steps, write } from "./scrapes.ts";
+import { LaterPrograms, receiverOf, urlOf } from "./later-programs.ts";
 import { assertResponses, open, withFieldsOf } from "./store.ts";
 
-const [firstScrapeMillis, lastScrapeMillis] = [1_798_399_994_000, 1_798_400_029_000];
-const nowMillis = lastScrapeMillis + 93_000;
-const waitMillis = 120_000;
-
-function start(name: string, words: readonly string[]): ChildProgram {
-  const clock = `--import=${new URL("./set-clock.mjs", import.meta.url).href}?${nowMillis}`;
-  const main = join(import.meta.dirname, "../../node_modules/.bin", name);
-  return new ChildProgram(process.execPath, [clock, main, ...words], { timeoutMillis: waitMillis });
-}
+const programs = new LaterPrograms(1_798_399_994_000, 1_798_400_029_000);
 
 /** @returns The output of a program, which must succeed. */
 async function run(name: string, ...words: readonly string[]): Promise<string> {
-  const { code, stdout, stderr } = await start(name, words).end();
+  const { code, stdout, stderr } = await programs.start(name, words).end();
   assert.equal(code, 0, `${name} ${words.join(" ")}\n${stdout}${stderr}`);
   return stdout;
-}
-
-/** Waits until a program is ready. @returns Its URL. */
-async function urlOf(program: ChildProgram): Promise<string> {
-  const log = await program.errorOutput(/"serving".*\n/);
-  const url = `http://127.0.0.1:${/"serving","(?:httpPort":|url":"[^"]*:)(\d+)/.exec(log)?.[1]}`;
-  await until(waitMillis, `${url} to be ready`, async () => {
-    const response = await fetch(`${url}/readyz`);
-    await response.text();
-    return response.ok || undefined;
-  });
-  return url;
 }
 
 const read = (...path: readonly string[]): string => readFileSync(join(...path), "utf8");
@@ -50,52 +24,23 @@ const read = (...path: readonly string[]): string => readFileSync(join(...path),
 test("an aggregator sends what was left, and continues its windows, totals and admitted series", async (context) => {
   const folder = unpackFixture("b6510989.tgz");
   const client = (await open(context, join(folder, "member")))();
-  await using receiver = new Receiver();
-  for (const [name, samples] of JSON.parse(read(folder, "received.json")))
-    receiver.series.set(name, samples);
+  await using receiver = receiverOf(folder);
   const receiverUrl = await receiver.listen();
   // The store has a receiver's progress under its URL, whose port has changed.
   for (const kv of (await client.range({ prefix: "quorate-aggregator/shard-sets/0/sent/" })).kvs)
     await client.put(kv.keyText().replace(/http:.*/, receiverUrl), kv.value);
-  await using aggregator = start("quorate-aggregator", [
-    ...["--id=a", `--data-dir=${folder}/aggregator`, `--endpoints=${client.endpoints.join()}`],
-    ...["--listen-url=http://127.0.0.1:0", "--lateness=1m", "--leader-ttl=1m"],
-    ...["--originals=send", `--remote-write-url=${receiverUrl}`],
+  await using aggregator = programs.startAggregator(folder, client.endpoints, [
+    "--id=a",
+    `--remote-write-url=${receiverUrl}`,
   ]);
   const url = await urlOf(aggregator);
-
-  // After a restart, windows wait for the backlog. It is one request, so none closes between its parts.
-  const send = async (first: number, last: number): Promise<void> => {
-    const samples = steps(first, last, scrapeMillis).flatMap((atMillis) => [
-      ...scrapeAt(atMillis),
-      { labels: { __name__: "adopted_total", pod: "1" }, atMillis, value: 0 },
-    ]);
-    assert.deepEqual(await write(url, samples), { status: 204, text: "" });
-  };
-  await send(lastScrapeMillis + scrapeMillis, nowMillis);
-  const endMillis = lastScrapeMillis + 21_000;
-  for (const atMillis of steps(nowMillis + scrapeMillis, nowMillis + waitMillis, scrapeMillis)) {
-    if (receiver.hasReached(endMillis)) break;
-    await pause(scrapeMillis);
-    await send(atMillis, atMillis);
-  }
-  const span = {
-    firstMillis: firstScrapeMillis,
-    beginMillis: firstScrapeMillis + 2_000,
-    endMillis,
-  };
-  const problems = receiver.problems({ ...span, mayRestart: false });
+  const problems = await programs.resumeScrapes(url, receiver, (atMillis) => [
+    { labels: { __name__: "adopted_total", pod: "1" }, atMillis, value: 0 },
+  ]);
   assert.ok(problems.length === 0, `${problems.join("\n")}\n${await aggregator.errorOutput(/^/)}`);
   // Only the leader got the samples of this increase.
   assert.equal(receiver.series.get("adopted_total")?.at(-1)?.[1], 100);
-
-  // The budget has two places, and the series 1 and 2 hold them.
-  const order = (id: string) =>
-    write(url, [
-      { labels: { __name__: "orders", id, team: "shop" }, atMillis: nowMillis, value: 1 },
-    ]);
-  assert.match((await order("3")).text, /budget/);
-  for (const id of ["1", "2"]) assert.deepEqual(await order(id), { status: 204, text: "" });
+  await programs.assertAdmitted(url);
 });
 
 test("the store has the budgets, with their history", async (context) => {
@@ -116,19 +61,11 @@ test("the store has the budgets, with their history", async (context) => {
   );
 });
 
-function startAgent(folder: string, endpoints: readonly string[], ...flags: readonly string[]) {
-  return start("quorate-agent", [
-    ...["--node=host", `--data-dir=${folder}/agent`, `--endpoints=${endpoints.join()}`],
-    ...["--http-address=127.0.0.1:0", "--dns-address=127.0.0.1:0"],
-    ...["--advertise-address=127.0.0.1", "--node-ttl=5m", ...flags],
-  ]);
-}
-
 test("an agent has its node and its registrations from its data directory alone", async (context) => {
   const folder = unpackFixture("b6510989.tgz");
   const client = (await open(context, join(folder, "empty")))();
   const nodeId = read(folder, "agent/node-id").trim();
-  await using agent = startAgent(folder, client.endpoints);
+  await using agent = programs.startAgent(folder, client.endpoints);
   const url = await urlOf(agent);
   // The indexes are revisions of the store, which is another one.
   const withoutIndexes = (name: string, value: unknown) =>
@@ -160,7 +97,7 @@ test("tokens grant what they did, and the catalog has its history of checks", as
 
   // Otherwise the agent waits to see whether the one that was killed renews its lease.
   await client.lease.revoke((await client.get("/quorate/catalog/alive/host"))?.lease ?? 0n);
-  await using agent = startAgent(folder, endpoints, "--acl-default-policy=deny");
+  await using agent = programs.startAgent(folder, endpoints, "--acl-default-policy=deny");
   const url = await urlOf(agent);
   const secrets = JSON.parse(read(folder, "secrets.json"));
   await assertResponses(url, folder, { "x-consul-token": secrets.management });

@@ -34,6 +34,22 @@
  * history.json         what `quoratectl services show web --history` printed
  * cluster/             what `quoratectl init cluster.yaml` wrote
  * ```
+ *
+ * So is `80b8963e.tgz`:
+ *
+ * ```text
+ * member/              a cluster of one that `quoratectl recover --backup` has made, with the data that it
+ *                      replaced in `old-*`. Since then it has got users, rules and budgets, readers, the
+ *                      price of series, tokens that share a role, and a key that a session holds
+ * sources.json         the readers, as that release read them
+ * readers.json         what its console returned for them
+ * aggregator/          a follower's checkpoint and log in format 4, each with open windows and an admitted
+ *                      series; results and pass-through samples that were not sent
+ * received.json        what the receiver had accepted before it failed
+ * agent/               an agent's data directory, with what it knew of the store
+ * responses.json       what that agent returned
+ * secrets.json         the secrets of five tokens
+ * ```
  */
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";

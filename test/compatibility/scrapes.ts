@@ -1,6 +1,6 @@
 /**
  * Scrapes whose results follow from their times alone, and a receiver that says which ones it lacks.
- * `b6510989.tgz` holds these rules and samples, so they must not change.
+ * `b6510989.tgz` and `80b8963e.tgz` hold these rules and samples, so they must not change.
  */
 import { once } from "node:events";
 import { createServer } from "node:http";
