@@ -37,6 +37,12 @@ const promises: readonly string[] = [
   ...["election safety", "leader completeness", "log matching", "state machine safety", "votes"],
 ];
 
+/** The promises that no seed judges. Schedules do, except for M6 and V3, which need real processes. */
+const beyondSeeds: readonly string[] = [
+  ...["H1", "H2", "H3", "H4", "H5", "H6", "H7", "H8"],
+  ...["K5", "K6", "K7", "M5", "M6", "M9", "R3", "V3", "V4"],
+];
+
 /** What is counted together. */
 export type CoverageGroup = "faults" | "promises" | "sometimes";
 
@@ -84,10 +90,20 @@ export class Coverage {
     return [...this.#counts[group]].sort(([one], [other]) => (one < other ? -1 : 1));
   }
 
-  /** Faults and rare paths that were never reached, promises that were never judged. */
-  holes(): readonly string[] {
-    const all = [...this.counts("faults"), ...this.counts("promises"), ...this.counts("sometimes")];
-    return all.filter(([, count]) => count === 0).map(([name]) => name);
+  /** How many faults, promises and rare paths were reached, and the names of the others. */
+  describeReached(): string {
+    const groups = [
+      ["faults", "kinds of faults struck"],
+      ["promises", "promises were judged"],
+      ["sometimes", "rare paths were reached"],
+    ] as const;
+    const lines = groups.map(([group, what]) => {
+      const counts = this.counts(group);
+      const missing = counts.filter(([, count]) => count === 0).map(([name]) => name);
+      const rest = missing.length === 0 ? "" : `, not: ${missing.join(", ")}`;
+      return `${counts.length - missing.length} of ${counts.length} ${what}${rest}`;
+    });
+    return [...lines, `only other tests judge: ${beyondSeeds.join(", ")}`].join("\n");
   }
 
   /** How many results of the aggregator had one right value, and how many only bounds; empty if there were none. */

@@ -67,7 +67,7 @@ export async function runSeeds(options: SeedOptions): Promise<number> {
     if (worker?.connected === true) worker.disconnect();
   };
   await Promise.all(Array.from({ length: workers }, () => playInOrder()));
-  console.log(coverage.describeResults() + describeReached(coverage));
+  console.log(coverage.describeResults() + coverage.describeReached());
   for (const command of failed) console.log(`FAILED: ${command}`);
   console.log(verdict());
   return failed.length > 0 ? 1 : 0;
@@ -92,21 +92,6 @@ function play(worker: ChildProcess, order: Order): Promise<Report | string> {
     });
     worker.send(order);
   });
-}
-
-function describeReached(coverage: Coverage): string {
-  const groups = [
-    ["faults", "kinds of faults struck"],
-    ["promises", "promises were judged"],
-    ["sometimes", "rare paths were reached"],
-  ] as const;
-  const lines = groups.map(([group, what]) => {
-    const counts = coverage.counts(group);
-    const missing = counts.filter(([, count]) => count === 0).map(([name]) => name);
-    const rest = missing.length === 0 ? "" : `, not: ${missing.join(", ")}`;
-    return `${counts.length - missing.length} of ${counts.length} ${what}${rest}`;
-  });
-  return lines.join("\n");
 }
 
 /** What a worker sends is what it builds: both are this program. */
