@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { connect } from "@quorate/client";
 import { quoratectl } from "../../packages/ctl/test/host.ts";
+import { issue, save } from "../support/certificates.ts";
 import { ClusterProcesses } from "../support/cluster-processes.ts";
 import { until } from "../support/deadline.ts";
 import { freePorts } from "../support/free-port.ts";
@@ -167,4 +168,50 @@ test("quoratectl recover", async (t) => {
       return /3 of 3 voters/.test(stdout) || undefined;
     });
   });
+});
+
+test("quoratectl recover changes nothing while a member is cut off from a majority that serves", async () => {
+  const schemes = { clientScheme: "https", peerScheme: "https" } as const;
+  await using cluster = await ClusterProcesses.create(3, { isJoining: true, ...schemes });
+  const [own, foreign] = [issue("ca", { isCa: true }), issue("foreign", { isCa: true })];
+  const certify = (name: string, issuer = own) => ({
+    ...save(cluster.directory, issue(name, { issuer, hosts: ["127.0.0.1"] })),
+    caFile: save(cluster.directory, issuer).certFile,
+  });
+  const [root, sound, botched] = [certify("root"), certify("member"), certify("bad", foreign)];
+  const flagsOf = (prefix: string, { certFile, keyFile, caFile }: typeof root): string[] => [
+    ...[`--${prefix}cert-file=${certFile}`, `--${prefix}key-file=${keyFile}`],
+    ...[`--${prefix}trusted-ca-file=${caFile}`, `--${prefix}client-cert-auth`],
+  ];
+  const life = (peer: typeof root) => ({
+    flags: [...flagsOf("", sound), ...flagsOf("peer-", peer)],
+  });
+  const asRoot = (members: readonly MemberProcess[]): string[] => [
+    ...[`--cacert=${root.caFile}`, `--cert=${root.certFile}`, `--key=${root.keyFile}`],
+    `--endpoints=${members.map(({ endpoint }) => `https://${endpoint}`).join()}`,
+  ];
+  const [first, majority] = [cluster.member(0), cluster.members.slice(1)];
+  await Promise.all(cluster.members.map((member) => member.start(life(sound))));
+  await until(waitMillis, "the first member to know the others' URLs", async () => {
+    const { stdout } = await quoratectl(["member", "list", ...asRoot([first])]);
+    const status = await quoratectl(["status", ...asRoot(cluster.members)]);
+    const isListed = majority.every(({ endpoint }) => stdout.includes(endpoint));
+    return (isListed && status.stdout.includes("3 of 3 voters")) || undefined;
+  });
+  await first.stop();
+  first.launch(life(botched));
+  await until(waitMillis, "the first member to run, and the others to serve", async () => {
+    const put = await quoratectl(["put", "order", "paid", ...asRoot(majority)]);
+    const { stdout } = await quoratectl(["recover", "--dry-run", ...asRoot(cluster.members)]);
+    return (put.code === 0 && stdout.includes('"m0" runs')) || undefined;
+  });
+
+  for (const endpoints of [cluster.members, [first]]) {
+    const { code, stdout } = await quoratectl(["recover", "--yes", ...asRoot(endpoints)]);
+    assert.match(stdout, /"m0" runs.*cut off from "m1", "m2"/);
+    assert.match(stdout, code === 0 ? /nothing to recover/ : /Some members run/);
+  }
+  const onHost = await quoratectl(["recover", "--yes", "--data-dir", first.dataDirectory]);
+  assert.match(onHost.stderr, /Cannot recover while members run that the plan has not heard/);
+  assert.ok(!first.log.some((line) => line.includes("ordered a recovery")));
 });

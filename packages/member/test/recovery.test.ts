@@ -97,6 +97,22 @@ test("planRecovery outbids the generation of a recovery whose clock was ahead", 
   assert.deepEqual([order?.generation, order?.revision], [9 * hour + 1, 9_000]);
 });
 
+test("planRecovery names the URLs at which the operator may reach the silent members", () => {
+  const listed = ["x", "y", "z"].map((name) => {
+    return {
+      name,
+      peerUrls: [`https://${name}:2380`],
+      clientUrls: [`https://${name}`, "http://lb"],
+    };
+  });
+  const silent = ["https://y:2380", "http://w:2380"].map((url) => ({ url, cause: "" }));
+  const survey = { reports: [holder("x")], silent, listed, nowMillis: hour };
+  assert.deepEqual(planRecovery(survey, { source: "best" }).silentUrls, [
+    "https://y",
+    "https://y:2380",
+  ]);
+});
+
 for (const [kind, reports] of [
   ["continue", [holder("x")]],
   ["prevail", [holder("x", { ...led, voters: 1 }), holder("y", other)]],

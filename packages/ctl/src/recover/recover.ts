@@ -1,7 +1,6 @@
 import { stat } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
 import { counted } from "@quorate/operations/text";
-import { messageOf } from "@quorate/platform";
 import { CommandLineError } from "@quorate/program";
 import type { Plan } from "@quorate/snapshot/internal";
 import { confirm } from "../program/confirm.ts";
@@ -9,6 +8,7 @@ import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { inspectFile } from "../snapshot/status.ts";
 import { requestPlan, type Way, waysOf } from "./recovery-api.ts";
+import { survey } from "./survey.ts";
 
 /** Flags of `quoratectl recover`. */
 export interface RecoverFlags {
@@ -28,7 +28,8 @@ export async function recover(context: Context, flags: RecoverFlags): Promise<vo
   const { output, signal } = context;
   const wish = wishOf(flags);
   const file = flags.backup === undefined ? [] : [await describeFile(context, flags.backup)];
-  const { way, plan } = await findMember(await waysOf(context, flags["data-dir"]), wish, signal);
+  const ways = await waysOf(context, flags["data-dir"]);
+  const { way, plan } = await survey(context, ways, wish);
   const { kind, members, summary, action, losses } = plan;
   const lines = [
     summary,
@@ -45,6 +46,9 @@ export async function recover(context: Context, flags: RecoverFlags): Promise<vo
     needsYes: true,
     describe: () => "The other members move their data aside, and join by themselves.",
   });
+  // While the question was open, members may have started that the one with the plan cannot reach.
+  if (!flags.yes && (await survey(context, ways, wish)).plan.id !== plan.id)
+    throw new Failure("error", "The members' state has changed, so nothing was done; try again");
   output.note("Recovering. The members go on with it even if this command is interrupted.");
   const ordered = await output.withProgress(
     () => "Sending the order",
@@ -69,32 +73,6 @@ async function describeFile(context: Context, path: string): Promise<string> {
     "invalidInput",
     `Cannot use "${path}": it has no checksum; expected a file of quoratectl snapshot save, or a scheduled backup`,
   );
-}
-
-/** Asks by all ways at once, since most members may be down. */
-async function findMember(
-  ways: readonly Way[],
-  wish: Readonly<Record<string, string>>,
-  signal: AbortSignal,
-): Promise<{ readonly way: Way; readonly plan: Plan }> {
-  const done = new AbortController();
-  const either = AbortSignal.any([signal, done.signal]);
-  try {
-    return await Promise.any(
-      ways.map(async (way) => ({ way, plan: await requestPlan(way, wish, either) })),
-    );
-  } catch (error) {
-    signal.throwIfAborted();
-    const reasons = error instanceof AggregateError ? error.errors.map(messageOf) : [];
-    const advice = "Start a member, even with an empty disk, and run this again.";
-    const isDown = reasons.every((reason) => reason.startsWith("Cannot reach"));
-    throw new Failure(
-      isDown ? "badConnection" : "serverError",
-      [...reasons, ...(isDown ? [advice] : [])].join("\n"),
-    );
-  } finally {
-    done.abort();
-  }
 }
 
 /** Waits until the ordered cluster serves, and then until all members that respond are in it. */

@@ -1,4 +1,4 @@
-/** Reaches the route `/recovery` of one member, which speaks to the others. */
+/** Reaches the route `/recovery` of a member, which speaks to its peers. */
 import { createReadStream } from "node:fs";
 import { stat } from "node:fs/promises";
 import http, { type IncomingMessage } from "node:http";
@@ -6,6 +6,7 @@ import https, { type RequestOptions } from "node:https";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
+import type { ConnectionOptions } from "node:tls";
 import { codeOf, messageOf, parseFields } from "@quorate/platform";
 import { type Plan, recoverySocketName } from "@quorate/snapshot/internal";
 import type { Context } from "../program/context.ts";
@@ -22,7 +23,7 @@ export interface Way extends RequestOptions {
   readonly name: string;
 }
 
-/** The ways to try, in their order. */
+/** The ways that the flags name. */
 export async function waysOf(
   { globals }: Context,
   directory: string | undefined,
@@ -34,9 +35,8 @@ export async function waysOf(
   if (directory !== undefined) return [toSocket(directory)];
   const tls = await tlsOf(globals);
   if (tls?.cert !== undefined) {
-    return globals.endpoints.map((endpoint) => {
-      const { hostname, port } = new URL(`https://${endpoint.replace(/^\w+:\/\//, "")}`);
-      return { ...tls, name: endpoint, host: hostname.replaceAll(/[[\]]/g, ""), port };
+    return globals.endpoints.map((name) => {
+      return { ...wayTo(`https://${name.replace(/^\w+:\/\//, "")}`, tls), name };
     });
   }
   // The member of this host may be in another cluster than the endpoints that were given.
@@ -56,6 +56,12 @@ export async function waysOf(
   );
 }
 
+/** The way to a URL of a member. */
+export function wayTo(url: string, tls: ConnectionOptions | undefined): Way {
+  const { protocol, hostname, port } = new URL(url);
+  return { ...tls, name: url, protocol, host: hostname.replaceAll(/[[\]]/g, ""), port };
+}
+
 /**
  * Requests a plan, or carries out the one that `query.plan` names.
  *
@@ -72,7 +78,7 @@ export async function requestPlan(
   const path = `/recovery?${new URLSearchParams(query).toString()}`;
   const options = { ...way, method, path, signal, agent: false, timeout: silenceMillis };
   const { status, body } = await new Promise<IncomingMessage>((resolve, reject) => {
-    const request = (way.socketPath === undefined ? https : http).request(options, resolve);
+    const request = (way.protocol === "https:" ? https : http).request(options, resolve);
     request.on("error", reject).on("timeout", () => request.destroy(new Error("no response")));
     if (upload === undefined) request.end();
     else pipeline(createReadStream(upload), request).catch(reject);
@@ -85,6 +91,12 @@ export async function requestPlan(
   if (status === 200) return toPlan(name, body);
   const old = "it runs without --join, or an earlier release; restart the members with --join";
   throw new Failure("error", `${name}: ${status === 404 ? old : body.trim()}`);
+}
+
+/** Whether a failure of {@link requestPlan} shows that a process runs: it has sent an HTTP response or a TLS message. */
+export function isRefusal(error: unknown): boolean {
+  if (!(error instanceof Failure)) return false;
+  return error.cause === undefined || /CERT|SSL|TLS|SIGNATURE/.test(String(codeOf(error.cause)));
 }
 
 function toPlan(name: string, body: string): Plan {

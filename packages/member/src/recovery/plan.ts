@@ -1,4 +1,5 @@
 /** Works out from the reports what `quoratectl recover` should do, and says it in sentences. */
+import type { MemberRecord } from "@quorate/state-machine";
 import type { BackupReport, Order, Report } from "./report.ts";
 import { type Holder, namesOf, type Side, sidesOf, strangersOf } from "./rivals.ts";
 
@@ -12,6 +13,8 @@ export interface Survey {
   /** The report of the process that has asked comes first. */
   readonly reports: readonly Report[];
   readonly silent: readonly { readonly url: string; readonly cause: string }[];
+  /** The member list of the process that has asked; absent if it runs no member. */
+  readonly listed?: readonly Pick<MemberRecord, "name" | "peerUrls" | "clientUrls">[] | undefined;
   readonly nowMillis: number;
 }
 
@@ -23,6 +26,8 @@ export interface Plan {
   readonly id: string;
   /** One line for each process. */
   readonly members: readonly string[];
+  /** Where the operator may reach the processes that have not responded. Members of 0.3.0 do not send it. */
+  readonly silentUrls?: readonly string[];
   readonly summary: string;
   readonly action: string;
   readonly losses: readonly string[];
@@ -79,12 +84,26 @@ export function planRecovery(survey: Survey, wish: Wish): Plan {
       ...reports.toSorted((one, other) => (one.name < other.name ? -1 : 1)).map(describeMember),
       ...silent.map(({ url, cause }) => `${url} does not respond: ${cause}`),
     ],
+    silentUrls: silentUrlsOf(survey),
     summary: summaryOf(sides),
     order:
       kind === "well" || kind === "stuck"
         ? undefined
         : { kind, generation, memberIds, revision, file },
   };
+}
+
+/** A member with the wrong certificate, or behind a firewall, is as silent to its peers as a dead one. */
+function silentUrlsOf({ reports, silent, listed = [] }: Survey): readonly string[] {
+  const peerUrls = silent.map(({ url }) => url);
+  const heard = listed.filter(({ name }) => reports.some((each) => each.name === name));
+  const clientUrls = listed
+    .filter((member) => member.peerUrls.some((url) => peerUrls.includes(url)))
+    .flatMap((member) => member.clientUrls)
+    // Several members may advertise one URL, such as that of a load balancer.
+    .filter((url) => !heard.some((member) => member.clientUrls.includes(url)));
+  // A peer port does not speak HTTP, but its TLS handshake shows that the process runs.
+  return [...clientUrls, ...peerUrls.filter((url) => url.startsWith("https:"))];
 }
 
 function isRecovering({ isOrdered, standby }: Report): boolean {

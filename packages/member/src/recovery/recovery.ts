@@ -216,7 +216,8 @@ export class Recovery {
   /** Asks all processes, and says what a recovery would do. */
   async plan(wish: Wish): Promise<Plan> {
     await this.#readBackup();
-    return planRecovery(await this.#survey(planMillis), wish);
+    const survey = await this.#survey(planMillis);
+    return planRecovery({ ...survey, listed: this.#member?.state.members.members }, wish);
   }
 
   /** Gives the order of a plan to its targets. @throws Error if one of them does not confirm it. */

@@ -1,0 +1,65 @@
+/** Hears every member that the operator can reach, before any of them gets an order. */
+import { counted } from "@quorate/operations/text";
+import { messageOf } from "@quorate/platform";
+import type { Context } from "../program/context.ts";
+import { Failure } from "../program/failure.ts";
+import { tlsOf } from "../program/tls.ts";
+import { choosePlan, type View } from "./choose-plan.ts";
+import { isRefusal, requestPlan, type Way, wayTo } from "./recovery-api.ts";
+
+/** A member's plan, and the way to that member. */
+export type Offer = View & { readonly way: Way };
+
+/**
+ * Requests a plan by all ways, and then from the members that the best plan has not heard.
+ *
+ * @throws {@link Failure} if no member sends a plan.
+ */
+export function survey(
+  { globals, output, signal }: Context,
+  ways: readonly Way[],
+  wish: Readonly<Record<string, string>>,
+): Promise<Offer> {
+  const offers: Offer[] = [];
+  const errors = new Map<string, unknown>();
+  const asked = new Set<string>();
+  const ask = async (way: Way): Promise<void> => {
+    if (asked.has(addressOf(way))) return;
+    asked.add(addressOf(way));
+    try {
+      offers.push({ way, plan: await requestPlan(way, wish, signal) });
+    } catch (error) {
+      signal.throwIfAborted();
+      errors.set(addressOf(way), error);
+    }
+  };
+  return output.withProgress(
+    () => `Waiting for ${counted(asked.size - offers.length - errors.size, "member")}`,
+    async () => {
+      await Promise.all(ways.map(ask));
+      if (offers.length === 0) throw failureOf([...errors.values()].map(messageOf));
+      const tls = await tlsOf(globals);
+      const silentWays = (): readonly Way[] =>
+        (choosePlan(offers, []).plan.silentUrls ?? []).map((url) => wayTo(url, tls));
+      await Promise.all(silentWays().map(ask));
+      const running = silentWays().filter((way) => isRefusal(errors.get(addressOf(way))));
+      return choosePlan(
+        offers,
+        running.map(({ name }) => name),
+      );
+    },
+  );
+}
+
+function addressOf({ socketPath, host, port }: Way): string {
+  return socketPath ?? `${host} ${port}`;
+}
+
+function failureOf(reasons: readonly string[]): Failure {
+  const advice = "Start a member, even with an empty disk, and run this again.";
+  const isDown = reasons.every((reason) => reason.startsWith("Cannot reach"));
+  return new Failure(
+    isDown ? "badConnection" : "serverError",
+    [...reasons, ...(isDown ? [advice] : [])].join("\n"),
+  );
+}
