@@ -20,17 +20,38 @@ export async function within<T>(millis: number, what: string, promise: Promise<T
   }
 }
 
-/** Asks every few milliseconds until there is an answer: for what nothing but a question tells. */
-export async function until<T>(
+/**
+ * Polls until there is a result: for what nothing but a question tells. The pause is a tenth of the time
+ * waited so far, so that a long wait leaves the cores to the programs.
+ */
+export function until<T>(
   millis: number,
   what: string,
   ask: () => Promise<T | undefined>,
 ): Promise<T> {
-  const end = performance.now() + millis;
-  for (;;) {
-    const answer = await ask();
-    if (answer !== undefined) return answer;
-    if (performance.now() > end) throw new Error(`Waited ${millis} ms in vain for ${what}`);
-    await pause(5);
+  return poll(millis, what, ask, (waitedMillis) => Math.min(500, 5 + waitedMillis / 10));
+}
+
+/** Polls every 5 ms, for measuring how long something takes. */
+export function untilExactly<T>(
+  millis: number,
+  what: string,
+  ask: () => Promise<T | undefined>,
+): Promise<T> {
+  return poll(millis, what, ask, () => 5);
+}
+
+async function poll<T>(
+  millis: number,
+  what: string,
+  ask: () => Promise<T | undefined>,
+  pauseAfter: (waitedMillis: number) => number,
+): Promise<T> {
+  for (const begun = performance.now(); ;) {
+    const result = await ask();
+    if (result !== undefined) return result;
+    const waitedMillis = performance.now() - begun;
+    if (waitedMillis > millis) throw new Error(`Waited ${millis} ms in vain for ${what}`);
+    await pause(pauseAfter(waitedMillis));
   }
 }

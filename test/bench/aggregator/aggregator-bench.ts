@@ -7,7 +7,7 @@ import { once } from "node:events";
 import { request } from "node:http";
 import { connect } from "node:net";
 import { setTimeout as pause } from "node:timers/promises";
-import { until } from "../../support/deadline.ts";
+import { untilExactly } from "../../support/deadline.ts";
 import { cpuSeconds, memoryOf } from "../process-usage.ts";
 import { digits, layOut } from "../table.ts";
 import {
@@ -243,7 +243,7 @@ class Run {
     return await Promise.all(
       this.contenders.map(async (contender, index) => {
         // Each question costs it processor time, so there are few.
-        await until(waitMillis, `${contender.url} to finish ${all} samples`, async () => {
+        await untilExactly(waitMillis, `${contender.url} to finish ${all} samples`, async () => {
           return (await delivery.done(contender)) >= all || (await pause(500, undefined));
         });
         const seconds = (await cpuSeconds([contender.pid])) - (before[index] ?? 0);
@@ -268,7 +268,7 @@ class Run {
 /** Repeats after status 503, as senders do. @throws Error for any other failure */
 export async function post(url: string, body: Uint8Array, more: object = {}): Promise<void> {
   const headers = { "content-type": "application/x-protobuf", ...more };
-  const status = await until(waitMillis, `${url} to take a request`, async () => {
+  const status = await untilExactly(waitMillis, `${url} to take a request`, async () => {
     const code = await new Promise<number>((resolve, reject) => {
       request(url, { method: "POST", headers, signal: AbortSignal.timeout(waitMillis) })
         .on("response", (response) => resolve(response.resume().statusCode ?? 0))

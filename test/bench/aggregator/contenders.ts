@@ -11,7 +11,7 @@ import protobuf from "protobufjs";
 import { uncompressSync } from "snappy";
 import { AggregatorProgram } from "../../support/aggregator-program.ts";
 import { ChildProgram } from "../../support/child-program.ts";
-import { until } from "../../support/deadline.ts";
+import { untilExactly } from "../../support/deadline.ts";
 import { freePorts } from "../../support/free-port.ts";
 
 /** The metric that is summed without the labels of its pod, by the minute. */
@@ -171,7 +171,7 @@ export async function startVmagent(
     `-remoteWrite.tmpDataPath=${join(directory, "data")}`,
   ]);
   const url = `http://${address}`;
-  await until(120_000, "vmagent", () => fetch(`${url}/health`).catch(() => undefined));
+  await untilExactly(120_000, "vmagent", () => fetch(`${url}/health`).catch(() => undefined));
   return {
     ...{ url, otlpPath: "/opentelemetry/v1/metrics", pid: program.pid, sent: receiver.samples },
     aggregated: async () =>

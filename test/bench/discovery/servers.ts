@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { agentProgram } from "../../support/agent-process.ts";
 import { ChildProgram } from "../../support/child-program.ts";
-import { until } from "../../support/deadline.ts";
+import { untilExactly } from "../../support/deadline.ts";
 import { freePorts } from "../../support/free-port.ts";
 
 /** What serves Consul's API and DNS. */
@@ -81,7 +81,7 @@ export async function startDiscoveryServer(
       new ChildProgram(process.execPath, member),
     );
   }
-  await until(60_000, `the start of ${kind}`, async () => {
+  await untilExactly(60_000, `the start of ${kind}`, async () => {
     const response = await fetch(`http://127.0.0.1:${http}/v1/catalog/nodes`).catch(
       () => undefined,
     );

@@ -2,7 +2,7 @@
 import { loadavg } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
 import type { AgentProcess } from "../../support/agent-process.ts";
-import { until } from "../../support/deadline.ts";
+import { untilExactly } from "../../support/deadline.ts";
 import { cpuSeconds, memoryOf } from "../process-usage.ts";
 import { median } from "../statistics.ts";
 import { digits, mebibytes } from "../table.ts";
@@ -120,7 +120,7 @@ class Fleet {
     yield await this.#costOf("the same in the popular service", 20, async (change) => {
       const [{ changes }, beginMillis] = [await this.#heard(), Date.now()];
       await standIns.call("report", 0, 0, change % 2 ? "passing" : "critical");
-      const atMillis = await until(waitMillis, "the subscribers", async () => {
+      const atMillis = await untilExactly(waitMillis, "the subscribers", async () => {
         const heard = await this.#heard();
         return heard.changes >= changes + subscribers ? heard.atMillis : undefined;
       });
@@ -154,7 +154,7 @@ class Fleet {
     const count = Math.ceil(this.#options.hosts / 10);
     const usage = await this.usageOf(async () => {
       await this.#standIns.call("kill", this.#options.hosts - count);
-      await until(waitMillis, "the dead hosts' checks", async () => {
+      await untilExactly(waitMillis, "the dead hosts' checks", async () => {
         await delay(1_000);
         const checks = JSON.parse(await ask(deputy, token, "health/state/critical")) as unknown[];
         return checks.length >= count * (instancesPerHost + 1) || undefined;
@@ -196,7 +196,7 @@ class Fleet {
 
   async #untilCurrent(): Promise<void> {
     const sinceMillis = Date.now();
-    await until(waitMillis, "all agents to be current", async () => {
+    await untilExactly(waitMillis, "all agents to be current", async () => {
       await delay(200);
       return (await this.#standIns.call("areCurrent", sinceMillis)).every(Boolean) || undefined;
     });

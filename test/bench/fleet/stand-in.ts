@@ -14,7 +14,7 @@ import { catalogParts, followHistory } from "@quorate/registry/internal";
 import type { AgentOptions } from "../../../packages/agent/src/options.ts";
 import { Reporter } from "../../../packages/agent/src/reporter.ts";
 import { SelfExamination } from "../../../packages/agent/src/self-examination.ts";
-import { until } from "../../support/deadline.ts";
+import { untilExactly } from "../../support/deadline.ts";
 import { addressOf, askedBy, instanceOf, instancesPerHost, nameOf } from "./layout.ts";
 
 type Channel = ReturnType<typeof createHttp2Channel>;
@@ -95,7 +95,7 @@ export class StandIn {
     await api.start();
     const parts = askedBy(this.#host, this.#hosts).map(catalogParts.service);
     for (const part of parts) catalog.keep(part);
-    await until(waitMillis, `the services of ${name}`, () =>
+    await untilExactly(waitMillis, `the services of ${name}`, () =>
       Promise.resolve(parts.every((part) => catalog.has(part)) || undefined),
     );
   }

@@ -4,7 +4,7 @@
  */
 import { decodeRangeResponse, encodeRangeRequest, services } from "@quorate/api";
 
-import { until } from "../../support/deadline.ts";
+import { untilExactly } from "../../support/deadline.ts";
 import { callOnce } from "./call-once.ts";
 import { GrpcConnection } from "./grpc-connection.ts";
 import type { H2loadResult } from "./h2load.ts";
@@ -77,7 +77,7 @@ function doneOf(
 /** Waits until the request alone moves the store. @returns The revision then. */
 async function settled(connection: GrpcConnection, spec: ClosedLoad): Promise<number> {
   const source = requestSource(spec.operation);
-  return await until(settleMillis, "a right answer to h2load's request", async () => {
+  return await untilExactly(settleMillis, "a right answer to h2load's request", async () => {
     const before = await revisionOf(connection);
     const isRight = await isAnswered(connection, source);
     const after = await revisionOf(connection);
