@@ -65,7 +65,8 @@ export class RawClient {
     maxListBytes: 1_000_000,
     maxFields: 1_000,
   });
-  readonly #untaken: ReceivedFrame[] = [];
+  /** The frames that nobody has taken, in order: of all streams under undefined, and of each under its id. */
+  readonly #untaken = new Map<number | undefined, Set<ReceivedFrame>>();
   #block: Buffer[] = [];
   /** Called whenever something arrives. */
   readonly #waiting: (() => void)[] = [];
@@ -132,11 +133,18 @@ export class RawClient {
   }
 
   /** Waits for a frame and takes it: the first that nobody took. */
-  async expect(what: string, matches: (frame: ReceivedFrame) => boolean): Promise<ReceivedFrame> {
-    let index = -1;
-    await this.until(what, () => (index = this.#untaken.findIndex(matches)) !== -1);
-    const [taken] = this.#untaken.splice(index, 1);
-    assert.ok(taken !== undefined);
+  async expect(
+    what: string,
+    matches: (frame: ReceivedFrame) => boolean,
+    stream?: number,
+  ): Promise<ReceivedFrame> {
+    const find = (): ReceivedFrame | undefined => {
+      for (const frame of this.#untaken.get(stream) ?? []) if (matches(frame)) return frame;
+      return undefined;
+    };
+    await this.until(what, () => find() !== undefined);
+    const taken = find() ?? assert.fail(`Another wait has taken ${what}`);
+    for (const key of [undefined, taken.stream]) this.#untaken.get(key)?.delete(taken);
     return taken;
   }
 
@@ -169,9 +177,11 @@ export class RawClient {
     let reset: string | undefined;
     let isEnding = false;
     for (let isOver = false; !isOver;) {
-      const frame = await this.expect(`the answer on stream ${stream}`, (each) => {
-        return each.stream === stream && each.type !== FrameType.WINDOW_UPDATE;
-      });
+      const frame = await this.expect(
+        `the answer on stream ${stream}`,
+        ({ type }) => type !== FrameType.WINDOW_UPDATE,
+        stream,
+      );
       if (frame.type === FrameType.DATA) body.push(frame.payload);
       if (frame.type === FrameType.RST_STREAM) reset = errorName(frame.payload.readUInt32BE(0));
       for (const [name, value] of frame.fields ?? []) fields.set(name, value);
@@ -236,7 +246,7 @@ export class RawClient {
 
   /** Frames of a type on a stream that came and were not taken. */
   untaken(type: number, stream: number): readonly ReceivedFrame[] {
-    return this.#untaken.filter((frame) => frame.type === type && frame.stream === stream);
+    return [...(this.#untaken.get(stream) ?? [])].filter((frame) => frame.type === type);
   }
 
   /** Cuts the connection and waits until it is gone on this side. */
@@ -261,7 +271,8 @@ export class RawClient {
     }
     const received = { ...frame, fields };
     this.seen.push(received);
-    this.#untaken.push(received);
+    for (const key of [undefined, received.stream])
+      this.#untaken.set(key, (this.#untaken.get(key) ?? new Set<ReceivedFrame>()).add(received));
     this.onFrame(received);
     if (this.#options.isPolite === false || (frame.flags & FrameFlag.ACK) !== 0) return;
     if (frame.type === FrameType.SETTINGS) this.send(settingsAck);
