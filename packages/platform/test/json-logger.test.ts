@@ -49,9 +49,9 @@ function create(options: JsonLoggerOptions = {}): { sink: ManualSink; logger: Js
   return { sink, logger: new JsonLogger(options, { sinks: [sink], clock }) };
 }
 
-/** Callers without the number of their line, which any change of this file moves. */
+/** Callers without the number of their line, which any change of this file moves. The file may run as its bundle. */
 function withoutLines(text: string): string {
-  return text.replace(/(\.test\.ts):\d+/g, "$1");
+  return text.replace(/\.test\.[jt]s:\d+/g, ".test.ts");
 }
 
 describe("JsonLogger lines", () => {
@@ -62,7 +62,7 @@ describe("JsonLogger lines", () => {
     logger.child({ component: "raft" }).child({ term: 1 }).warn("two");
     await logger.close(1_000);
     logger.lastWords("three");
-    const callers = sink.text.match(/"caller":"test\/json-logger\.test\.ts:\d+"/g);
+    const callers = sink.text.match(/"caller":"test\/json-logger\.test\.[jt]s:\d+"/g);
     assert.equal(new Set(callers).size, 3, sink.text);
   });
 
