@@ -21,7 +21,7 @@ console.log(`QUORATE_FUZZ_SEED=${seed}`);
 /** Inputs and how many of them a usual run tries. */
 export interface Fuzz<Input> {
   readonly inputs: fc.Arbitrary<Input>;
-  /** Tried without QUORATE_FUZZ_SECONDS; small, as all fuzzers together have less than a minute. */
+  /** Tried without QUORATE_FUZZ_SECONDS. Choose it so that the fuzzer takes a few seconds at most. */
   readonly runs: number;
 }
 

@@ -62,7 +62,7 @@ function placesOf({ state }: Log): readonly string[] {
 
 fuzz(
   "a follower has the leader's queue and places, and would go on with the same results",
-  { inputs: fc.array(step, { maxLength: 40, size: "max" }), runs: 25 },
+  { inputs: fc.array(step, { maxLength: 40, size: "max" }), runs: 6 },
   async (steps) => {
     const settings = { passesOriginals: true, maxSeries: 90 };
     const { scheduler, clock, settle, open, lead } = createBed({

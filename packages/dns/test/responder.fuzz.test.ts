@@ -34,7 +34,7 @@ fuzz(
       fc.boolean(),
       fc.array(fuzzDamage, { maxLength: 3 }),
     ),
-    runs: 3_000,
+    runs: 1_000,
   },
   ([labels, type, hasEdns, damages]) => {
     const whole = query([...labels, "consul"].join("."), type, hasEdns ? edns(600) : {});

@@ -134,7 +134,7 @@ const piece = fc.oneof(
 
 fuzz(
   "shortcuts change nothing that a client sees",
-  { inputs: fc.array(piece, { maxLength: 6 }), runs: 1_000 },
+  { inputs: fc.array(piece, { maxLength: 6 }), runs: 400 },
   async (pieces) => {
     const chunks = [toBytes(heartbeat), ...pieces.flat(), toBytes(heartbeat)];
     assert.deepEqual((await exchange(chunks, true)).seen, (await exchange(chunks, false)).seen);

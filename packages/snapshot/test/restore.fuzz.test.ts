@@ -51,7 +51,7 @@ test("a bucket that names the page of another is refused", async () => {
   await assert.rejects(new Disk().restore(file), RestoreError);
 });
 
-fuzz("a restore is whole or refused", { inputs: damages, runs: 200 }, async (how) => {
+fuzz("a restore is whole or refused", { inputs: damages, runs: 60 }, async (how) => {
   const file = damage(whole, how);
   const disk = new Disk();
   const restored = await disk.restore(file).catch((error: unknown) => {

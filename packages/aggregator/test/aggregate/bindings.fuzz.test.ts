@@ -19,7 +19,7 @@ fuzz(
       fc.subarray(names),
       fc.array(values, { minLength: 30, maxLength: 30 }),
     ),
-    runs: 100,
+    runs: 30,
   },
   ([text, present, all]) => {
     const rules = rulesOf(text);

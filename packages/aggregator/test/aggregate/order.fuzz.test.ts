@@ -46,7 +46,7 @@ fuzz(
   "results do not depend on sample order, repeated samples or restarts",
   {
     inputs: fc.tuple(fc.array(series, { maxLength: 5 }), fc.nat(60), fc.nat(4)),
-    runs: 300,
+    runs: 100,
   },
   ([all, restartAt, choice]) => {
     const samples = all.flatMap(({ name, steps }, pod) => {

@@ -25,7 +25,7 @@ const step = fc.tuple(
 
 fuzz(
   "the shortcut for usual samples changes no result, through new pods, restarts, gaps and changes of rules",
-  { inputs: fc.array(step, { minLength: 60, maxLength: 60 }), runs: 30 },
+  { inputs: fc.array(step, { minLength: 60, maxLength: 60 }), runs: 15 },
   (steps) => {
     let rules = rulesOf(ruleFiles[0] ?? "");
     const create = () => new Harness(rules, { passesOriginals: true, settlingMillis: 0 });

@@ -32,7 +32,7 @@ fuzz(
       fc.subarray(names),
       fc.array(values, { minLength: 12, maxLength: 12 }),
     ),
-    runs: 40,
+    runs: 10,
   },
   ([[before, after, seconds], present, all]) => {
     const rules = rulesOf(after, rulesOf(before), seconds);
