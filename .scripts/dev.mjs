@@ -1,8 +1,7 @@
 // The commands of package.json: `node .scripts/dev.mjs test packages/wal`. Any Node can read this
 // file, so that one that is too old gets a sentence in place of a syntax error.
-import { spawn } from "child_process";
-import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "fs";
-import os from "os";
+import { spawn, spawnSync } from "child_process";
+import { readFileSync, statSync, writeFileSync } from "fs";
 import { createInterface } from "readline";
 import { fileURLToPath } from "url";
 
@@ -49,15 +48,13 @@ const commands = {
       beforeEnd: () => agent?.stop(),
     });
   },
-  test: (given) => test(given, (path) => !/\/(interop|kubelet|nightly|release)\//.test(path)),
-  "test:interop": async (given) => {
-    await run("bash", [".scripts/install-interop.sh"]);
-    await test(given, (path) => path.includes("/interop/"));
-  },
-  // These measure time, so each file gets two cores.
-  "test:nightly": (given) =>
-    test(given, (path) => path.includes("/nightly/"), Math.ceil(os.availableParallelism() / 2)),
-  "test:release": (given) => test(given, (path) => path.includes("/release/")),
+  test: (given) => test(["logic", "smoke"], given),
+  "test:integration": (given) => test(["integration"], given),
+  "test:schedules": (given) => test(["schedules"], given),
+  "test:interop": (given) => test(["interop"], given),
+  "test:changed": (given) => test("affected", given),
+  "test:nightly": (given) => test(["nightly"], given),
+  "test:release": (given) => test(["release"], given),
   "test:kubelet": (given) => program("test/kubelet/main.ts", given),
   demo: (given) =>
     given[0] === "metrics"
@@ -124,48 +121,34 @@ command(given).catch((error) => {
 });
 
 /**
- * Runs test files with Node's own runner.
+ * Runs the tests of some tiers, or those that a change can affect.
  *
- * @param {string[]} given - Parts of paths, and options of `node --test`.
- * @param {(path: string) => boolean} isChosen
- * @param {number} [filesAtOnce] - Several, because some wait while others compute.
+ * @param {import("./test/tiers.mjs").TierName[] | "affected"} tiers
+ * @param {string[]} given - Parts of paths or a range of commits, and options.
  */
-async function test(given, isChosen, filesAtOnce = 3) {
+async function test(tiers, given) {
   const parts = given.filter((argument) => !argument.startsWith("-"));
   const options = given.filter((argument) => argument.startsWith("-"));
-  const paths = ["packages", "test", "examples"]
-    .flatMap(testFilesBelow)
-    .filter(isChosen)
-    .filter((path) => parts.length === 0 || parts.some((part) => path.includes(part)));
-  if (paths.length === 0)
-    fail(`Cannot test "${parts.join(" ")}": no test file has it in its path.`);
-  await build();
-  const { bundleTests } = await import("./bundle.mjs");
-  const folder = `${root}.cache/tests-${process.pid}`;
-  process.on("exit", () => rmSync(folder, { recursive: true, force: true }));
-  const bundles = await bundleTests(paths, folder);
-  const runner = [
-    "--enable-source-maps",
-    "--test",
-    "--test-reporter=spec",
-    `--test-concurrency=${filesAtOnce}`,
-    // Only what hangs takes as long.
-    "--test-timeout=900000",
-  ];
-  await run(process.execPath, [...runner, ...options, ...bundles], { env: testEnvironment });
-}
-
-/**
- * @param {string} folder
- * @returns {string[]}
- */
-function testFilesBelow(folder) {
-  return readdirSync(root + folder, { withFileTypes: true }).flatMap((entry) => {
-    const path = `${folder}/${entry.name}`;
-    if (entry.isDirectory())
-      return /^(node_modules|dist)$/.test(entry.name) ? [] : testFilesBelow(path);
-    return entry.name.endsWith(".test.ts") ? [path] : [];
-  });
+  if (tiers === "affected" && parts.length > 1)
+    fail(`Cannot test "${parts.join(" ")}": expected one range of commits, such as main...HEAD.`);
+  await install();
+  const { chooseAffectedFiles, chooseFiles, runTests } = await import("./test/main.mjs");
+  const { startsPrograms } = await import("./test/tiers.mjs");
+  const paths =
+    tiers === "affected" ? chooseAffectedFiles(parts[0], fail) : chooseFiles(tiers, parts, fail);
+  if (options.includes("--list")) return console.log(paths.join("\n"));
+  if (paths.length === 0) return;
+  // Without root the script only says what is missing. A contributor's other tests run all the same.
+  const isInterop = (/** @type {string} */ path) => path.includes("/interop/");
+  const hasPeers =
+    !paths.some(isInterop) ||
+    spawnSync("bash", [".scripts/install-interop.sh"], { cwd: root, stdio: "inherit" }).status ===
+      0;
+  if (!hasPeers && paths.every(isInterop)) process.exit(1);
+  const chosen = hasPeers ? paths : paths.filter((path) => !isInterop(path));
+  if (chosen.some(startsPrograms)) await build();
+  if (!(await runTests(chosen, options, testEnvironment))) process.exitCode = 1;
+  if (!hasPeers) console.error(`Not run: ${paths.length - chosen.length} affected interop files.`);
 }
 
 /**

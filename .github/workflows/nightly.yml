@@ -15,6 +15,7 @@ jobs:
       matrix:
         command:
           - npm run test:nightly
+          - env QUORATE_CASES=all .ci/run
           - npm run bad-day
           - npm run bad-day -- --scenario far-apart
           - npm run bad-day -- --scenario lasting

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { test } from "node:test";
-import { root } from "./blocks.ts";
+import { root } from "./documents.ts";
 
 interface Manifest {
   readonly bin?: unknown;

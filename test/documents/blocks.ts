@@ -6,7 +6,7 @@
  * - `sh needs=etcdctl` is left to the interop suite, which has installed that program.
  * - `sh with-agent` has an agent on 127.0.0.1:8500 and 8600 while it runs.
  * - `sh tested-by=PATH` is run by the file at PATH, which must contain each of its lines.
- * - `sh runbook` is left to runbook.test.ts; `on=NAME` names its host.
+ * - `sh runbook` is left to integration/runbook.test.ts; `on=NAME` names its host.
  * - `sh road=NAME` is left to interop/production.test.ts.
  * - `text output` is what the block before it prints; a line `...` stands for any lines.
  * - `json` and `yaml` are parsed; other languages are only shown.
@@ -25,16 +25,13 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { after, describe, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
 import { noopLogger } from "@quorate/platform";
 import { loadOptions, startServer } from "@quorate/server";
 import { transform } from "esbuild";
 import { parse as parseYaml } from "yaml";
 import { startAgent } from "../support/agent-program.ts";
 import { freePorts } from "../support/free-port.ts";
-
-/** Absolute path of the repository, with a slash at its end. */
-export const root: string = fileURLToPath(new URL("../../", import.meta.url));
+import { root } from "./documents.ts";
 
 interface Block {
   readonly line: number;

@@ -1,4 +1,4 @@
-/** What the documents say holds: their code runs, and the files and metrics they name exist. */
+/** The files, sections and metrics that the documents name exist. */
 import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -9,17 +9,8 @@ import { agentCatalogue, instanceCatalogue } from "../../packages/agent/src/agen
 import { aggregatorCatalogue } from "../../packages/aggregator/src/aggregator-metrics.ts";
 import { routerCatalogue } from "../../packages/aggregator/src/router-metrics.ts";
 import { exporterCatalogue } from "../../packages/exporter/src/standalone/exporter-catalogue.ts";
-import { root, testBlocks } from "./blocks.ts";
+import { documents, files, root } from "./documents.ts";
 
-const files = [".github", ".scripts", "deploy", "examples", "packages", "test"]
-  .flatMap((folder) =>
-    readdirSync(join(root, folder), { recursive: true, encoding: "utf8" }).map((path) =>
-      join(folder, path),
-    ),
-  )
-  .filter((path) => !/(^|\/)(node_modules|dist)\//.test(path))
-  .concat("README.md");
-const documents = files.filter((path) => path.endsWith(".md"));
 const catalogues = [
   memberCatalogue,
   exporterCatalogue,
@@ -92,6 +83,4 @@ for (const path of documents) {
       );
     });
   });
-
-  testBlocks(path, markdown, false);
 }

@@ -9,11 +9,11 @@ import type { AggregatorStatus } from "@quorate/placement/internal";
 import { NodeFileSystem } from "@quorate/platform";
 import { RecordingLogger } from "@quorate/platform/testing";
 import { RuleStore } from "@quorate/rule-store";
-import { startTestCluster, type TestCluster } from "@quorate/server/testing";
 import { AggregatorProcess } from "../../packages/aggregator/src/aggregator-process.ts";
 import { commandLine } from "../../packages/aggregator/src/options.ts";
 import { ChildProgram } from "../support/child-program.ts";
 import { until } from "../support/deadline.ts";
+import { type MemberInProcess, startMemberInProcess } from "../support/member-in-process.ts";
 
 const root = join(import.meta.dirname, "../..");
 const pem = (name: string): string => join(root, "packages/grpc/test/testdata", `${name}.pem`);
@@ -21,7 +21,11 @@ const waitMillis = 60_000;
 const auth = { user: "root", password: "secret" };
 
 /** Creates an instance with its own connection to the store. */
-function instanceOf({ endpoints, directory }: TestCluster, id: string, flags: readonly string[]) {
+function instanceOf(
+  { endpoints, directory }: MemberInProcess,
+  id: string,
+  flags: readonly string[],
+) {
   const common = [`--id=${id}`, `--data-dir=${directory}/${id}`, "--remote-write-url=none"];
   const parsed = commandLine.parse([...common, ...flags], {});
   assert.ok(parsed.kind === "run");
@@ -35,7 +39,7 @@ function instanceOf({ endpoints, directory }: TestCluster, id: string, flags: re
 }
 
 test("replicas trust the CAs of --cacert, and the doctor names one that cannot start without", async () => {
-  await using cluster = await startTestCluster();
+  await using cluster = await startMemberInProcess();
   await using client = connect({ endpoints: cluster.endpoints });
   const https = [
     "--listen-url=https://127.0.0.1:0",
@@ -59,7 +63,7 @@ test("replicas trust the CAs of --cacert, and the doctor names one that cannot s
 });
 
 test("once the store has users, only they see the texts of /status", async () => {
-  await using cluster = await startTestCluster({ flags: ["--bcrypt-cost=4"] });
+  await using cluster = await startMemberInProcess(["--bcrypt-cost=4"]);
   await using client = connect({ endpoints: cluster.endpoints, auth });
   await new RuleStore(client).createNamespace("payroll", { author: "test" });
   await client.put("_kv/default_env//ruleset/payroll", "no rules");

@@ -12,11 +12,11 @@ import { addInstances, PlacementStore } from "@quorate/placement";
 import type { AggregatorStatus } from "@quorate/placement/internal";
 import { prometheusMetric } from "@quorate/rules";
 import { decodeLabels, readInput, unpack } from "@quorate/samples";
-import { startTestCluster } from "@quorate/server/testing";
 import { batchOf } from "../../packages/aggregator/test/aggregate/harness.ts";
 import { ChildProgram } from "../support/child-program.ts";
 import { until } from "../support/deadline.ts";
 import { freePorts } from "../support/free-port.ts";
+import { startMemberInProcess } from "../support/member-in-process.ts";
 
 const waitMillis = 120_000;
 const users = (job: string, count: number): string[] =>
@@ -35,7 +35,7 @@ async function statusOf(url: string): Promise<AggregatorStatus> {
 }
 
 test("a pool keeps its series through a failover, a restart and a move of shards", async (t) => {
-  await using cluster = await startTestCluster();
+  await using cluster = await startMemberInProcess();
   await using client = connect({ endpoints: cluster.endpoints });
   const run = (name: string, ...flags: string[]) => {
     const program = join(import.meta.dirname, "../../node_modules/.bin", name);

@@ -8,12 +8,12 @@ import { diagnose } from "@quorate/operations/doctor";
 import { PlacementStore } from "@quorate/placement";
 import { isSeriesCounts, type SeriesCounts } from "@quorate/placement/internal";
 import { RuleStore } from "@quorate/rule-store";
-import { startTestCluster } from "@quorate/server/testing";
 import { batchOf } from "../../packages/aggregator/test/aggregate/harness.ts";
 import { atStore } from "../../packages/ctl/test/at-store.ts";
 import { ChildProgram } from "../support/child-program.ts";
 import { until } from "../support/deadline.ts";
 import { freePorts } from "../support/free-port.ts";
+import { startMemberInProcess } from "../support/member-in-process.ts";
 
 const program = join(import.meta.dirname, "../../node_modules/.bin/quorate-aggregator");
 const waitMillis = 120_000;
@@ -21,7 +21,7 @@ const seriesOf = (count: number, labels: (number: number) => string) =>
   Array.from({ length: count }, (_, number) => labels(number));
 
 test("an explosion behind a router gets one rule, although the collector is killed", async (t) => {
-  await using cluster = await startTestCluster();
+  await using cluster = await startMemberInProcess();
   await using client = connect({ endpoints: cluster.endpoints });
   const { ok } = atStore(() => cluster.endpoints.join());
   const [url = "", ...urls] = (await freePorts(5)).map((port) => `http://127.0.0.1:${port}`);

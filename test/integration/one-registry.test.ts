@@ -9,11 +9,11 @@ import { isDeepStrictEqual } from "node:util";
 import { connect } from "@quorate/client";
 import { Registry } from "@quorate/recipes";
 import { Catalog, readService } from "@quorate/registry";
-import { startTestCluster } from "@quorate/server/testing";
 import { atStore } from "../../packages/ctl/test/at-store.ts";
 import { startAgent } from "../support/agent-process.ts";
 import { ChildProgram } from "../support/child-program.ts";
 import { until } from "../support/deadline.ts";
+import { startMemberInProcess } from "../support/member-in-process.ts";
 
 const packages = join(import.meta.dirname, "../../packages");
 
@@ -41,7 +41,7 @@ async function targetsAt(url: string): Promise<Record<string, string>> {
 const portOf = (address: string): string => address.split(":")[1] ?? "";
 
 test("run, services, Registry, the exporter and the agent show the same instances", async (t) => {
-  await using cluster = await startTestCluster();
+  await using cluster = await startMemberInProcess();
   await using client = connect({ endpoints: cluster.endpoints, defaultDeadlineMillis: 60_000 });
   const endpoints = `--endpoints=${cluster.endpoints.join()}`;
   const { ok, run } = atStore(() => cluster.endpoints.join());

@@ -1,7 +1,6 @@
-/** Plays one seed twice, and those that have failed once without routers. */
+/** Plays one seed twice. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { playFailedSeeds } from "./failed-seeds.ts";
 import { drawPlan } from "./plan/draw-plan.ts";
 import { runPlan } from "./run-plan.ts";
 import { assertHolds } from "./schedules/play-schedules.ts";
@@ -11,5 +10,3 @@ test("a seed keeps every promise, and tells the same story each time (D2)", asyn
   assertHolds(one);
   assert.equal((await runPlan(drawPlan(1n))).traceHash, one.traceHash);
 });
-
-playFailedSeeds({ hasRouters: false });

@@ -10,6 +10,8 @@ import { freePorts } from "./free-port.ts";
 /** A member that {@link startMemberInProcess} has started. */
 export interface MemberInProcess extends AsyncDisposable {
   readonly endpoint: string;
+  /** Only {@link MemberInProcess.endpoint}, as clients take it. */
+  readonly endpoints: readonly string[];
   /** A directory for files of the test; it is removed with the member. */
   readonly directory: string;
 }
@@ -47,5 +49,5 @@ export async function startMemberInProcess(
     await server.close();
     await rm(directory, { recursive: true, force: true });
   };
-  return { endpoint, directory, [Symbol.asyncDispose]: close };
+  return { endpoint, endpoints: [endpoint], directory, [Symbol.asyncDispose]: close };
 }

@@ -3,12 +3,12 @@ import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 import { connect } from "@quorate/client";
 import { until } from "../../../test/support/deadline.ts";
-import { startStore } from "../../../test/support/store.ts";
+import { startMemberInProcess } from "../../../test/support/member-in-process.ts";
 import { TcpProxy } from "../../../test/support/tcp-proxy.ts";
 import { keepPresent } from "../src/replication/presence.ts";
 
 test("a router that stops while its member restarts still removes its key", async () => {
-  await using store = await startStore("quorate");
+  await using store = await startMemberInProcess();
   await using proxy = await TcpProxy.start(Number(store.endpoints[0]?.split(":").at(-1)));
   await using client = connect({ endpoints: proxy.endpoint });
   const stopping = new AbortController();

@@ -4,11 +4,11 @@ import { createHash } from "node:crypto";
 import { test } from "node:test";
 import { connect, prefixEnd } from "@quorate/client";
 import type { AccessView, TokensPage } from "@quorate/console/internal";
-import { ClusterProcesses } from "../../../test/support/cluster-processes.ts";
+import { startMemberInProcess } from "../../../test/support/member-in-process.ts";
 
 test("only root changes users and tokens or gets a backup, also where the store signs its tokens", async () => {
   const jwt = `--auth-token=jwt,sign-method=HS256,priv-key=${import.meta.filename}`;
-  await using cluster = await ClusterProcesses.start(1, { flags: ["--bcrypt-cost=4", jwt] });
+  await using cluster = await startMemberInProcess(["--bcrypt-cost=4", jwt]);
   const { endpoints } = cluster;
   await using root = connect({
     endpoints,

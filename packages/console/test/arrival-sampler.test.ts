@@ -4,12 +4,12 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "@quorate/client";
 import { HttpListener } from "@quorate/http";
 import { workerShardSets } from "@quorate/placement/internal";
+import { startMemberInProcess } from "../../../test/support/member-in-process.ts";
 import { SimulatedStore } from "../../rule-store/test/simulated-store.ts";
-import { ClusterProcesses } from "../../../test/support/cluster-processes.ts";
 import { ArrivalSampler } from "../src/server/arrival-sampler.ts";
 
 test("a failed sample is taken again from a live replica, while the dead leader still has its key", async (t) => {
-  await using cluster = await ClusterProcesses.start(1);
+  await using cluster = await startMemberInProcess();
   const client = connect({ endpoints: cluster.endpoints });
   t.after(() => client.close());
   const join = async (id: string, isAlive: boolean): Promise<void> => {

@@ -5,10 +5,10 @@ import { ConsulApi, notServed } from "@quorate/consul-api";
 import { createRouter, guardOf, HttpListener } from "@quorate/http";
 import { RecordingLogger } from "@quorate/platform/testing";
 import { Catalog, LocalNode } from "@quorate/registry";
-import { startTestCluster } from "@quorate/server/testing";
 import { until } from "../../../test/support/deadline.ts";
+import { startMemberInProcess } from "../../../test/support/member-in-process.ts";
 
-const cluster = await startTestCluster();
+const cluster = await startMemberInProcess();
 const client = connect({ endpoints: cluster.endpoints, defaultDeadlineMillis: 60_000 });
 const catalog = new Catalog(client);
 const node = new LocalNode(catalog, { name: "host", address: "10.0.0.1", ttlSeconds: 600 });

@@ -5,10 +5,10 @@ import { type Client, connect, prefixEnd } from "@quorate/client";
 import { ConsulApi } from "@quorate/consul-api";
 import { createRouter, guardOf, HttpListener } from "@quorate/http";
 import { Catalog, LocalNode } from "@quorate/registry";
-import { startTestCluster } from "@quorate/server/testing";
 import { until } from "../../../test/support/deadline.ts";
+import { startMemberInProcess } from "../../../test/support/member-in-process.ts";
 
-const cluster = await startTestCluster();
+const cluster = await startMemberInProcess();
 const { endpoints } = cluster;
 const root = connect({ endpoints, auth: { user: "root", password: "secret" } });
 const closers: (() => unknown)[] = [() => root.close(), () => cluster[Symbol.asyncDispose]()];

@@ -4,8 +4,8 @@ import { after, test } from "node:test";
 import { type Client, connect } from "@quorate/client";
 import { deferred } from "@quorate/platform";
 import { CatalogKeys } from "@quorate/registry";
-import { startTestCluster } from "@quorate/server/testing";
 import { until } from "../../../test/support/deadline.ts";
+import { startMemberInProcess } from "../../../test/support/member-in-process.ts";
 import { AclRows } from "../src/acl/acl-rows.ts";
 import { AclWriter, type Change } from "../src/acl/acl-writer.ts";
 import { Authorizer } from "../src/acl/authorizer.ts";
@@ -15,13 +15,13 @@ import { checksOfGrants, readGrants } from "../src/acl/store-user.ts";
 import { userNameOf } from "../src/acl/token-users.ts";
 import { Tokens } from "../src/tokens.ts";
 
-const cluster = await startTestCluster({ flags: ["--bcrypt-cost=4"] });
+const cluster = await startMemberInProcess(["--bcrypt-cost=4"]);
 const store = connect({ endpoints: cluster.endpoints });
 const closed = new AbortController();
 after(async () => {
   closed.abort();
   store.close();
-  await cluster.close();
+  await cluster[Symbol.asyncDispose]();
 });
 
 const links = { description: "", services: [], nodes: [] };

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { connect } from "@quorate/client";
-import { startTestCluster } from "@quorate/server/testing";
+import { startMemberInProcess } from "../../../test/support/member-in-process.ts";
 import { atStore } from "./at-store.ts";
 
 test("token and policy create, show, change and delete, and say what is wrong", async () => {
-  await using cluster = await startTestCluster();
+  await using cluster = await startMemberInProcess();
   await using store = connect({ endpoints: cluster.endpoints });
   const { run, ok } = atStore(() => cluster.endpoints.join());
   const refuses = async (line: string, reason: RegExp, input = "") => {

@@ -1,13 +1,15 @@
 /** `quoratectl aggregator placement` as people use it, on a store. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import type { ClusterProcesses } from "../../../test/support/cluster-processes.ts";
-import { startStore } from "../../../test/support/store.ts";
+import {
+  type MemberInProcess,
+  startMemberInProcess,
+} from "../../../test/support/member-in-process.ts";
 import { quoratectl, type Outcome } from "./host.ts";
 
-let store: ClusterProcesses;
+let store: MemberInProcess;
 before(async () => {
-  store = await startStore("quorate");
+  store = await startMemberInProcess();
 });
 after(async () => {
   await store[Symbol.asyncDispose]();

@@ -5,11 +5,11 @@ import { connect } from "@quorate/client";
 import { saveReaders } from "@quorate/operations/readers";
 import { applyFile, parseNamespaceRules } from "@quorate/operations/rules";
 import { RuleStore } from "@quorate/rule-store";
-import { startTestCluster } from "@quorate/server/testing";
+import { startMemberInProcess } from "../../../test/support/member-in-process.ts";
 import { atStore } from "./at-store.ts";
 
 test("a reader that needs a removed label is named, and rules mend brings the label back", async () => {
-  await using cluster = await startTestCluster();
+  await using cluster = await startMemberInProcess();
   await using client = connect({ endpoints: cluster.endpoints });
   const { run, ok } = atStore(() => cluster.endpoints.join());
   const apply = async (without: string): Promise<string> => {

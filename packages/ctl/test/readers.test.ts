@@ -10,11 +10,11 @@ import { after, test } from "node:test";
 import { connect } from "@quorate/client";
 import { readExpressions } from "@quorate/operations/advice";
 import { forgetReaders, foundOf, loadReaders, saveReaders } from "@quorate/operations/readers";
-import { startStore } from "../../../test/support/store.ts";
+import { startMemberInProcess } from "../../../test/support/member-in-process.ts";
 import { atStore } from "./at-store.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "quoratectl-"));
-const store = await startStore("quorate");
+const store = await startMemberInProcess();
 const client = connect({ endpoints: store.endpoints });
 const { run, ok } = atStore(() => store.endpoints.join());
 

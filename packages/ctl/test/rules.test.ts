@@ -6,14 +6,16 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { connect } from "@quorate/client";
 import type { MatchJson } from "@quorate/rules";
-import type { ClusterProcesses } from "../../../test/support/cluster-processes.ts";
-import { startStore } from "../../../test/support/store.ts";
+import {
+  type MemberInProcess,
+  startMemberInProcess,
+} from "../../../test/support/member-in-process.ts";
 import { quoratectl, type HostOptions, type Outcome } from "./host.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "quoratectl-"));
-let store: ClusterProcesses;
+let store: MemberInProcess;
 before(async () => {
-  store = await startStore("quorate");
+  store = await startMemberInProcess();
 });
 after(async () => {
   await store[Symbol.asyncDispose]();

@@ -2,18 +2,21 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { type Client, connect } from "@quorate/client";
 import { Catalog, CatalogWriter } from "@quorate/registry";
-import { startTestCluster, type TestCluster } from "@quorate/server/testing";
+import {
+  type MemberInProcess,
+  startMemberInProcess,
+} from "../../../test/support/member-in-process.ts";
 import { type HostOptions, type Outcome, quoratectl } from "./host.ts";
 
-let cluster: TestCluster;
+let cluster: MemberInProcess;
 let client: Client;
 before(async () => {
-  cluster = await startTestCluster({ flags: ["--bcrypt-cost=4"] });
+  cluster = await startMemberInProcess(["--bcrypt-cost=4"]);
   client = connect({ endpoints: cluster.endpoints });
 });
 after(async () => {
   client.close();
-  await cluster.close();
+  await cluster[Symbol.asyncDispose]();
 });
 
 function services(line: string, options: HostOptions = {}): Promise<Outcome> {

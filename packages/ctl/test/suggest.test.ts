@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { startStore } from "../../../test/support/store.ts";
+import { startMemberInProcess } from "../../../test/support/member-in-process.ts";
 import { quoratectl } from "./host.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "quoratectl-"));
@@ -37,7 +37,7 @@ open    20      100.0 %  instance, pod  19
 });
 
 test("rules suggest prints a file that applies, and then leaves the metric alone", async () => {
-  await using store = await startStore("quorate");
+  await using store = await startMemberInProcess();
   const flags = [`--endpoints=${store.endpoints.join()}`, "--command-timeout=10m"];
   const { stdout: input } = await quoratectl(["rules", "suggest", series, alerts, ...flags]);
   assert.match(

@@ -5,11 +5,11 @@ import { connect, prefixEnd, toBytes } from "@quorate/client";
 import { catalogParts, PartFollower } from "@quorate/client/internal";
 import { deferred } from "@quorate/platform";
 import { SimClock, SimScheduler, SimTimers } from "@quorate/platform/sim";
-import { startTestCluster } from "@quorate/server/testing";
+import { startMemberInProcess } from "../../../test/support/member-in-process.ts";
 import { LeaseRenewer } from "../src/lease-renewer.ts";
 
 test("a probe renews only leases of the catalog, and only for a user who may write it", async () => {
-  await using cluster = await startTestCluster({ flags: ["--bcrypt-cost=4"] });
+  await using cluster = await startMemberInProcess(["--bcrypt-cost=4"]);
   const { endpoints } = cluster;
   await using root = connect({ endpoints });
   const leases: bigint[] = [];

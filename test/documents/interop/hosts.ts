@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { parse, stringify } from "yaml";
 import { ChildProgram, type ProgramEnd } from "../../support/child-program.ts";
 import { freePorts } from "../../support/free-port.ts";
-import { root } from "../blocks.ts";
+import { root } from "../documents.ts";
 
 export const waitMillis = 120_000;
 

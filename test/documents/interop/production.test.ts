@@ -13,7 +13,7 @@ import { uncompressSync } from "snappy";
 import { until } from "../../support/deadline.ts";
 import { freePorts } from "../../support/free-port.ts";
 import { decodeSamples } from "../../support/traffic/write-request.ts";
-import { root } from "../blocks.ts";
+import { root } from "../documents.ts";
 import { Hosts, waitMillis } from "./hosts.ts";
 
 const page = readFileSync(join(root, "deploy/manual/production.md"), "utf8");

@@ -1,7 +1,8 @@
 /** Code blocks that need other programs, such as etcdctl. */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { root, testBlocks } from "../blocks.ts";
+import { testBlocks } from "../blocks.ts";
+import { root } from "../documents.ts";
 
 const manuals = readdirSync(join(root, "deploy/manual")).filter((name) => name.endsWith(".md"));
 for (const path of ["README.md", ...manuals.map((name) => `deploy/manual/${name}`)]) {

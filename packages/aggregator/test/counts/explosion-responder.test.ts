@@ -6,12 +6,12 @@ import { applyFile, parseNamespaceRules, withAutomaticRules } from "@quorate/ope
 import { noopLogger } from "@quorate/platform";
 import { RuleStore } from "@quorate/rule-store";
 import { definitionsOf } from "@quorate/rules";
-import { startTestCluster } from "@quorate/server/testing";
+import { startMemberInProcess } from "../../../../test/support/member-in-process.ts";
 import { type Findings, harmToReceivers, respond } from "../../src/counts/explosion-responder.ts";
 import { atStore } from "../../../ctl/test/at-store.ts";
 import { type Given, Harness } from "../aggregate/harness.ts";
 
-const cluster = await startTestCluster();
+const cluster = await startMemberInProcess();
 const client = connect({ endpoints: cluster.endpoints });
 const store = new RuleStore(client);
 after(async () => {
@@ -150,7 +150,7 @@ test("what is protected, or needs a decision, gets no rule", async () => {
 });
 
 test("a user who may only read rules is told so, and the rule is proposed", async () => {
-  await using guarded = await startTestCluster();
+  await using guarded = await startMemberInProcess();
   for (const line of [
     "user add root:secret",
     "role add root",

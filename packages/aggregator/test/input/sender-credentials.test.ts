@@ -8,7 +8,7 @@ import { connect } from "@quorate/client";
 import { shardSetWriter } from "@quorate/placement";
 import { SimClock, SimScheduler } from "@quorate/platform/sim";
 import { RecordingLogger } from "@quorate/platform/testing";
-import { ClusterProcesses } from "../../../../test/support/cluster-processes.ts";
+import { startMemberInProcess } from "../../../../test/support/member-in-process.ts";
 import { SenderCredentials, trustedWriter } from "../../src/input/sender-credentials.ts";
 
 test("senders are checked against the current files, or the last valid version of a broken one", async (t) => {
@@ -49,7 +49,7 @@ test("senders are checked against the current files, or the last valid version o
 });
 
 test("a writer needs a sender's token while the store has no users, and a user's password afterwards", async (t) => {
-  await using cluster = await ClusterProcesses.start(1, { flags: ["--bcrypt-cost=4"] });
+  await using cluster = await startMemberInProcess(["--bcrypt-cost=4"]);
   const client = connect({ endpoints: cluster.endpoints });
   t.after(() => client.close());
   const [token, root, wrong] = [

@@ -3,14 +3,15 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { request } from "@quorate/operations/io";
-import { ChildProgram } from "../../../test/support/child-program.ts";
-import { startStore } from "../../../test/support/store.ts";
+import { ChildProgram } from "../../../../test/support/child-program.ts";
+import { startStore } from "../../../../test/support/store.ts";
 
-const main = join(import.meta.dirname, "../bin/quoratectl.js");
+const main = join(import.meta.dirname, "../../bin/quoratectl.js");
 const timeoutMillis = 120_000;
 
 test("rules serve speaks HTTPS with a certificate", async () => {
-  const pem = (name: string) => join(import.meta.dirname, `../../grpc/test/testdata/${name}.pem`);
+  const pem = (name: string) =>
+    join(import.meta.dirname, `../../../grpc/test/testdata/${name}.pem`);
   await using store = await startStore("quorate");
   const words = [
     "--listen=127.0.0.1:0",

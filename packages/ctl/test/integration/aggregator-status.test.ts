@@ -8,15 +8,17 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { connect } from "@quorate/client";
 import { findInstances } from "@quorate/operations/aggregators";
-import { until } from "../../../test/support/deadline.ts";
+import { until } from "../../../../test/support/deadline.ts";
 import { fileURLToPath } from "node:url";
 import { HttpListener } from "@quorate/http";
-import { ChildProgram } from "../../../test/support/child-program.ts";
-import type { ClusterProcesses } from "../../../test/support/cluster-processes.ts";
-import { startStore } from "../../../test/support/store.ts";
-import { quoratectl, type Outcome } from "./host.ts";
+import { ChildProgram } from "../../../../test/support/child-program.ts";
+import type { ClusterProcesses } from "../../../../test/support/cluster-processes.ts";
+import { startStore } from "../../../../test/support/store.ts";
+import { quoratectl, type Outcome } from "../host.ts";
 
-const main = fileURLToPath(new URL("../../aggregator/bin/quorate-aggregator.js", import.meta.url));
+const main = fileURLToPath(
+  new URL("../../../aggregator/bin/quorate-aggregator.js", import.meta.url),
+);
 const timeoutMillis = 120_000;
 const scratch = mkdtempSync(join(tmpdir(), "quorate-status-"));
 
@@ -183,7 +185,8 @@ test("status says why windows wait", async (t) => {
 });
 
 test("status reaches an instance that serves HTTPS with --cacert, --cert and --key", async (t) => {
-  const pem = (name: string) => join(import.meta.dirname, `../../grpc/test/testdata/${name}.pem`);
+  const pem = (name: string) =>
+    join(import.meta.dirname, `../../../grpc/test/testdata/${name}.pem`);
   const said = { id: "a1", state: "leader", shardSet: 0, leader: null, queue: {}, receivers: [] };
   const listener = new HttpListener(
     (_request, response) => response.end(JSON.stringify(said)),

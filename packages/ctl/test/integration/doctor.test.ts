@@ -7,7 +7,7 @@ import type { Diagnosis, Finding } from "@quorate/operations/doctor";
 import { readMemberFacts } from "@quorate/operations/members";
 import { CatalogKeys } from "@quorate/registry";
 import { startTestCluster, type TestCluster } from "@quorate/server/testing";
-import { type Outcome, quoratectl } from "./host.ts";
+import { type Outcome, quoratectl } from "../host.ts";
 
 /** Codes of findings that depend on the machine that runs the test. */
 const ofMachine = new Set(["disk-slow", "disk-low"]);
@@ -70,7 +70,7 @@ test("doctor names what is wrong with the data, and its commands repair that", a
   });
 
   await t.test("a change of rules", async () => {
-    const file = join(import.meta.dirname, "../../../examples/rules/connections.yaml");
+    const file = join(import.meta.dirname, "../../../../examples/rules/connections.yaml");
     await type(cluster, "rules", "apply", "-f", file, "--reason", "fewer series");
     const { findings, codes } = await doctor(cluster);
     assert.deepEqual(codes, ["rules-changed"]);

@@ -12,7 +12,7 @@ import { connect } from "@quorate/client";
 import { supportLack } from "../../.scripts/release/tree.mjs";
 import { until } from "../support/deadline.ts";
 import { freePorts } from "../support/free-port.ts";
-import { root } from "./blocks.ts";
+import { root } from "../documents/documents.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "quorate-start-"));
 after(() => {

@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { ChildProgram } from "../../../test/support/child-program.ts";
+import { ChildProgram } from "../../../../test/support/child-program.ts";
 
-const main = fileURLToPath(new URL("../bin/quoratectl.js", import.meta.url));
-const root = fileURLToPath(new URL("../../../", import.meta.url));
+const main = fileURLToPath(new URL("../../bin/quoratectl.js", import.meta.url));
+const root = fileURLToPath(new URL("../../../../", import.meta.url));
 const timeoutMillis = 600_000;
 
 /** Runs a script in which `quoratectl` is the program. */

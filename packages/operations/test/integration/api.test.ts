@@ -6,10 +6,10 @@ import { createRouter, HttpListener } from "@quorate/http";
 import { automaticAuthor } from "@quorate/placement/internal";
 import { RuleStore } from "@quorate/rule-store";
 import { z } from "zod";
-import { ClusterProcesses } from "../../../test/support/cluster-processes.ts";
-import { aggregationRuleRoutes } from "../src/api/index.ts";
-import { applyFile } from "../src/rules/apply.ts";
-import { parseNamespaceRules } from "../src/rules/rule-file.ts";
+import { ClusterProcesses } from "../../../../test/support/cluster-processes.ts";
+import { aggregationRuleRoutes } from "../../src/api/index.ts";
+import { applyFile } from "../../src/rules/apply.ts";
+import { parseNamespaceRules } from "../../src/rules/rule-file.ts";
 
 const root = "/api/v1/rules";
 const byJob = "# Fewer pods.\nrules:\n  - name: hits\n    match: hits_total\n    by: [job]\n";

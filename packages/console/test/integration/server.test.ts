@@ -11,10 +11,10 @@ import fc from "fast-check";
 import { connect, op, prefixEnd } from "@quorate/client";
 import type { ClusterView, KeyList, Page, Queue, ServiceNames } from "@quorate/console";
 import { keyBytes, keyText } from "@quorate/platform/internal";
-import { startAgent } from "../../../test/support/agent-program.ts";
-import { issue, save } from "../../../test/support/certificates.ts";
-import { ChildProgram } from "../../../test/support/child-program.ts";
-import { ClusterProcesses } from "../../../test/support/cluster-processes.ts";
+import { startAgent } from "../../../../test/support/agent-program.ts";
+import { issue, save } from "../../../../test/support/certificates.ts";
+import { ChildProgram } from "../../../../test/support/child-program.ts";
+import { ClusterProcesses } from "../../../../test/support/cluster-processes.ts";
 
 test("a key's text form round-trips to its bytes, and escapes invisible characters", () => {
   const part = fc.oneof(
@@ -75,7 +75,7 @@ test("quoratectl console lists and searches exactly the keys that a user may rea
   await auth.authEnable({});
   const words = ["console", `--endpoints=${endpoint}`, "--user=root:pass", "--listen=127.0.0.1:0"];
   await using program = new ChildProgram(
-    join(import.meta.dirname, "../../ctl/bin/quoratectl.js"),
+    join(import.meta.dirname, "../../../ctl/bin/quoratectl.js"),
     words,
     {
       timeoutMillis: 300_000,

@@ -4,15 +4,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { connect, op } from "@quorate/client";
-import { startTestCluster } from "@quorate/server/testing";
-import { freePorts } from "../../server/src/testing/free-ports.ts";
+import { freePorts } from "../../../server/src/testing/free-ports.ts";
 import {
   type AgentProcess,
   agentProgram,
   startAgent,
-} from "../../../test/support/agent-process.ts";
-import { ChildProgram } from "../../../test/support/child-program.ts";
-import { until } from "../../../test/support/deadline.ts";
+} from "../../../../test/support/agent-process.ts";
+import { ChildProgram } from "../../../../test/support/child-program.ts";
+import { until } from "../../../../test/support/deadline.ts";
+import { startMemberInProcess } from "../../../../test/support/member-in-process.ts";
 
 function directoryWith(context: TestContext, name: string, text: string): string {
   const directory = mkdtempSync(join(tmpdir(), "quorate services "));
@@ -29,7 +29,7 @@ async function untilText({ url }: AgentProcess, path: string, pattern: RegExp): 
 }
 
 test("services follow their files, and keep their state when the agent restarts", async (context) => {
-  await using cluster = await startTestCluster();
+  await using cluster = await startMemberInProcess();
   const [tcp = ""] = cluster.endpoints.map((endpoint) => endpoint.replace(/^http:../, ""));
   const web = { name: "web", port: 80, tags: ["blue"], check: { tcp, interval: "1s" } };
   const directory = directoryWith(
@@ -82,7 +82,7 @@ test("an agent with a directory serves its host without the store, until it leav
     child.signal("SIGKILL");
     await child.end();
   }
-  await using cluster = await startTestCluster();
+  await using cluster = await startMemberInProcess();
   await using client = connect({ endpoints: cluster.endpoints, defaultDeadlineMillis: 60_000 });
   await using agent = await startAgent(cluster.endpoints, ...flags);
   await untilText(agent, "/v1/health/service/web?passing", /"web"/);
@@ -95,7 +95,7 @@ test("an agent with a directory serves its host without the store, until it leav
 });
 
 test("a reload puts back a service of a file, or says why it cannot", async (context) => {
-  await using cluster = await startTestCluster();
+  await using cluster = await startMemberInProcess();
   const directory = directoryWith(context, "a.json", '{"service":{"name":"web"}}');
   await using agent = await startAgent(cluster.endpoints, `--config-dir=${directory}`);
   const put = (path: string) => fetch(`${agent.url}/v1/agent/${path}`, { method: "PUT" });
@@ -118,7 +118,7 @@ test("a reload puts back a service of a file, or says why it cannot", async (con
 });
 
 test("an empty file keeps what it declared, also across a restart", async (context) => {
-  await using cluster = await startTestCluster();
+  await using cluster = await startMemberInProcess();
   const directory = directoryWith(context, "a.json", '{"service":{"name":"a"}}');
   const write = (name: string, text: string) => writeFileSync(join(directory, name), text);
   {
@@ -146,7 +146,7 @@ test("an empty file keeps what it declared, also across a restart", async (conte
 });
 
 test("a script runs from a file, and neither from the API nor from a row", async (context) => {
-  await using cluster = await startTestCluster();
+  await using cluster = await startMemberInProcess();
   await using client = connect({ endpoints: cluster.endpoints, defaultDeadlineMillis: 60_000 });
   const args = [process.execPath, "-e", "console.log('from', 'file'); process.exitCode = 1"];
   const check = { args, interval: "1s", timeout: "2m" };
@@ -190,7 +190,7 @@ test("validate judges files without a store", async (context) => {
 });
 
 test("an agent starts without the service files that it cannot use, and keeps their services", async (context) => {
-  await using cluster = await startTestCluster();
+  await using cluster = await startMemberInProcess();
   const directory = directoryWith(context, "kept.json", '{"service":{"name":"kept"}}');
   const write = (name: string, text: string) => writeFileSync(join(directory, name), text);
   const services = "/v1/catalog/services?filter=ServiceName!=consul";
@@ -220,7 +220,7 @@ test("an agent starts without the service files that it cannot use, and keeps th
 });
 
 test("an agent that has known users admits nobody new when they are gone, and says what to do", async (context) => {
-  await using cluster = await startTestCluster();
+  await using cluster = await startMemberInProcess();
   const auth = { user: "root", password: "secret" };
   await using root = connect({ endpoints: cluster.endpoints, auth, defaultDeadlineMillis: 60_000 });
   await root.auth.userAdd({ name: auth.user, password: auth.password });
@@ -239,7 +239,7 @@ test("an agent that has known users admits nobody new when they are gone, and sa
 });
 
 test("a URL in the registry gives the scheme and path of its scrape", async () => {
-  await using cluster = await startTestCluster();
+  await using cluster = await startMemberInProcess();
   await using client = connect({ endpoints: cluster.endpoints, defaultDeadlineMillis: 60_000 });
   await client.put("/quorate/registry/web/a", '{"address":"https://127.0.0.1:8443/app/metrics"}');
   await using agent = await startAgent(cluster.endpoints);
@@ -255,7 +255,7 @@ test("the error for a missing token file names its flag", async () => {
 });
 
 test("the metrics leave out no service of many", async () => {
-  await using cluster = await startTestCluster();
+  await using cluster = await startMemberInProcess();
   await using client = connect({ endpoints: cluster.endpoints, defaultDeadlineMillis: 60_000 });
   for (let first = 0; first < 2_100; first += 100) {
     const keys = Array.from({ length: 100 }, (_, at) => `/quorate/registry/s${first + at}/a`);

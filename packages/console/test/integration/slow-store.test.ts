@@ -12,8 +12,8 @@ import {
   type KeyList,
   memberTimeLimits,
 } from "@quorate/console/internal";
-import { ClusterProcesses } from "../../../test/support/cluster-processes.ts";
-import { until } from "../../../test/support/deadline.ts";
+import { ClusterProcesses } from "../../../../test/support/cluster-processes.ts";
+import { until } from "../../../../test/support/deadline.ts";
 
 async function listen(server: Server): Promise<{ readonly url: string } & Disposable> {
   await once(server.listen(0, "127.0.0.1"), "listening");

@@ -5,14 +5,14 @@ import { test } from "node:test";
 import { connect } from "@quorate/client";
 import { Catalog } from "@quorate/registry";
 import { catalogParts } from "@quorate/registry/internal";
-import { startTestCluster } from "@quorate/server/testing";
-import { startAgent } from "../../../test/support/agent-process.ts";
-import { until } from "../../../test/support/deadline.ts";
-import { stepsOf } from "../../../test/support/steps.ts";
+import { startAgent } from "../../../../test/support/agent-process.ts";
+import { until } from "../../../../test/support/deadline.ts";
+import { startMemberInProcess } from "../../../../test/support/member-in-process.ts";
+import { stepsOf } from "../../../../test/support/steps.ts";
 
 test("an agent that holds parts of the catalog", async (t) => {
   const step = stepsOf(t);
-  await using cluster = await startTestCluster();
+  await using cluster = await startMemberInProcess();
   await using client = connect({ endpoints: cluster.endpoints });
   const start = (node: string) => startAgent(cluster.endpoints, `--node=${node}`);
   const deputies = await Promise.all([start("a"), start("b")]);
@@ -70,7 +70,7 @@ test("an agent that holds parts of the catalog", async (t) => {
 });
 
 test("a member serves parts of 16 catalogs; a further one is mirrored, or takes the place of one that nobody follows", async (t) => {
-  await using cluster = await startTestCluster();
+  await using cluster = await startMemberInProcess();
   await using client = connect({ endpoints: cluster.endpoints });
   const open = async (prefix: string): Promise<Catalog> => {
     const [root, registryRoot] = [`/${prefix}/catalog/`, `/${prefix}/registry/`];

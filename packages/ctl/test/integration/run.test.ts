@@ -6,24 +6,27 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { type Client, connect } from "@quorate/client";
-import { startTestCluster, type TestCluster } from "@quorate/server/testing";
-import { ChildProgram } from "../../../test/support/child-program.ts";
-import { until } from "../../../test/support/deadline.ts";
-import { checkOf, serviceOf } from "../../registry/test/definitions.ts";
-import { Registration } from "../src/run/registration.ts";
-import { quoratectl } from "./host.ts";
+import { ChildProgram } from "../../../../test/support/child-program.ts";
+import { until } from "../../../../test/support/deadline.ts";
+import {
+  type MemberInProcess,
+  startMemberInProcess,
+} from "../../../../test/support/member-in-process.ts";
+import { checkOf, serviceOf } from "../../../registry/test/definitions.ts";
+import { Registration } from "../../src/run/registration.ts";
+import { quoratectl } from "../host.ts";
 
-const main = join(import.meta.dirname, "../bin/quoratectl.js");
+const main = join(import.meta.dirname, "../../bin/quoratectl.js");
 
-let cluster: TestCluster;
+let cluster: MemberInProcess;
 let client: Client;
 before(async () => {
-  cluster = await startTestCluster({ flags: ["--bcrypt-cost=4"] });
+  cluster = await startMemberInProcess(["--bcrypt-cost=4"]);
   client = connect({ endpoints: cluster.endpoints });
 });
 after(async () => {
   client.close();
-  await cluster.close();
+  await cluster[Symbol.asyncDispose]();
 });
 
 function run(flags: string, script: string): ChildProgram {

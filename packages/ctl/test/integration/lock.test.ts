@@ -4,13 +4,13 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { ChildProgram } from "../../../test/support/child-program.ts";
-import { until } from "../../../test/support/deadline.ts";
+import { ChildProgram } from "../../../../test/support/child-program.ts";
+import { until } from "../../../../test/support/deadline.ts";
 import {
   type MemberInProcess,
   startMemberInProcess,
-} from "../../../test/support/member-in-process.ts";
-import { atStore } from "./at-store.ts";
+} from "../../../../test/support/member-in-process.ts";
+import { atStore } from "../at-store.ts";
 
 let member: MemberInProcess;
 const { run, ok } = atStore(() => member.endpoint);
@@ -21,7 +21,7 @@ after(() => member[Symbol.asyncDispose]());
 
 /** A started command counts as ended only once every process that shares its standard output has exited. */
 function start(...words: readonly string[]): ChildProgram {
-  const main = fileURLToPath(new URL("../bin/quoratectl.js", import.meta.url));
+  const main = fileURLToPath(new URL("../../bin/quoratectl.js", import.meta.url));
   const environment = { ETCDCTL_ENDPOINTS: member.endpoint, ETCDCTL_COMMAND_TIMEOUT: "2m" };
   return new ChildProgram(process.execPath, [main, ...words], {
     environment,

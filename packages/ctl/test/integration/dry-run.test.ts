@@ -5,11 +5,11 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { AggregatorProgram } from "../../../test/support/aggregator-program.ts";
-import type { ClusterProcesses } from "../../../test/support/cluster-processes.ts";
-import { until } from "../../../test/support/deadline.ts";
-import { startStore } from "../../../test/support/store.ts";
-import { quoratectl, type Outcome } from "./host.ts";
+import { AggregatorProgram } from "../../../../test/support/aggregator-program.ts";
+import type { ClusterProcesses } from "../../../../test/support/cluster-processes.ts";
+import { until } from "../../../../test/support/deadline.ts";
+import { startStore } from "../../../../test/support/store.ts";
+import { quoratectl, type Outcome } from "../host.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "quoratectl-"));
 let store: ClusterProcesses;

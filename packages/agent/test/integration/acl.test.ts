@@ -5,11 +5,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { type Client, connect, prefixEnd } from "@quorate/client";
-import { startTestCluster } from "@quorate/server/testing";
-import { freePorts } from "../../server/src/testing/free-ports.ts";
-import { agentProgram, startAgent } from "../../../test/support/agent-process.ts";
-import { ChildProgram } from "../../../test/support/child-program.ts";
-import { until } from "../../../test/support/deadline.ts";
+import { freePorts } from "../../../server/src/testing/free-ports.ts";
+import { agentProgram, startAgent } from "../../../../test/support/agent-process.ts";
+import { ChildProgram } from "../../../../test/support/child-program.ts";
+import { until } from "../../../../test/support/deadline.ts";
+import { startMemberInProcess } from "../../../../test/support/member-in-process.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "quorate acl "));
 after(() => rmSync(directory, { recursive: true }));
@@ -80,7 +80,7 @@ const shopRules = `
   session "host" { policy = "write" }`;
 
 test("with a default policy, tokens count on a store without users, at every agent", async () => {
-  await using cluster = await startTestCluster({ flags });
+  await using cluster = await startMemberInProcess(flags);
   await using store = connect({ endpoints: cluster.endpoints });
   await using agent = await startAgent(cluster.endpoints, "--acl-default-policy=deny");
   const secret = randomUUID();
@@ -157,7 +157,7 @@ test("with a default policy, tokens count on a store without users, at every age
 });
 
 test("an agent with the least rights serves keys with those of the token, also of one older than the users", async () => {
-  await using cluster = await startTestCluster({ flags });
+  await using cluster = await startMemberInProcess(flags);
   await using root = connect({
     endpoints: cluster.endpoints,
     auth: { user: "root", password: "pw" },
@@ -211,7 +211,7 @@ test("an agent with the least rights serves keys with those of the token, also o
 });
 
 test("an agent whose login fails refuses everybody, until its password file is right", async () => {
-  await using cluster = await startTestCluster({ flags });
+  await using cluster = await startMemberInProcess(flags);
   await using root = connect({
     endpoints: cluster.endpoints,
     auth: { user: "root", password: "pw" },
@@ -239,7 +239,7 @@ test("an agent whose login fails refuses everybody, until its password file is r
   await admin.reaches(200, "GET health/service/web");
   assert.equal(await reader.status("GET health/service/web"), 403);
 
-  await cluster.members[0]?.stop();
+  await cluster[Symbol.asyncDispose]();
   assert.equal(
     await admin.status("GET health/service/web"),
     200,
@@ -248,7 +248,7 @@ test("an agent whose login fails refuses everybody, until its password file is r
 });
 
 test("a token can be revoked while the store is over its quota", async () => {
-  await using cluster = await startTestCluster({ flags });
+  await using cluster = await startMemberInProcess(flags);
   await using store = connect({ endpoints: cluster.endpoints });
   await using agent = await startAgent(cluster.endpoints, "--acl-default-policy=deny");
   const admin = clientOf(agent, (await clientOf(agent).json("PUT acl/bootstrap")).SecretID);

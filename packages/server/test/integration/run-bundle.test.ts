@@ -17,8 +17,8 @@ test("what V8 compiled for a member that serves is used by the next start, unles
   const folder = mkdtempSync(join(tmpdir(), "quorate-bundle-"));
   t.after(() => rmSync(folder, { recursive: true }));
   const bundle = join(folder, "quorate.cjs");
-  copyFileSync(join(import.meta.dirname, "../dist/bundle/quorate.cjs"), bundle);
-  const runner = createRequire(import.meta.url).resolve("../bin/run-bundle.js");
+  copyFileSync(join(import.meta.dirname, "../../dist/bundle/quorate.cjs"), bundle);
+  const runner = createRequire(import.meta.url).resolve("../../bin/run-bundle.js");
   let env = {};
   const node = (...given: string[]): string =>
     execFileSync(process.execPath, given, {
@@ -36,7 +36,7 @@ test("what V8 compiled for a member that serves is used by the next start, unles
   assert.equal(node("-e", start), "compiled\n");
   // The build does not follow the settings of the user's own member.
   env = { ETCD_WAL_DIR: join(folder, "wal"), QUORATE_LOG_OUTPUTS: join(folder, "log") };
-  node(join(import.meta.dirname, "../../../.scripts/exercise.mjs"), bundle);
+  node(join(import.meta.dirname, "../../../../.scripts/exercise.mjs"), bundle);
   env = {};
   const [name = "", ...others] = readdirSync(folder).filter((each) => each !== "quorate.cjs");
   assert.deepEqual(others, []);

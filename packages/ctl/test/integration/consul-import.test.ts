@@ -6,9 +6,9 @@ import { json } from "node:stream/consumers";
 import { test, type TestContext } from "node:test";
 import { connect } from "@quorate/client";
 import { decodeEntry } from "@quorate/consul-api/locks";
-import { startTestCluster } from "@quorate/server/testing";
-import { startAgent } from "../../../test/support/agent-process.ts";
-import { atStore } from "./at-store.ts";
+import { startAgent } from "../../../../test/support/agent-process.ts";
+import { startMemberInProcess } from "../../../../test/support/member-in-process.ts";
+import { atStore } from "../at-store.ts";
 
 const id = (last: number): string => `00000000-0000-0000-0000-${String(last).padStart(12, "0")}`;
 const flags = "18446744073709551615";
@@ -71,7 +71,7 @@ async function startBoth(
   });
   await once(consul.listen(0, "127.0.0.1"), "listening");
   context.after(() => consul.close().closeAllConnections());
-  const cluster = await startTestCluster({ flags: ["--bcrypt-cost=4"] });
+  const cluster = await startMemberInProcess(["--bcrypt-cost=4"]);
   const { endpoints } = cluster;
   const client = connect({ endpoints, defaultDeadlineMillis: 60_000 });
   context.after(() => client[Symbol.asyncDispose]());

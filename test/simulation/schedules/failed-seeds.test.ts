@@ -1,0 +1,3 @@
+import { playFailedSeeds } from "../failed-seeds.ts";
+
+playFailedSeeds({ hasRouters: false });
