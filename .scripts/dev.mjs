@@ -170,8 +170,8 @@ async function prepare() {
 async function build() {
   await prepare();
   (await import("./stamp.mjs")).stampCommit();
-  const { bundleCommandLine, bundleConsole, bundleServer } = await import("./bundle.mjs");
-  await Promise.all([bundleServer(), bundleCommandLine(), bundleConsole()]);
+  const { bundleConsole, bundlePrograms } = await import("./bundle.mjs");
+  await Promise.all([bundlePrograms(), bundleConsole()]);
 }
 
 async function install() {

@@ -36,9 +36,11 @@ export async function release(given, build, fail) {
     const others = usual.filter((each) => parts[each]?.lack() === undefined).join(" ");
     return fail(`Cannot release "${name}": ${lack}. For the rest: npm run release -- ${others}`);
   });
-  // The bundle comes with compiled code, which has to be that of this Node.
-  for (const folder of [output, work, join(root, "packages/server/dist/bundle")])
-    rmSync(folder, { recursive: true, force: true });
+  // The bundles come with compiled code, which has to be that of this Node.
+  const bundles = ["agent", "aggregator", "ctl", "server"].map((name) =>
+    join(root, "packages", name, "dist/bundle"),
+  );
+  for (const folder of [output, work, ...bundles]) rmSync(folder, { recursive: true, force: true });
   await build();
   removeOrphans();
   process.umask(0o022);

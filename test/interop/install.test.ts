@@ -27,7 +27,10 @@ test("a package declares everything that its bundle requires", () => {
 
 // Two copies have two of each class, so that an error of one is unexpected to the other.
 test("no bundle has a package both from its sources and compiled", () => {
-  for (const path of ["ctl/dist/bundle/program.js", "server/dist/bundle/quorate.cjs"]) {
+  for (const path of [
+    "ctl/dist/bundle/program.js",
+    ...["agent", "aggregator", "server"].map((name) => `${name}/dist/bundle/quorate.cjs`),
+  ]) {
     const text = readFileSync(`${root}packages/${path}`, "utf8");
     const packagesFrom = (folder: string) =>
       new Set(text.match(RegExp(`(?<=^ *// packages/)[\\w-]+(?=/${folder}/)`, "gm")));

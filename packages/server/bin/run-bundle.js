@@ -1,4 +1,5 @@
 // Runs what .scripts/bundle.mjs made: one script instead of hundreds of files.
+// The agent and the aggregator get a copy of this file beside their scripts.
 const {
   existsSync,
   openSync,
@@ -29,7 +30,9 @@ exports.runBundle = (path) => {
   const cachedData = readCache(cache);
   const script = new vm.Script(text, { filename, ...(cachedData && { cachedData }) });
   nameSources(join(path, "..", name));
-  const { withV8Defaults } = script.runInThisContext()(require, findLmdb(), {});
+  // Only a member exports it. The other programs keep their code before they tune V8.
+  const { withV8Defaults = (/** @type {() => Buffer} */ work) => work() } =
+    script.runInThisContext()(require, findLmdb, {});
   return {
     isCompiledAnew: script.cachedDataRejected !== false,
     keepCompiled: () => {
