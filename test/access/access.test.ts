@@ -10,6 +10,7 @@ import { FrameKind } from "@quorate/member";
 import { jsonRoutes } from "../../packages/gateway/src/json/json-routes.ts";
 import { encodeFrame } from "../../packages/server/src/peer/frame.ts";
 import { until } from "../support/deadline.ts";
+import { inTurn } from "../support/in-turn.ts";
 import { AgentRequests, consulToken } from "./agent-requests.ts";
 import { type Listener, password, Programs, type Setup, tls } from "./programs.ts";
 import {
@@ -296,8 +297,10 @@ describe("the running programs", { concurrency: 2 }, () => {
       }
     }
   });
-  for (const hasUsers of [false, true]) {
-    for (const hasCertificates of [false, true]) {
+  // Each commit plays one setup with users and one without, and so one with certificates and one without.
+  for (const isSame of inTurn([true, false])) {
+    for (const hasUsers of [true, false]) {
+      const hasCertificates = hasUsers === isSame;
       const title = `${hasUsers ? "with" : "without"} users, ${hasCertificates ? "with" : "without"} certificates`;
       test(`admit whom the table names, ${title}`, async () => {
         await using programs = await Programs.start({ hasUsers, hasCertificates });

@@ -2,16 +2,19 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
+import { inTurn } from "../support/in-turn.ts";
 import { drawPlan } from "./plan/draw-plan.ts";
 import { focuses } from "./plan/focus.ts";
 import { runPlan } from "./run-plan.ts";
 import { assertHolds } from "./schedules/play-schedules.ts";
 
-/** Makes a test of each seed with routers, or of each other one. */
+/** Makes tests of the seeds with routers, or of the others. A commit plays three of them, and the night all. */
 export function playFailedSeeds({ hasRouters }: { readonly hasRouters: boolean }): void {
   const text = readFileSync(new URL("seeds.txt", import.meta.url), "utf8");
-  for (const [, seed = "", theme, why] of text.matchAll(/^(\d+) (?:--focus (\S+) )?(.+)$/gm)) {
-    if ((theme === "routers") !== hasRouters) continue;
+  const seeds = [...text.matchAll(/^(\d+) (?:--focus (\S+) )?(.+)$/gm)].filter(
+    ([, , theme]) => (theme === "routers") === hasRouters,
+  );
+  for (const [, seed = "", theme, why] of inTurn(seeds, 3)) {
     test(`seed ${seed}, ${why}`, async () => {
       const focus = focuses.find((each) => each === theme);
       assert.equal(focus, theme);

@@ -1,6 +1,7 @@
 /** Random requests and watches, the same to both stores: what no scenario thought of. */
 import assert from "node:assert/strict";
 import { services, WatchCreateRequestFilterType as Filter, type WatchResponse } from "@quorate/api";
+import { inTurn } from "../../support/in-turn.ts";
 import { keyCount, leaseIds, RandomRequests } from "./random-requests.ts";
 import { compareStores, type Scenario } from "./scenario.ts";
 import type { WatchSession } from "./watch-session.ts";
@@ -11,7 +12,7 @@ const watchCount = 25;
 
 type Event = WatchResponse["events"][number];
 
-for (let seed = 1; seed <= 8; seed += 1) {
+for (const seed of inTurn([1, 2, 3, 4, 5, 6, 7, 8], 2)) {
   scenario(`Random requests of seed ${seed}`, async (s) => {
     const draw = RandomRequests.of(s, seed);
     let newest = 0;
@@ -22,7 +23,7 @@ for (let seed = 1; seed <= 8; seed += 1) {
   });
 }
 
-for (let seed = 901; seed <= 903; seed += 1) {
+for (const seed of inTurn([901, 902, 903])) {
   scenario(`Random watches of seed ${seed}`, async (s) => {
     const draw = RandomRequests.of(s, seed);
     const before = await write(s, draw, 120);

@@ -10,6 +10,7 @@ import { after, before, describe, test } from "node:test";
 import { encodeLabels, RemoteWriteFlushBuilder } from "@quorate/aggregator";
 import { parseMetric } from "@quorate/rules";
 import type { ClusterProcesses } from "../../../../test/support/cluster-processes.ts";
+import { inTurn } from "../../../../test/support/in-turn.ts";
 import { Prometheus, remoteWrite } from "../../../../test/support/prometheus.ts";
 import { startStore } from "../../../../test/support/store.ts";
 import { Harness } from "../../../aggregator/test/aggregate/harness.ts";
@@ -39,7 +40,7 @@ after(async () => {
 });
 
 describe("the verdicts of dry-run hold in Prometheus", { concurrency: 2 }, () => {
-  for (const [index, each] of cases.entries()) {
+  for (const [index, each] of inTurn([...cases.entries()], 3)) {
     const { rules, stored, composedOf, stay } = each;
     const title = stored === undefined ? rules : `${rules} after ${stored}`;
     test(title.trim().replace(/\s+/g, " "), async (context) => {
