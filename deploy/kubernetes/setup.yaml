@@ -1,4 +1,4 @@
-# The output of deploy/helm (30818d69468b); test/README.md says how to renew it.
+# The output of deploy/helm (1751044e1b4f); test/README.md says how to renew it.
 ---
 # Source: quorate/templates/setup.yaml
 apiVersion: v1
@@ -77,7 +77,7 @@ subjects:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: quorate-setup-d7b5fb9b
+  name: quorate-setup-32331146
 spec:
   # Each attempt waits two minutes for the members.
   backoffLimit: 30

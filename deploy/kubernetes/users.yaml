@@ -1,4 +1,4 @@
-# The output of deploy/helm (30818d69468b); test/README.md says how to renew it.
+# The output of deploy/helm (1751044e1b4f); test/README.md says how to renew it.
 ---
 # Source: quorate/templates/users.yaml
 apiVersion: v1
@@ -75,7 +75,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: quorate-users-567a23f3
+  name: quorate-users-8908ddb1
 spec:
   # Each attempt waits two minutes for the members.
   backoffLimit: 30
