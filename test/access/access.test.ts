@@ -297,33 +297,37 @@ describe("the running programs", { concurrency: 2 }, () => {
       }
     }
   });
-  // Each commit plays one setup with users and one without, and so one with certificates and one without.
-  for (const isSame of inTurn([true, false])) {
-    for (const hasUsers of [true, false]) {
-      const hasCertificates = hasUsers === isSame;
-      const title = `${hasUsers ? "with" : "without"} users, ${hasCertificates ? "with" : "without"} certificates`;
-      test(`admit whom the table names, ${title}`, async () => {
-        await using programs = await Programs.start({ hasUsers, hasCertificates });
-        // Observing an election responds only when it has a leader.
-        await programs.client.put("led/1", "");
-        if (hasUsers) {
-          await checkReplicas(programs);
-          await checkGuards(programs);
-          await checkMetricsPort(programs);
-        }
-        // Without users, one stands for all who send credentials.
-        const tried = callers.filter(
-          (each) =>
-            (each !== "certificate" || hasCertificates) &&
-            (hasUsers || !/^(guest|alice)$/.test(each)),
-        );
-        const wrong: string[] = [];
-        // First: root's rows disable the users for a moment, which the agent notices late.
-        await new AgentRequests(programs).checkPermissions();
-        for (const caller of tried) wrong.push(...(await tryAgentRows(programs, caller)));
-        for (const caller of tried) wrong.push(...(await tryRows(programs, caller)));
-        assert.deepEqual(wrong, []);
-      });
-    }
+  const setups = [false, true].flatMap((hasUsers) =>
+    [false, true].map((hasCertificates) => ({ hasUsers, hasCertificates })),
+  );
+  // Users make most of the table, so each commit plays a setup with them, and every other one also one without.
+  const played = [
+    ...inTurn(setups.slice(2)),
+    ...inTurn([[], [], setups.slice(0, 1), setups.slice(1, 2)]).flat(),
+  ];
+  for (const { hasUsers, hasCertificates } of played) {
+    const title = `${hasUsers ? "with" : "without"} users, ${hasCertificates ? "with" : "without"} certificates`;
+    test(`admit whom the table names, ${title}`, async () => {
+      await using programs = await Programs.start({ hasUsers, hasCertificates });
+      // Observing an election responds only when it has a leader.
+      await programs.client.put("led/1", "");
+      if (hasUsers) {
+        await checkReplicas(programs);
+        await checkGuards(programs);
+        await checkMetricsPort(programs);
+      }
+      // Without users, one stands for all who send credentials.
+      const tried = callers.filter(
+        (each) =>
+          (each !== "certificate" || hasCertificates) &&
+          (hasUsers || !/^(guest|alice)$/.test(each)),
+      );
+      const wrong: string[] = [];
+      // First: root's rows disable the users for a moment, which the agent notices late.
+      await new AgentRequests(programs).checkPermissions();
+      for (const caller of tried) wrong.push(...(await tryAgentRows(programs, caller)));
+      for (const caller of tried) wrong.push(...(await tryRows(programs, caller)));
+      assert.deepEqual(wrong, []);
+    });
   }
 });

@@ -3,12 +3,13 @@
  *
  * Random inputs are short, so they never show a stack that overflows or a loop that starts over.
  * Inputs of extreme shapes do: one very long token, very deep nesting, very many tiny elements.
- * Every run checks that each shape is read or cleanly refused. Cost depends on the machine's load,
- * so only long runs, with QUORATE_FUZZ_SECONDS, compare it between two sizes.
+ * Each commit checks that three shapes are read or cleanly refused. Cost depends on the machine's load,
+ * so only long runs, with QUORATE_FUZZ_SECONDS, compare it between two sizes, for all shapes.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { GCProfiler, getHeapStatistics } from "node:v8";
+import { inTurn } from "./in-turn.ts";
 
 /** A parser and the inputs that are hardest for it. */
 export interface Growth<Input> {
@@ -30,11 +31,12 @@ const floor = { millis: 4, bytes: 2 ** 20 };
 /** A test that reads each shape, and in long runs compares its cost at two sizes. */
 export function growsLinearly<Input>(title: string, growth: Growth<Input>): void {
   const { shapes, size = 2 ** 20 } = growth;
+  const isLong = process.env["QUORATE_FUZZ_SECONDS"] !== undefined;
   test(title, async () => {
-    for (const [shape, make] of Object.entries(shapes)) {
+    for (const [shape, make] of inTurn(Object.entries(shapes), isLong ? Infinity : 3)) {
       // The first reading also pays for compiling the parser and growing the heap.
       await costOf(make(size), shape, growth);
-      if (process.env["QUORATE_FUZZ_SECONDS"] === undefined) continue;
+      if (!isLong) continue;
       const large = await leastCostOf(make(size), shape, growth);
       const small = await leastCostOf(make(size / step), shape, growth);
       for (const unit of ["millis", "bytes"] as const)

@@ -9,7 +9,7 @@ export function inTurn<Case>(
   count = 1,
   choice: string = process.env["QUORATE_CASES"] ?? "all",
 ): readonly Case[] {
-  if (choice === "all") return cases;
+  if (choice === "all" || count >= cases.length) return cases;
   if (!/^\d{1,9}$/.test(choice))
     throw new Error(`Cannot use QUORATE_CASES="${choice}": expected "all" or a whole number`);
   const first = (Number(choice) * count) % cases.length;

@@ -12,6 +12,7 @@ import { connect } from "@quorate/client";
 import { uncompressSync } from "snappy";
 import { until } from "../../support/deadline.ts";
 import { freePorts } from "../../support/free-port.ts";
+import { inTurn } from "../../support/in-turn.ts";
 import { decodeSamples } from "../../support/traffic/write-request.ts";
 import { root } from "../documents.ts";
 import { Hosts, waitMillis } from "./hosts.ts";
@@ -230,11 +231,11 @@ test("certificates are renewed without a restart", async () => {
 test("an authority of OpenSSL signs with its key, or through the manual's command", async () => {
   const reference = readFileSync(join(root, "deploy/manual/init.md"), "utf8");
   const command = /^ *(sign-command: .*)/m.exec(reference)?.[1] ?? assert.fail("no sign-command");
-  for (const [type, signer] of [
+  for (const [type, signer] of inTurn([
     ["rsa:2048", "key: ca.key"],
     ["ed25519", "key: ca.key"],
     ["rsa:2048", command],
-  ]) {
+  ])) {
     await succeed(`cd "$(mktemp -d -p .)"
       openssl req -x509 -newkey ${type} -nodes -subj '/C=DE/O=Example/CN=Example CA' -keyout ca.key -out ca.crt
       printf '%s\\n' 'hosts: { one: { address: one.example, roles: [member] } }' \\
