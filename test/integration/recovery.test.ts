@@ -81,6 +81,32 @@ test("quoratectl recover", async (t) => {
   );
 
   await step(
+    "restores no backup on an empty member that is cut off from the majority",
+    async () => {
+      // Its first backup may be from before the others had published their URLs.
+      await first.kill();
+      for (const name of await readdir(backups))
+        if (/^\.?m0/.test(name)) await rm(join(backups, name));
+      launch(first);
+      await awaitBackups();
+      await first.kill();
+      await rename(first.dataDirectory, `${first.dataDirectory}-kept`);
+      const token = join(directory, "other-token");
+      await writeFile(token, "the token of another cluster\n");
+      first.launch({ flags: ["--backup-dir", backups, "--join-token-file", token] });
+      await standsBy(first, /no member of a cluster responds/);
+      assert.match(
+        (await recover(first, "--yes")).stderr,
+        /members run that cannot reach each other/,
+      );
+      await lose(first);
+      await rename(`${first.dataDirectory}-kept`, first.dataDirectory);
+      launch(first);
+      await first.logged(/ready to serve client requests/);
+    },
+  );
+
+  await step(
     "continues with a survivor, and the old majority gives way when it returns",
     async () => {
       const before = await write(second, "b");
@@ -208,10 +234,10 @@ test("quoratectl recover changes nothing while a member is cut off from a majori
 
   for (const endpoints of [cluster.members, [first]]) {
     const { code, stdout } = await quoratectl(["recover", "--yes", ...asRoot(endpoints)]);
-    assert.match(stdout, /"m0" runs.*cut off from "m1", "m2"/);
+    assert.match(stdout, /reached "m0", which "m1", "m2" cannot/);
     assert.match(stdout, code === 0 ? /nothing to recover/ : /Some members run/);
   }
   const onHost = await quoratectl(["recover", "--yes", "--data-dir", first.dataDirectory]);
-  assert.match(onHost.stderr, /Cannot recover while members run that the plan has not heard/);
+  assert.match(onHost.stderr, /Cannot recover while members run that cannot reach each other/);
   assert.ok(!first.log.some((line) => line.includes("ordered a recovery")));
 });

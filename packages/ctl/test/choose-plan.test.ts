@@ -24,13 +24,13 @@ const refusal = /^stuck .*Some members run, but cannot reach each other/;
 // Each row has the reports that each member has heard, and the URLs at which others run.
 // prettier-ignore
 const rows: readonly (readonly [string, readonly (readonly Report[])[], readonly string[], RegExp, Wish?])[] = [
-  ["leaves a serving majority alone, and names who is cut off", [[x], serving], [], /^well The cluster has a leader.*"x" runs.*cut off from "y", "z"/],
+  ["leaves a serving majority alone, and names who is cut off", [[x], serving], [], /^well The cluster has a leader.*"x" runs.*reached "x", which "y", "z" cannot/],
   ["leaves a majority alone that has yet to elect", [[x], [y, z]], [], refusal],
   ["does not continue with the member that is cut off, even by name", [[x], serving], [], /^stuck The cluster has a leader/, { source: "member", name: "x" }],
   ["restores no file beside a member that would not hear of it", [[x], serving], [], /^stuck The cluster has a leader/, { source: "upload" }],
   ["does not choose among members that are all cut off", [[x], [y], [z]], [], refusal],
   ["does not call two clusters well that cannot see each other", [[alone], serving], [], refusal],
-  ["reckons with a member that responds without a plan", [[x]], ["http://y:2379"], /^stuck .*http:..y:2379 responds/],
+  ["reckons with a member that responds without a plan", [[x]], ["http://y:2379"], /^stuck .*reached http:..y:2379, which "x" cannot/],
   ["continues with the only member that runs", [[x]], [], /^continue .*"x"/],
   ["uses the plan that has heard all who run", [ofFive.slice(0, 1), ofFive], [], /^continue .*"x" runs.*"y" runs/],
   ["restores a file over a cluster that is whole", [serving, serving.toReversed()], [], /^restore/, { source: "upload" }],

@@ -15,6 +15,7 @@ export {
 export { toCommitted } from "./apply/applier.ts";
 export { writeGeneration } from "./recovery/generation-file.ts";
 export type { Plan, Wish } from "./recovery/plan.ts";
+export { urlPairsOf } from "./recovery/report.ts";
 export { Recovery, StandbyError, surveyIntervalMillis } from "./recovery/recovery.ts";
 export {
   type BackupReport,

@@ -98,19 +98,14 @@ test("planRecovery outbids the generation of a recovery whose clock was ahead", 
 });
 
 test("planRecovery names the URLs at which the operator may reach the silent members", () => {
-  const listed = ["x", "y", "z"].map((name) => {
-    return {
-      name,
-      peerUrls: [`https://${name}:2380`],
-      clientUrls: [`https://${name}`, "http://lb"],
-    };
-  });
+  const urls = ["x", "y", "z"].flatMap((name) =>
+    [`https://${name}`, "http://lb"].map((client) => [`https://${name}:2380`, client] as const),
+  );
   const silent = ["https://y:2380", "http://w:2380"].map((url) => ({ url, cause: "" }));
-  const survey = { reports: [holder("x")], silent, listed, nowMillis: hour };
-  assert.deepEqual(planRecovery(survey, { source: "best" }).silentUrls, [
-    "https://y",
-    "https://y:2380",
-  ]);
+  for (const known of [{ reports: [holder("x")], urls }, { reports: [empty("x", { urls })] }]) {
+    const { silentUrls } = planRecovery({ ...known, silent, nowMillis: hour }, { source: "best" });
+    assert.deepEqual(silentUrls, ["https://y", "https://y:2380"]);
+  }
 });
 
 for (const [kind, reports] of [

@@ -15,7 +15,7 @@ export interface BackupFile {
 }
 
 /** What the last backup holds, as recorded in `.NAME.last`. */
-export type Saved = Pick<BackupReport, "clusterId" | "revision" | "appliedIndex">;
+export type Saved = Pick<BackupReport, "clusterId" | "revision" | "appliedIndex" | "urls">;
 
 const namePattern = /^(\d{4}-\d\d-\d\d)T(\d\d-\d\d-\d\d)Z\.db(\.part|\.pending)?$/;
 
@@ -70,7 +70,7 @@ export async function setAsideIfDamaged(
     await writeLast(fileSystem, dirname(path), name, { ...last, revision: 0, appliedIndex: 0 });
 }
 
-/** Reads `.NAME.last`. Releases up to 0.2.0 recorded no index. */
+/** Reads `.NAME.last`. Releases up to 0.2.0 recorded no index, and 0.3.0 no URLs. */
 export async function readLast(
   fileSystem: FileSystem,
   directory: string,
@@ -78,8 +78,12 @@ export async function readLast(
 ): Promise<Saved | undefined> {
   const text = await readText(fileSystem, join(directory, `.${name}.last`));
   if (text === undefined) return undefined;
-  const [clusterId = "", revision, index] = text.split(" ");
-  return { clusterId, revision: Number(revision) || 0, appliedIndex: Number(index) || 0 };
+  const [clusterId = "", revision, index, ...pairs] = text.trim().split(" ");
+  const urls = pairs.flatMap((pair) => {
+    const [peer = "", client = ""] = pair.split(",");
+    return URL.canParse(client) ? [[peer, client] as const] : [];
+  });
+  return { clusterId, revision: Number(revision) || 0, appliedIndex: Number(index) || 0, urls };
 }
 
 /** Replaces `.NAME.last`. */
@@ -87,8 +91,8 @@ export function writeLast(
   fileSystem: FileSystem,
   directory: string,
   name: string,
-  { clusterId, revision, appliedIndex }: Saved,
+  { clusterId, revision, appliedIndex, urls = [] }: Saved,
 ): Promise<void> {
-  const text = `${clusterId} ${revision} ${appliedIndex}`;
+  const text = [clusterId, revision, appliedIndex, ...urls.map((pair) => pair.join())].join(" ");
   return replaceFile(fileSystem, join(directory, `.${name}.last`), text);
 }

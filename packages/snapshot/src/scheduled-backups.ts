@@ -11,11 +11,12 @@
  * the time in the last name counts. Files dated in the future are neither counted nor deleted,
  * because either they or the clock may be wrong.
  *
- * `.one.last` has the cluster and the revision of the last backup. If the member's data are not their
- * continuation, as after all disks were lost, the earlier backups are moved aside and never deleted.
+ * `.one.last` has the cluster, the revision and the members' URLs of the last backup. If the member's data are
+ * not its continuation, as after all disks were lost, the earlier backups are moved aside and never deleted.
  */
 import { stat } from "node:fs/promises";
 import { basename, join } from "node:path";
+import { urlPairsOf } from "@quorate/member/internal";
 import type { Member } from "@quorate/member";
 import { maxReserveBytes, requireFreeSpace } from "@quorate/mvcc/internal";
 import type {
@@ -196,7 +197,8 @@ export class ScheduledBackups {
         path: aside,
       });
     }
-    await writeLast(fileSystem, directory, this.#name, saved);
+    const urls = urlPairsOf(this.#member.state.members.members);
+    await writeLast(fileSystem, directory, this.#name, { ...saved, urls });
     return isOther;
   }
 

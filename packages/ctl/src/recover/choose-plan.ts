@@ -9,8 +9,12 @@ export interface View {
   readonly plan: Plan;
 }
 
-const repair =
-  "Repair the network or the certificates between the members; the errors are above. To give up a member's data instead, stop that member, and run this again.";
+const repair = "Repair the network between the members, or their peer certificates.";
+const refusal = [
+  "Cannot recover while members run that cannot reach each other: the others may still serve, or have newer data.",
+  `${repair} "quoratectl doctor" with all endpoints names the broken connections.`,
+  "If that is impossible, compare the revisions, stop the members whose data you give up, and run this again.",
+].join("\n");
 
 /**
  * Returns the view to act on. Its plan has no order if it has missed a member that runs. Does no I/O.
@@ -27,16 +31,17 @@ export function choosePlan<Chosen extends View>(
   const lines = new Map(views.flatMap(({ plan }) => [...heardBy(plan)]));
   const missed = [...lines].filter(([name]) => !heard.has(name));
   if (missed.length === 0 && runningUrls.length === 0) return best;
+  const names = [...heard.keys()].join(", ");
+  const reached = missed.length > 0 ? missed.map(([name]) => name).toSorted() : runningUrls;
   const members = [
-    ...best.plan.members,
-    ...missed.map(([, line]) => `${line}; it is cut off from ${[...heard.keys()].join(", ")}`),
-    ...runningUrls.map((url) => `${url} responds to this command, so that member runs`),
-  ].toSorted();
+    ...[...heard.values(), ...missed.map(([, line]) => line)].toSorted(),
+    ...best.plan.members.slice(heard.size).map((line) => `as seen from ${names}, ${line}`),
+    `this command has reached ${reached.join(", ")}, which ${names} cannot`,
+  ];
   const isRival = ({ plan }: View): boolean =>
     hasLeader(plan) && missed.some(([name]) => heardBy(plan).has(name));
   if (best.plan.kind === "well" && hasLeader(best.plan) && !views.some(isRival)) {
-    const advice = ["Repair the network or the certificates of the members that are cut off."];
-    return { ...best, plan: { ...best.plan, members, advice } };
+    return { ...best, plan: { ...best.plan, members, advice: [repair] } };
   }
   const cutOff = "Some members run, but cannot reach each other.";
   const plan: Plan = {
@@ -49,7 +54,7 @@ export function choosePlan<Chosen extends View>(
     advice: [],
     members,
     summary: hasLeader(best.plan) ? `${best.plan.summary} ${cutOff}` : cutOff,
-    action: `Cannot recover while members run that the plan has not heard: their writes would be lost. ${repair}`,
+    action: refusal,
   };
   return { ...best, plan };
 }

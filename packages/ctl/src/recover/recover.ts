@@ -52,7 +52,7 @@ export async function recover(context: Context, flags: RecoverFlags): Promise<vo
   output.note("Recovering. The members go on with it even if this command is interrupted.");
   const ordered = await output.withProgress(
     () => "Sending the order",
-    () => requestPlan(way, { ...wish, plan: plan.id }, signal, flags.backup),
+    () => requestPlan(way, { ...wish, plan: plan.id }, signal, { upload: flags.backup }),
   );
   await awaitCluster(context, way, ordered);
 }

@@ -16,7 +16,7 @@ import { tlsOf } from "../program/tls.ts";
 /** The data directories that `init` and the chart set. */
 const usualDirectories = ["/var/lib/quorate", "/var/lib/quorate/data"];
 /** A member waits five seconds for its peers. */
-const silenceMillis = 20_000;
+export const silenceMillis = 20_000;
 
 /** A way to a member. */
 export interface Way extends RequestOptions {
@@ -65,21 +65,27 @@ export function wayTo(url: string, tls: ConnectionOptions | undefined): Way {
 /**
  * Requests a plan, or carries out the one that `query.plan` names.
  *
- * @param upload - The file to send.
+ * @param more - The file to send, or the time after which to give up.
  * @throws {@link Failure}
  */
 export async function requestPlan(
   { name, ...way }: Way,
   query: Readonly<Record<string, string>>,
   signal: AbortSignal,
-  upload?: string,
+  { upload, millis }: { readonly upload?: string | undefined; readonly millis?: number } = {},
 ): Promise<Plan> {
   const method = query["plan"] === undefined ? "GET" : "POST";
   const path = `/recovery?${new URLSearchParams(query).toString()}`;
   const options = { ...way, method, path, signal, agent: false, timeout: silenceMillis };
   const { status, body } = await new Promise<IncomingMessage>((resolve, reject) => {
     const request = (way.protocol === "https:" ? https : http).request(options, resolve);
-    request.on("error", reject).on("timeout", () => request.destroy(new Error("no response")));
+    const giveUp = (): void => void request.destroy(new Error("no response"));
+    // During a TLS handshake the socket's own timeout lasts twice as long.
+    const timer = millis === undefined ? undefined : setTimeout(giveUp, millis);
+    request
+      .on("error", reject)
+      .on("timeout", giveUp)
+      .on("close", () => clearTimeout(timer));
     if (upload === undefined) request.end();
     else pipeline(createReadStream(upload), request).catch(reject);
   })

@@ -5,7 +5,7 @@ import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { tlsOf } from "../program/tls.ts";
 import { choosePlan, type View } from "./choose-plan.ts";
-import { isRefusal, requestPlan, type Way, wayTo } from "./recovery-api.ts";
+import { isRefusal, requestPlan, silenceMillis, type Way, wayTo } from "./recovery-api.ts";
 
 /** A member's plan, and the way to that member. */
 export type Offer = View & { readonly way: Way };
@@ -23,25 +23,25 @@ export function survey(
   const offers: Offer[] = [];
   const errors = new Map<string, unknown>();
   const asked = new Set<string>();
-  const ask = async (way: Way): Promise<void> => {
+  const ask = async (way: Way, millis: number): Promise<void> => {
     if (asked.has(addressOf(way))) return;
     asked.add(addressOf(way));
     try {
-      offers.push({ way, plan: await requestPlan(way, wish, signal) });
+      offers.push({ way, plan: await requestPlan(way, wish, signal, { millis }) });
     } catch (error) {
       signal.throwIfAborted();
       errors.set(addressOf(way), error);
     }
   };
   return output.withProgress(
-    () => `Waiting for ${counted(asked.size - offers.length - errors.size, "member")}`,
+    () => `Waiting for ${counted(asked.size - offers.length - errors.size, "response")}`,
     async () => {
-      await Promise.all(ways.map(ask));
+      await Promise.all(ways.map((way) => ask(way, silenceMillis)));
       if (offers.length === 0) throw failureOf([...errors.values()].map(messageOf));
       const tls = await tlsOf(globals);
       const silentWays = (): readonly Way[] =>
         (choosePlan(offers, []).plan.silentUrls ?? []).map((url) => wayTo(url, tls));
-      await Promise.all(silentWays().map(ask));
+      await Promise.all(silentWays().map((way) => ask(way, silenceMillis / 2)));
       const running = silentWays().filter((way) => isRefusal(errors.get(addressOf(way))));
       return choosePlan(
         offers,

@@ -1,6 +1,5 @@
 /** Works out from the reports what `quoratectl recover` should do, and says it in sentences. */
-import type { MemberRecord } from "@quorate/state-machine";
-import type { BackupReport, Order, Report } from "./report.ts";
+import type { BackupReport, Order, Report, UrlPair } from "./report.ts";
 import { type Holder, namesOf, type Side, sidesOf, strangersOf } from "./rivals.ts";
 
 /** The operator's choice of data. */
@@ -13,8 +12,8 @@ export interface Survey {
   /** The report of the process that has asked comes first. */
   readonly reports: readonly Report[];
   readonly silent: readonly { readonly url: string; readonly cause: string }[];
-  /** The member list of the process that has asked; absent if it runs no member. */
-  readonly listed?: readonly Pick<MemberRecord, "name" | "peerUrls" | "clientUrls">[] | undefined;
+  /** The URLs in the member list of the process that has asked; absent if it runs no member. */
+  readonly urls?: readonly UrlPair[] | undefined;
   readonly nowMillis: number;
 }
 
@@ -94,14 +93,13 @@ export function planRecovery(survey: Survey, wish: Wish): Plan {
 }
 
 /** A member with the wrong certificate, or behind a firewall, is as silent to its peers as a dead one. */
-function silentUrlsOf({ reports, silent, listed = [] }: Survey): readonly string[] {
+function silentUrlsOf({ reports, silent, urls }: Survey): readonly string[] {
   const peerUrls = silent.map(({ url }) => url);
-  const heard = listed.filter(({ name }) => reports.some((each) => each.name === name));
-  const clientUrls = listed
-    .filter((member) => member.peerUrls.some((url) => peerUrls.includes(url)))
-    .flatMap((member) => member.clientUrls)
-    // Several members may advertise one URL, such as that of a load balancer.
-    .filter((url) => !heard.some((member) => member.clientUrls.includes(url)));
+  const pairs = urls ?? reports[0]?.backup?.urls ?? [];
+  // Several members may advertise one URL, such as that of a load balancer.
+  const clientUrls = pairs
+    .map(([, client]) => client)
+    .filter((url) => pairs.every(([peer, client]) => client !== url || peerUrls.includes(peer)));
   // A peer port does not speak HTTP, but its TLS handshake shows that the process runs.
   return [...clientUrls, ...peerUrls.filter((url) => url.startsWith("https:"))];
 }
@@ -169,7 +167,7 @@ function choose(survey: Survey, sides: readonly Side[], wish: Wish): Choice {
     "stuck",
     name === undefined
       ? "No member that responds has data or a current backup. Bring back their disks, or give a backup with --backup FILE; older ones may be in the folders before-TIME of --backup-dir. To begin anew, give --empty."
-      : `No member ${JSON.stringify(name)} with data responds.`,
+      : `Member ${JSON.stringify(name)} does not respond, or has no data.`,
   );
 }
 
@@ -228,7 +226,10 @@ function hopesOf({ silent, reports }: Survey): readonly string[] {
   const isEmpty = reports.some(({ standby }) => standby?.reason === "joining");
   return [
     ...(silent.length > 0
-      ? ["If the members that do not respond have their data, start them instead."]
+      ? [
+          "If the members that do not respond have their data, start them instead.",
+          "Check their hosts first. If they are only paused or cut off, all their writes are lost, also those after this recovery.",
+        ]
       : []),
     ...(isEmpty
       ? ["If volumes are merely not mounted, mount them and restart those members instead."]

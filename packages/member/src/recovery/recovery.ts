@@ -16,6 +16,7 @@ import {
   type Order,
   type Report,
   type Standby,
+  urlPairsOf,
 } from "./report.ts";
 import { findObjection, type Objection, sidesOf } from "./rivals.ts";
 
@@ -217,7 +218,8 @@ export class Recovery {
   async plan(wish: Wish): Promise<Plan> {
     await this.#readBackup();
     const survey = await this.#survey(planMillis);
-    return planRecovery({ ...survey, listed: this.#member?.state.members.members }, wish);
+    const urls = this.#member && urlPairsOf(this.#member.state.members.members);
+    return planRecovery({ ...survey, urls }, wish);
   }
 
   /** Gives the order of a plan to its targets. @throws Error if one of them does not confirm it. */

@@ -1,4 +1,5 @@
 /** What the processes of one `--join` list tell each other about their data. All ids are hexadecimal. */
+import type { MemberRecord } from "@quorate/state-machine";
 
 /** Why a process serves no clients. */
 export const standbyReasons = [
@@ -52,6 +53,18 @@ export interface BackupReport {
   readonly clusterId: string;
   readonly revision: number;
   readonly appliedIndex: number;
+  /** The members' URLs at that time, for a process that has lost its member list. Only its own report has them. */
+  readonly urls?: readonly UrlPair[];
+}
+
+/** A peer URL and a client URL of one member. */
+export type UrlPair = readonly [peer: string, client: string];
+
+/** The pairs of URLs in a member list. */
+export function urlPairsOf(members: readonly MemberRecord[]): readonly UrlPair[] {
+  return members.flatMap(({ peerUrls, clientUrls }) =>
+    peerUrls.flatMap((peer) => clientUrls.map((client) => [peer, client] as const)),
+  );
 }
 
 /** The state of one process. */
