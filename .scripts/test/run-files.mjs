@@ -10,6 +10,8 @@ import { root, startsPrograms, tierOf } from "./tiers.mjs";
 
 /** A process in which no test ends for so long hangs. */
 const hangSeconds = 900;
+/** How long a process may take to end after its last file. */
+const exitSeconds = 60;
 /** A package with more files is divided, so that the cores end at about the same time. */
 const sharedFilesMax = 32;
 const keptLines = 60;
@@ -121,13 +123,16 @@ async function runGroup(group, { bundles, options, env, isMeasuring, onEvent }) 
   });
   workers.add(worker);
   current.state = "running";
-  let [begunMillis, usedSeconds, isHung] = [performance.now(), 0, false];
-  const hang = setTimeout(() => {
-    // SIGTERM lets it end its programs, but does not reach one that is stuck in a loop.
-    worker.kill();
-    isHung = true;
-    setTimeout(() => worker.kill("SIGKILL"), 10_000).unref();
-  }, hangSeconds * 1_000);
+  let [begunMillis, usedSeconds, trouble] = [performance.now(), 0, ""];
+  /** @param {number} seconds @param {string} how */
+  const endAfter = (seconds, how) =>
+    setTimeout(() => {
+      // SIGTERM lets it end its programs, but does not reach one that is stuck in a loop.
+      worker.kill();
+      trouble = how;
+      setTimeout(() => worker.kill("SIGKILL"), 10_000).unref();
+    }, seconds * 1_000).unref();
+  const hang = endAfter(hangSeconds, `hung for ${hangSeconds} s`);
 
   /** @param {import("./events.mjs").Event} event */
   const record = (event) => {
@@ -144,6 +149,7 @@ async function runGroup(group, { bundles, options, env, isMeasuring, onEvent }) 
       [begunMillis, usedSeconds] = [performance.now(), event.seconds];
       current = group[event.file + 1] ?? result;
       if (current !== result) current.state = "running";
+      else endAfter(exitSeconds, "not ended, because a test has left something open");
     }
     onEvent(result, event);
   };
@@ -164,7 +170,7 @@ async function runGroup(group, { bundles, options, env, isMeasuring, onEvent }) 
 
   const isExplained = code === 1 && group.some(({ failures }) => failures.length > 0);
   if (group.every(({ state }) => state === "ended") && (code === 0 || isExplained)) return;
-  const how = isHung ? `hung for ${hangSeconds} s` : `ended with ${signal ?? `code ${code}`}`;
+  const how = trouble || `ended with ${signal ?? `code ${code}`}`;
   const others = group.length > 1 ? ", which earlier files of its package have shared," : "";
   const file = group.indexOf(current);
   record({ kind: "failed", file, name: "the process", error: `The process${others} has ${how}.` });
