@@ -115,7 +115,7 @@ test("quoratectl recover", async (t) => {
         return /lost its majority/.test((await recover(second, "--dry-run")).stdout) || undefined;
       });
       const asked = await recover(second);
-      assert.match(asked.stdout, /Continue with "m1", revision 5\./);
+      assert.match(asked.stdout, new RegExp(`Continue with "m1", revision ${before.revision}\\.`));
       assert.match(asked.stderr, /add --yes/);
       assert.match((await recover(second, "--yes")).stderr, /serves, with 1 voting member/);
       [first, third].forEach(launch);
