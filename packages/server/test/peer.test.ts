@@ -151,6 +151,16 @@ test("streamSnapshot fails if the receiver disconnects, is silent or refuses", a
   await assert.rejects(refused, /Snapshot was refused: row 7 is damaged/);
 });
 
+test("FrameReader accepts a frame of exactly its limit, and no longer one", () => {
+  const kinds: number[] = [];
+  const frameOf = (bytes: number) =>
+    Buffer.concat(encodeFrame(FrameKind.hello, [new Uint8Array(bytes)]));
+  const reader = new FrameReader((kind) => kinds.push(kind), frameOf(10).readUInt32LE());
+  reader.push(frameOf(10));
+  assert.deepEqual(kinds, [FrameKind.hello]);
+  assert.throws(() => reader.push(frameOf(11)), /Cannot read peer frame: length is/);
+});
+
 test("PeerListener sends pongs while it receives a snapshot, however slow its disk is", async (context) => {
   const begin = (): Promise<void> => new Promise(nothing);
   const { scheduler, port } = await startListener(context, { begin });
