@@ -13,6 +13,10 @@ import { inspect } from "node:util";
 /** Precedes an event. */
 export const marker = "\u001e";
 
+let onStarted = () => {};
+/** Resolves when Node has loaded this reporter, which may be after the first tests. @type {Promise<void>} */
+export const started = new Promise((resolve) => (onStarted = resolve));
+
 /** @param {Event} event */
 export function lineOf(event) {
   return `${marker}${JSON.stringify(event)}\n`;
@@ -20,6 +24,7 @@ export function lineOf(event) {
 
 /** @param {AsyncIterable<import("node:test/reporters").TestEvent>} source */
 async function* report(source) {
+  onStarted();
   /** @type {string[]} */
   const ancestors = [];
   for await (const { type, data } of source) {

@@ -3,9 +3,10 @@
 import { ChildProcess } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { describe, mock, test } from "node:test";
+import { setImmediate } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { load } from "./declarations.mjs";
-import { lineOf } from "./events.mjs";
+import { lineOf, started } from "./events.mjs";
 
 const [mayStartPrograms, ...bundles] = process.argv.splice(2);
 if (mayStartPrograms !== "true") forbidPrograms();
@@ -19,6 +20,8 @@ for (const [index, bundle] of bundles.entries()) {
   void describe(`#${index}`, declare);
   // The promise of a suite does not wait for it. That of the next test does.
   await test("#end", () => mock.reset());
+  // The results must be written before the next file, which may end the process.
+  await started.then(() => setImmediate());
   process.stdout.write(lineOf({ kind: "end", file: index, seconds: processorSeconds() }));
 }
 

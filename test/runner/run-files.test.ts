@@ -17,7 +17,7 @@ const rows: readonly (readonly [string, number, RegExp?])[] = [
   ['throw new Error("early")', 0, /^the file loads: .*early/],
   ['after(() => assert.fail("late")); test("a", () => {})', 1, /late/],
   ['test("a", () => process.exit(0))', 0, /ended with code 0/],
-  ['test("a", () => new Promise(() => {}))', 0, /./],
+  ['test("a", { timeout: 10 }, () => new Promise((done) => setTimeout(done, 200)))', 0, /timed out/],
   ['test("a", () => void spawn("bin/quorate"))', 0, /move the test to a folder "integration"/],
   ['test("a", () => void setTimeout(() => assert.fail("afterwards"), 100))', 1, /after its end: .*afterwards/],
 ];
