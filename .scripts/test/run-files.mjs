@@ -15,11 +15,6 @@ const exitSeconds = 60;
 /** A package with more files is divided, so that the cores end at about the same time. */
 const sharedFilesMax = 32;
 const keptLines = 60;
-/**
- * Most code of a test runs too briefly to repay V8's optimizer: calling on it later saves a quarter of
- * the processor time. Later versions of Node lack this setting.
- */
-const briefRun = process.versions.node.startsWith("20.") ? ["--interrupt-budget=1000000"] : [];
 
 /**
  * @typedef {object} Result
@@ -39,7 +34,7 @@ const briefRun = process.versions.node.startsWith("20.") ? ["--interrupt-budget=
  * @property {readonly string[]} options - For Node.
  * @property {NodeJS.ProcessEnv} env
  * @property {number} processes
- * @property {boolean} isMeasuring - If so, each file gets a process of its own, with V8's usual settings.
+ * @property {boolean} isMeasuring - If so, each file gets a process of its own.
  * @property {(result: Result, event: import("./events.mjs").Event) => void} onEvent
  */
 
@@ -107,11 +102,10 @@ function groupsOf(results) {
  * @param {readonly Result[]} group
  * @param {Settings} settings
  */
-async function runGroup(group, { bundles, options, env, isMeasuring, onEvent }) {
+async function runGroup(group, { bundles, options, env, onEvent }) {
   let [current] = group;
   if (current === undefined) return;
   const words = [
-    ...(isMeasuring ? [] : briefRun),
     ...[`--test-reporter=${new URL("events.mjs", import.meta.url).href}`, ...options],
     ...[fileURLToPath(new URL("worker.mjs", import.meta.url)), `${startsPrograms(current.path)}`],
     ...group.map(({ path }) => join(bundles, path.replace(/\.ts$/, ".js"))),
