@@ -39,7 +39,7 @@ const promises: readonly string[] = [
 
 /** The promises that no seed judges. Schedules do, except for M6 and V3, which need real processes. */
 const beyondSeeds: readonly string[] = [
-  ...["H1", "H2", "H3", "H4", "H5", "H6", "H7", "H8"],
+  ...["H1", "H2", "H3", "H4", "H5", "H6", "H7", "H8", "H9", "H10", "L8"],
   ...["K5", "K6", "K7", "M5", "M6", "M9", "R3", "V3", "V4"],
 ];
 

@@ -7,7 +7,7 @@ import type { Blow, Strikes, Undo } from "./strike.ts";
 
 export const processStrikes: Strikes<
   | ("crash" | "crash-at-effect" | "crash-all" | "restart" | "move" | "pause" | "pause-client")
-  | ("step-down" | "clock-jump")
+  | ("step-down" | "clock-jump" | "slow" | "slow-all")
 > = {
   crash: ({ machine, random, hit }) => {
     hit();
@@ -44,6 +44,8 @@ export const processStrikes: Strikes<
     process.pause();
     return () => process.goOn();
   },
+  slow: (blow) => slowDown([blow.machine], blow),
+  "slow-all": (blow) => slowDown(blow.world.present, blow),
   "pause-client": ({ world: { clientMachines }, random, hit }) => {
     const client = clientMachines[random.nextInt(Math.max(1, clientMachines.length))];
     if (client === undefined || client.timers.isPaused) return undefined;
@@ -69,6 +71,16 @@ export const processStrikes: Strikes<
     return undefined;
   },
 };
+
+function slowDown(machines: readonly Machine[], { random, hit }: Blow): Undo {
+  hit();
+  const workMillis = random.pick([1, 5, 20, 100]);
+  const processes = machines.flatMap(({ process }) => process ?? []);
+  for (const process of processes) process.slowDown(workMillis);
+  return () => {
+    for (const process of processes) process.slowDown(undefined);
+  };
+}
 
 /** How a process dies: by kill -9, or with the power and a part of what was not synced. */
 interface Crash {

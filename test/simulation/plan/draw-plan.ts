@@ -18,14 +18,25 @@ export function drawPlan(seed: bigint, focus?: Focus): Plan {
   const random = new SeededRandom(seed).split("focus");
   const theme = focus ?? (random.chance(0.2) ? random.pick(drawnFocuses) : undefined);
   const broad = drawBroadPlan(seed);
-  const plan = theme === undefined ? broad : focusPlan(broad, theme);
+  const plan = theme === undefined ? withSlowMembers(broad) : focusPlan(broad, theme);
   if (plan.faults.some(({ kind }) => forgetful.includes(kind))) return withPromptWitnesses(plan);
   const distance = new SeededRandom(seed).split("distance");
   return theme === "distance" || distance.chance(0.15) ? atDistance(plan, distance) : plan;
 }
 
-/** Plans with routers cost several times as much as others, and are played only when asked for. */
-const drawnFocuses = focuses.filter((focus) => focus !== "routers" && focus !== "disasters");
+/** The other themes cost several times as much, and are played only when asked for. */
+const drawnFocuses = focuses.filter(
+  (focus) => focus !== "routers" && focus !== "disasters" && focus !== "overload",
+);
+
+/** In one plan of five, work takes time and members become slow. The rest of the plan stays as it is. */
+function withSlowMembers(plan: Plan): Plan {
+  const random = new SeededRandom(BigInt(plan.seed)).split("slow members");
+  if (!random.chance(0.2) || plan.faults.some(({ kind }) => forgetful.includes(kind))) return plan;
+  const slow = drawFaults(random, { ...plan, gapMillis: 4_000, kinds: ["slow", "slow-all"] });
+  const faults = [...plan.faults, ...slow].sort((one, other) => one.atMillis - other.atMillis);
+  return { ...plan, faults, machine: { ...plan.machine, workMillis: 0.05 } };
+}
 
 /** The faults after which only the others can tell a member what it has forgotten. */
 const forgetful: readonly FaultKind[] = ["stale-copy", "lying-sync", "lost-write"];

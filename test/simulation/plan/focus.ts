@@ -24,6 +24,7 @@ export const focuses = [
   "joining",
   "routers",
   "disasters",
+  "overload",
 ] as const;
 
 /** One of {@link focuses}. */
@@ -75,6 +76,15 @@ const themes: Readonly<Record<Exclude<Focus, "disasters">, Theme>> = {
     gapMillis: 3_000,
     lastMillis: 6_000,
     faultyMillis: [20_000, 30_000],
+  },
+  overload: {
+    faults: ["slow", "slow", "slow-all", "slow-all", "pause", "crash", "transfer", "reset-clients"],
+    workloads: ["kv", "lease", "mutex", "registry"],
+    members: [1, 3, 3, 5],
+    gapMillis: 3_000,
+    lastMillis: 2_000,
+    faultyMillis: [10_000, 30_000],
+    change: ({ machine }) => ({ machine: { ...machine, workMillis: 0.05 } }),
   },
   reads: {
     faults: ["isolate", "split", "one-way", "pause", "clog", "bad-links", "transfer"],

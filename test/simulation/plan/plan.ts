@@ -83,6 +83,8 @@ export interface MachinePlan {
   readonly driftMax: number;
   /** Bytes of the quota; 0 for the default. */
   readonly quotaBytes: number;
+  /** How long a member works on each timer, and on each packet that arrives. @default 0 */
+  readonly workMillis?: number;
 }
 
 /**

@@ -5,6 +5,7 @@ import { deputySchedules } from "./deputy-schedules.ts";
 import { discoverySchedules, mirrorSchedules } from "./discovery-schedules.ts";
 import { joinSchedules } from "./join-schedules.ts";
 import type { Schedule } from "./schedule.ts";
+import { overloadSchedules } from "./overload-schedules.ts";
 import { partSchedules } from "./part-schedules.ts";
 import { recoverySchedules } from "./recovery-schedules.ts";
 import { rollbackSchedules } from "./rollback-schedules.ts";
@@ -24,6 +25,7 @@ export const schedules: readonly Schedule[] = [
   ...mirrorSchedules,
   ...deputySchedules,
   ...partSchedules,
+  ...overloadSchedules,
   ...consulSchedules,
   ...joinSchedules,
   ...rollbackSchedules,

@@ -47,6 +47,8 @@ export interface ClientProcess {
 }
 
 export class ClientNetwork {
+  /** The messages and new connections that have reached members, by the name of their client. */
+  readonly sent: Map<string, number> = new Map();
   readonly #options: ClientNetworkOptions;
   readonly #lives = new Map<string, ServerLife>();
   readonly #connections = new Set<ClientConnection>();
@@ -139,8 +141,11 @@ export class ClientNetwork {
   #arrive(connection: ClientConnection, frames: readonly Frame[]): void {
     const life = this.#lives.get(connection.address);
     if (frames[0]?.kind === "hello" && life?.isAlive === true) life.accept(connection);
-    if (connection.server !== undefined) connection.server.onFrames(frames);
-    else if (life?.isSilent === true) connection.isOrphan = true;
+    if (connection.server !== undefined) {
+      const { length } = frames.filter(({ kind }) => kind === "data" || kind === "hello");
+      this.sent.set(connection.clientName, (this.sent.get(connection.clientName) ?? 0) + length);
+      connection.server.onFrames(frames);
+    } else if (life?.isSilent === true) connection.isOrphan = true;
     else if (connection.client !== undefined) connection.refuse();
   }
 

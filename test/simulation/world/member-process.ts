@@ -79,6 +79,12 @@ export class MemberProcess implements ObservedProcess {
       },
       onUncaught: (error) => this.#fail(error),
     });
+    this.slowDown(undefined);
+  }
+
+  /** Makes each of its callbacks take so long; undefined for the time of the plan. */
+  slowDown(workMillis: number | undefined): void {
+    this.#timers.workMillis = workMillis ?? this.#world.plan.machine.workMillis ?? 0;
   }
 
   get isAlive(): boolean {

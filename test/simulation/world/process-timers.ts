@@ -28,16 +28,20 @@ class Task implements Timer {
 /**
  * Everything that makes one simulated process run: its timers, and what arrives for it.
  *
- * A process that is paused (SIGSTOP) runs nothing; what falls due meanwhile waits and runs when it
- * goes on: timers first, then what has arrived, each as an event of its own, as an event loop does
- * that finds both (B12). A process that died runs nothing any more.
+ * While a process works on a callback, or is paused (SIGSTOP), everything else waits. It then runs
+ * in turns, as an event loop does: first the timers that are due, then what has arrived, each as an
+ * event of its own (B12). A process that died runs nothing any more.
  */
 export class ProcessTimers implements Timers {
+  /** How long each callback keeps the process busy. */
+  workMillis = 0;
   readonly #scheduler: SimScheduler;
   readonly #clock: SimClock;
   readonly #hooks: ProcessTimersHooks;
   #due: Task[] = [];
-  #arrived: (() => void)[] = [];
+  #arrived: Task[] = [];
+  /** The rest of the present turn, last task first. */
+  #turn: Task[] = [];
   #isWorkingOff = false;
   #isPaused = false;
   #isAlive = true;
@@ -70,7 +74,7 @@ export class ProcessTimers implements Timers {
 
   /** Hands the process something from outside: now, when it goes on, or never. */
   run(callback: () => void): void {
-    if (this.#isPaused || this.#isWorkingOff) this.#arrived.push(callback);
+    if (this.#isPaused || this.#isWorkingOff) this.#arrived.push(new Task(callback));
     else this.#run(callback);
   }
 
@@ -83,7 +87,7 @@ export class ProcessTimers implements Timers {
   goOn(): void {
     if (!this.#isPaused) return;
     this.#isPaused = false;
-    this.#workOffLater();
+    this.#workOffLater(0);
   }
 
   /** Drops every callback, also those that are still being set. */
@@ -91,24 +95,28 @@ export class ProcessTimers implements Timers {
     this.#isAlive = false;
     this.#due = [];
     this.#arrived = [];
+    this.#turn = [];
   }
 
   /** What comes while there is a queue joins it: nothing overtakes. */
-  #workOffLater(): void {
-    if (this.#isWorkingOff || this.#due.length + this.#arrived.length === 0) return;
+  #workOffLater(busyMillis: number): void {
+    const waiting = this.#turn.length + this.#due.length + this.#arrived.length;
+    if (this.#isWorkingOff || (waiting === 0 && busyMillis === 0)) return;
     this.#isWorkingOff = true;
-    this.#scheduler.schedule(0, () => {
+    this.#scheduler.schedule(busyMillis, () => {
       this.#isWorkingOff = false;
       if (this.#isPaused) return;
-      const task = this.#due.shift();
-      const callback = task === undefined ? this.#arrived.shift() : task.callback;
-      this.#workOffLater();
-      if (callback !== undefined && task?.isCancelled !== true) this.#run(callback);
+      if (this.#turn.length === 0)
+        this.#turn = [...this.#due.splice(0), ...this.#arrived.splice(0)].reverse();
+      const task = this.#turn.pop();
+      if (task === undefined || task.isCancelled) this.#workOffLater(0);
+      else this.#run(task.callback);
     });
   }
 
   #run(callback: () => void): void {
     if (!this.#isAlive) return;
+    this.#workOffLater(this.workMillis);
     try {
       callback();
     } catch (error) {

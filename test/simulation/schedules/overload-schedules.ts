@@ -1,0 +1,146 @@
+import { CheckFailure } from "../checkers/check-failure.ts";
+import { plainPlan } from "../plan/plan.ts";
+import type { Machine } from "../world/machine.ts";
+import { type Agent, Fleet, ttlMillis } from "./fleet.ts";
+import type { Schedule } from "./schedule.ts";
+import type { Stage } from "./stage.ts";
+
+const plan = { workloads: [], probeMillis: 0, machine: { ...plainPlan.machine, workMillis: 0.05 } };
+const hosts = ["a", "b", "c", "d", "e", "f"];
+/** The longest that a lease waits for saturated members. */
+const maxWaitMillis = 5 * 60_000;
+
+/** Each begins a trouble of some members, and returns what ends it. */
+const slow = (workMillis: number) => (machines: readonly Machine[]) => {
+  for (const { process } of machines) process?.slowDown(workMillis);
+  return () => machines.forEach(({ process }) => process?.slowDown(undefined));
+};
+const paused = (machines: readonly Machine[]) => {
+  for (const { process } of machines) process?.pause();
+  return () => machines.forEach(({ process }) => process?.goOn());
+};
+
+const troubles = [
+  ["all members are slow for two minutes", 3, slow(150), 120_000],
+  ["all members all but stand still for a minute", 3, slow(1_000), 60_000],
+  ["all members are paused for 20 s", 3, paused, 20_000],
+  ["the only member is slow for two minutes", 1, slow(300), 120_000],
+] as const;
+
+/** Slow is no worse than dead. */
+export const overloadSchedules: readonly Schedule[] = [
+  ...troubles.map(([name, members, begin, millis]): Schedule => ({
+    name,
+    rows: ["L8", "H9"],
+    plan: { ...plan, members },
+    script: async (stage) => {
+      const fleet = await startFleet(stage);
+      const atRest = await rateOf(stage, fleet, 20_000);
+      await fleet.steadily(async () => {
+        const end = begin(stage.world.present);
+        const meanwhile = await rateOf(stage, fleet, millis);
+        end();
+        stage.expect(
+          meanwhile <= 1.5 * atRest,
+          `H9: agents send ${(meanwhile / atRest).toFixed(2)} times as much as at rest`,
+        );
+        const sinceMillis = stage.nowMillis;
+        const isCurrent = ({ node }: Agent): boolean =>
+          node.catalog.ageMillis < stage.nowMillis - sinceMillis;
+        await stage.until("current agents", () => [...fleet.agents].every(isCurrent), 10_000, "H9");
+        await stage.wait(10_000);
+      });
+    },
+  })),
+  ...Object.entries({ slow: slow(500), frozen: paused }).map(([how, begin]): Schedule => ({
+    name: `a follower is ${how}, and then a host dies`,
+    rows: ["L8", "H2"],
+    plan,
+    script: async (stage) => {
+      const fleet = await startFleet(stage);
+      const { away } = await stage.cast();
+      await fleet.steadily(async () => {
+        begin([away]);
+        await stage.wait(20_000);
+      });
+      await killHost(fleet);
+      await fleet.expectTruth("H2");
+      away.process?.slowDown(undefined);
+      away.process?.goOn();
+    },
+  })),
+  {
+    name: "all agents are cut off until their leases have ended, and some change their services meanwhile",
+    rows: ["H4", "H6"],
+    plan,
+    script: async (stage) => {
+      const fleet = await startFleet(stage);
+      const agents = [...fleet.agents];
+      const reconnects = agents.map((agent) => fleet.cutOff(agent));
+      await stage.wait(6_000);
+      const leaving = fleet.services.filter(({ kind }) => kind === "none");
+      for (const agent of agents) {
+        const { name } = agent.node;
+        await fleet.deregister(
+          agent,
+          leaving.filter(({ host }) => host === name),
+        );
+        await fleet.addServices(agent);
+      }
+      await stage.wait(8_000);
+      for (const { node } of agents)
+        node.catalog.subscribe("service:web", () => {
+          const { length } = node.catalog.service("web").available;
+          if (length < 2 * hosts.length)
+            stage.world.fail(new CheckFailure("H4", `${node.name} offers ${length} instances`));
+        });
+      for (const reconnect of reconnects) reconnect();
+      await fleet.expectTruth("H6");
+    },
+  },
+  {
+    name: "a host dies while the only member stays slow",
+    rows: ["L8"],
+    withinMillis: 10 * 60_000,
+    plan: { ...plan, members: 1 },
+    script: async (stage) => {
+      const fleet = await startFleet(stage, 2);
+      const { keys } = [...fleet.agents][0]?.node.catalog ?? {};
+      const end = slow(700)(stage.world.present);
+      await killHost(fleet);
+      const key = Buffer.from(keys?.alive("b") ?? "").toString("latin1");
+      const isGone = (): boolean => stage.world.leader()?.running?.state.peek(key) === undefined;
+      await stage.until("the end of its lease", isGone, maxWaitMillis + ttlMillis + 60_000, "L8");
+      end();
+    },
+  },
+];
+
+async function startFleet(stage: Stage, count = hosts.length): Promise<Fleet> {
+  await stage.settled();
+  const fleet = new Fleet(stage, true);
+  await Promise.all(hosts.slice(0, count).map((host, at) => fleet.addHost(host, at % 2 === 0)));
+  await fleet.expectTruth("H1");
+  return fleet;
+}
+
+/** Ends the last host, with all its services. */
+async function killHost(fleet: Fleet): Promise<void> {
+  const [agent] = [...fleet.agents].sort((one, other) =>
+    one.node.name < other.node.name ? 1 : -1,
+  );
+  if (agent === undefined) throw new Error("Cannot find an agent");
+  for (const service of fleet.services)
+    if (service.host === agent.node.name) service.state = "dead";
+  await fleet.stop(agent, "kill");
+}
+
+/** The messages and connections that members get from the agents in a millisecond. */
+async function rateOf(stage: Stage, { agents }: Fleet, millis: number): Promise<number> {
+  const { sent } = stage.world.clients;
+  const count = (): number =>
+    [...agents].reduce((sum, { machine }) => sum + (sent.get(machine.name) ?? 0), 0);
+  const before = count();
+  await stage.wait(millis);
+  return (count() - before) / millis;
+}

@@ -1,0 +1,4 @@
+import { overloadSchedules } from "./overload-schedules.ts";
+import { playSchedules } from "./play-schedules.ts";
+
+playSchedules(overloadSchedules);
