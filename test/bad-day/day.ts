@@ -216,13 +216,14 @@ export class Day {
 }
 
 /**
- * What is wrong with a host. `down` and `paused` concern its member, agent or aggregator, and leave
+ * What is wrong with a host. `down`, `paused` and `slow` concern its member, agent or aggregator, and leave
  * its witnesses alone. With `disk full` its program may end. With `over quota` it still serves reads.
  * `in a minority` it still hears its clients, and has to refuse them.
  */
 export type Impairment =
   | "down"
   | "paused"
+  | "slow"
   | "cut off"
   | "in a minority"
   | "bad link"

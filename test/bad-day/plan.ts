@@ -38,8 +38,10 @@ import { explosion as contained } from "./witnesses/explosion.ts";
 import { freshness } from "./witnesses/freshness.ts";
 import { incident } from "./witnesses/incident.ts";
 import { witnesses as usualWitnesses } from "./witnesses/index.ts";
+import { overloadTroubles } from "./troubles/overload.ts";
 import { passThrough } from "./witnesses/pass-through.ts";
 import { patroni } from "./witnesses/patroni.ts";
+import { reports } from "./witnesses/reports.ts";
 import { rights } from "./witnesses/rights.ts";
 import type { Sender } from "./witnesses/sender.ts";
 import { busySender, totals } from "./witnesses/totals.ts";
@@ -87,7 +89,13 @@ export const scenarios: Readonly<Record<string, (random: SeededRandom) => Scenar
       return [1, 2, 3].map(() => ({ [name]: draw(random, hosts) }));
     });
     const steps = random.shuffle(others).map((step, at) => ({ ...step, ...companions[at] }));
-    return { hosts, beginsWithRelease: "6e51696a", steps: [upgrade, ...random.shuffle(steps)] };
+    const witnesses = { ...usualWitnesses, reports };
+    return {
+      hosts,
+      beginsWithRelease: "6e51696a",
+      steps: [upgrade, ...random.shuffle(steps)],
+      witnesses,
+    };
   },
   /** Five members 300 ms apart lose a disk twice, and get back to five voters by themselves. */
   "far-apart": (random) => {
@@ -103,6 +111,13 @@ export const scenarios: Readonly<Record<string, (random: SeededRandom) => Scenar
       return { [name]: draw(random.split(name), hosts) };
     });
     return { hosts, steps, witnesses: { doctor } };
+  },
+  /** After a calm, a client is greedy and members are slow. Quorate's own reports are judged too. */
+  overload: (random) => {
+    const hosts = hostsOf(3);
+    const tables = Object.entries(overloadTroubles).map(([name, draw]) => ({ [name]: draw }));
+    const witnesses = { ...usualWitnesses, reports };
+    return { hosts, steps: drawSteps(tables, random, hosts), witnesses };
   },
   /** Data and backups are lost, then the majority, then all data, and then the folder of `init`. */
   disasters: (random) => {

@@ -3,6 +3,7 @@ import { sourceArguments } from "../../support/typescript/arguments.mjs";
 import type { Day } from "../day.ts";
 import type { History } from "../history.ts";
 import type { Finding } from "../journal.ts";
+import type { Program } from "../program.ts";
 
 /** Clients that work all day and record what they see, and the checker of those records. */
 export interface Witness {
@@ -35,7 +36,7 @@ export function runClient(
   day: Day,
   { name, host, repeats = false, user = "witness" }: ClientOptions,
   command: readonly string[],
-): void {
+): Program {
   const { credentials, hosts, endpoints } = day;
   const environment = {
     ETCDCTL_ENDPOINTS: endpoints.join(),
@@ -47,5 +48,5 @@ export function runClient(
     // More threads would only cost processor time.
     GOMAXPROCS: "1",
   };
-  day.run({ host, name, command: () => command, environment, repeats });
+  return day.run({ host, name, command: () => command, environment, repeats });
 }
