@@ -1,7 +1,7 @@
 import type { Duplex } from "node:stream";
 import { NodeClock, NodeTimers } from "@quorate/platform";
 import { FlushScheduler } from "./http2/flush-scheduler.ts";
-import { LoopBudget } from "./http2/loop-budget.ts";
+import { defaultLoopBudgetOptions, LoopBudget } from "./http2/loop-budget.ts";
 import { WriteBuffer } from "./http2/write-buffer.ts";
 import { DeadlineQueue } from "./message/deadline-queue.ts";
 import { MessageInflater } from "./message/message-inflater.ts";
@@ -58,7 +58,7 @@ export class Http2RpcServer implements RpcServer {
       shared: {
         buffer: new WriteBuffer(),
         flushes: new FlushScheduler(),
-        loopBudget: new LoopBudget(),
+        loopBudget: new LoopBudget({ ...defaultLoopBudgetOptions, onDelay: dependencies.onDelay }),
       },
       options: {
         maxConcurrentStreams: all.maxConcurrentStreams,

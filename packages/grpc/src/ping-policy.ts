@@ -1,12 +1,10 @@
-const idlePingIntervalMillis = 7_200_000;
 const maxStrikes = 2;
 
 /**
- * Limits the HTTP/2 pings of one connection, by the rule of grpc-go's server.
+ * Limits the HTTP/2 pings of one connection, by the rule of grpc-go's server with `PermitWithoutStream`.
  *
  * A ping that comes too soon after the previous one is a strike, and the third strike ends the
- * connection. While calls are open, "too soon" means less than the configured interval, otherwise
- * less than two hours. When the server sends headers or data, the next ping is free and the strikes
+ * connection. When the server sends headers or data, the next ping is free and the strikes
  * are reset. With an interval of 5 s and an open call that receives nothing:
  *
  *   0 s ping   2 s ping, strike 1   4 s ping, strike 2   6 s ping, strike 3: closed
@@ -18,8 +16,7 @@ export class PingPolicy {
   #isForgiven = false;
 
   /**
-   * @param intervalMillis - Minimum time between two pings while calls are open; 0 allows all
-   *   pings.
+   * @param intervalMillis - Minimum time between two pings; 0 allows all pings.
    */
   constructor(intervalMillis: number) {
     this.#intervalMillis = intervalMillis;
@@ -36,7 +33,7 @@ export class PingPolicy {
    * @param nowMillis - Monotonic time.
    * @returns Whether to close the connection with ENHANCE_YOUR_CALM.
    */
-  isAbuse(nowMillis: number, openCalls: number): boolean {
+  isAbuse(nowMillis: number): boolean {
     const sinceLast = nowMillis - this.#lastPingMillis;
     this.#lastPingMillis = nowMillis;
     if (this.#intervalMillis === 0) return false;
@@ -45,8 +42,7 @@ export class PingPolicy {
       this.#strikes = 0;
       return false;
     }
-    const least = openCalls > 0 ? this.#intervalMillis : idlePingIntervalMillis;
-    if (sinceLast < least) this.#strikes += 1;
+    if (sinceLast < this.#intervalMillis) this.#strikes += 1;
     return this.#strikes > maxStrikes;
   }
 }

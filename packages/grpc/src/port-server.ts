@@ -7,7 +7,7 @@ import { Alert, TlsAcceptor, type TlsRefusal } from "@quorate/platform/tls";
 import { removeAbandonedSocket } from "./abandoned-socket.ts";
 import { ListenError } from "./errors.ts";
 import { firstSpeaker } from "./first-bytes.ts";
-import { HandshakeQueue } from "./handshake-queue.ts";
+import { HandshakeQueue, type WaitingHandshake } from "./handshake-queue.ts";
 import type { RpcServer } from "./rpc-server.ts";
 import { peerOf } from "./socket-peer.ts";
 
@@ -61,6 +61,8 @@ export interface PortServerDependencies {
    * @param tlsProblem - What was wrong with the client's TLS, unless it just hung up.
    */
   onRefused?(reason: RefusedReason, peer: string, tlsProblem?: string): void;
+  /** A TLS handshake has had to wait so long for its turn. */
+  onDelay?(millis: number): void;
 }
 
 /** Why a connection was refused or lost before it was passed on. */
@@ -74,6 +76,8 @@ export type RefusedReason =
 const defaultFirstBytesTimeoutMillis = 10_000;
 const defaultMaxConnections = 16_384;
 const defaultTcpKeepaliveMillis = 30_000;
+/** A client sends no more than this before the server has responded to its hello. */
+const maxHelloBytes = 65_536;
 
 /**
  * One port for all protocols: the first bytes of a connection decide which server gets it.
@@ -88,9 +92,7 @@ export class PortServer {
   readonly #allowPlain: boolean;
   readonly #server: Server;
   readonly #tlsServer: TlsAcceptor | undefined;
-  readonly #handshakes = new HandshakeQueue((socket) => {
-    this.#tlsServer?.server.emit("connection", socket); // Has its own time-out for the handshake.
-  });
+  readonly #handshakes = new HandshakeQueue((millis) => this.#dependencies.onDelay?.(millis));
   readonly #sockets = new Set<Socket>();
   /** Created at the start, because listening for the event later could miss it. */
   readonly #serverClosed: Promise<void>;
@@ -198,6 +200,7 @@ export class PortServer {
     }, this.#options.firstBytesTimeoutMillis ?? defaultFirstBytesTimeoutMillis);
     socket.once("close", () => {
       this.#sockets.delete(socket);
+      this.#handshakes.delete(handshake);
       clearTimeout(timer);
     });
     const onError = (): void => {
@@ -205,18 +208,32 @@ export class PortServer {
     };
     socket.on("error", onError);
     let seen: Buffer = Buffer.alloc(0);
-    const onData = (chunk: Buffer): void => {
-      seen = seen.length === 0 ? chunk : Buffer.concat([seen, chunk]);
-      const speaker = firstSpeaker(seen);
-      if (speaker === "undecided") return;
+    const stopReading = (): void => {
       socket.off("data", onData);
       socket.pause();
       socket.unshift(seen);
       isHandedOver = true;
       clearTimeout(timer);
+    };
+    // The socket is read while it waits, so that it closes at no cost if its client gives up.
+    const handshake: WaitingHandshake = {
+      host: socket.remoteAddress ?? "",
+      begin: () => {
+        if (socket.readableEnded || socket.destroyed) return;
+        stopReading();
+        this.#tlsServer?.server.emit("connection", socket); // Has its own time-out for the handshake.
+      },
+    };
+    const onData = (chunk: Buffer): void => {
+      seen = seen.length === 0 ? chunk : Buffer.concat([seen, chunk]);
+      const speaker = firstSpeaker(seen);
+      if (speaker === "undecided") return;
       if (speaker === "tls" && this.#tlsServer !== undefined) {
-        this.#handshakes.add(socket);
-      } else if (this.#allowPlain) this.#handOver(socket, speaker === "http2", peer);
+        if (seen.length > maxHelloBytes) socket.pause();
+        return this.#handshakes.add(handshake);
+      }
+      stopReading();
+      if (this.#allowPlain) this.#handOver(socket, speaker === "http2", peer);
       else this.#refuseProtocol(socket, peer, "it does not use TLS, expected an https URL");
     };
     socket.on("data", onData);

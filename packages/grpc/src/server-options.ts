@@ -68,6 +68,8 @@ export interface GrpcServerDependencies {
   /** A handler or listener threw. Its call was ended with INTERNAL. */
   onHandlerError(path: string, error: unknown): void;
   readonly observer?: RpcObserver;
+  /** Told how long data from sockets have waited to be handled. `GrpcJsServer` cannot tell. */
+  readonly onDelay?: (millis: number) => void;
 }
 
 /**

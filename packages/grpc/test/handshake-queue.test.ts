@@ -1,26 +1,31 @@
 import assert from "node:assert/strict";
-import { Socket } from "node:net";
 import { setImmediate } from "node:timers/promises";
 import { test } from "node:test";
 import { HandshakeQueue } from "../src/handshake-queue.ts";
 
-test("handshakes of many connections leave the event loop room in between", async () => {
-  let now = 0;
-  let begun: number[] = [];
-  // As in node:tls, the work is done in the next tick.
-  const begin = (socket: Socket): void => {
-    begun.push(sockets.indexOf(socket));
-    process.nextTick(() => (now += 4));
-  };
-  const sockets = Array.from({ length: 8 }, () => new Socket());
-  const queue = new HandshakeQueue(begin, () => now);
-  for (const socket of sockets) queue.add(socket);
-  sockets[1]?.destroy();
-  const turns: number[][] = [];
+test("handshakes leave the event loop room in between, hosts take turns, and those who left cost nothing", async () => {
+  let [now, longestMillis] = [0, 0];
+  let begun: string[] = [];
+  const queue = new HandshakeQueue(
+    (millis) => (longestMillis = millis),
+    () => now,
+  );
+  const handshakes = ["a1", "a2", "a3", "a4", "a5", "a6", "b1", "c1"].map((name) => ({
+    host: name.charAt(0),
+    begin: () => {
+      begun.push(name);
+      // As in node:tls, the work is done in the next tick.
+      process.nextTick(() => (now += 4));
+    },
+  }));
+  for (const handshake of handshakes) queue.add(handshake);
+  queue.delete(handshakes[1] ?? assert.fail());
+  const turns: string[][] = [];
   while (turns.at(-1)?.length !== 0) {
     await setImmediate();
     turns.push(begun);
     begun = [];
   }
-  assert.deepEqual(turns, [[0, 2, 3], [4, 5, 6], [7], []]);
+  assert.deepEqual(turns, [["a1", "b1", "c1"], ["a3", "a4", "a5"], ["a6"], []]);
+  assert.equal(longestMillis, 24);
 });

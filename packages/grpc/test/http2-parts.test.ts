@@ -176,20 +176,19 @@ describe("KeepaliveMonitor", () => {
 describe("PingPolicy", () => {
   it("treats the third early ping as abuse", () => {
     const policy = new PingPolicy(5_000);
-    const verdicts = [0, 10, 20, 30].map((millis) => policy.isAbuse(millis, 1));
+    const verdicts = [0, 10, 20, 30].map((millis) => policy.isAbuse(millis));
     assert.deepEqual(verdicts, [false, false, false, true]);
   });
 
-  it("requires two hours between pings without open calls", () => {
+  it("allows a ping every ten seconds on a connection without calls", () => {
     const policy = new PingPolicy(5_000);
-    const verdicts = [0, 1, 2, 3].map((round) => policy.isAbuse(round * 60_000, 0));
-    assert.deepEqual(verdicts, [false, false, false, true]);
+    for (let round = 0; round < 10; round += 1) assert.ok(!policy.isAbuse(round * 10_000));
   });
 
   it("resets the strikes when the server has sent something", () => {
     const policy = new PingPolicy(5_000);
     for (let round = 0; round < 100; round += 1) {
-      assert.ok(!policy.isAbuse(round, 0));
+      assert.ok(!policy.isAbuse(round));
       policy.forgive();
     }
   });

@@ -29,10 +29,6 @@ import { commonNameOf, peerOf } from "../socket-peer.ts";
 import { StatusCode } from "../status-code.ts";
 import { unknownMethodMessage } from "../wire-text.ts";
 
-interface Connection extends CallConnection {
-  openCalls: number;
-}
-
 /** Status of the calls that remain when the server closes. It makes clients try another server. */
 const closingStatus = { code: StatusCode.UNAVAILABLE, message: "server is shutting down" } as const;
 /** After the deadline of `close`, how long the final statuses may take to reach the clients. */
@@ -61,7 +57,7 @@ export class GrpcJsServer implements RpcServer {
   readonly #injector: ConnectionInjector;
   readonly #methods = new Map<string, RpcMethod>();
   readonly #services = new Set<string>();
-  readonly #connections = new Map<Http2Session, Connection>();
+  readonly #connections = new Map<Http2Session, CallConnection>();
   readonly #calls = new Set<GrpcJsCall>();
   #closing: Promise<void> | undefined;
 
@@ -94,7 +90,6 @@ export class GrpcJsServer implements RpcServer {
             transport,
           );
           this.#calls.add(call);
-          begun.connection.openCalls += 1;
           // grpc-js would now connect its own Node streams to the call. We never call `next`, so it
           // does not.
           return new ServerInterceptingCall(transport, { start: () => call.start() });
@@ -144,20 +139,16 @@ export class GrpcJsServer implements RpcServer {
   #onSession(session: Http2Session): void {
     const { socket } = session;
     const pings = new PingPolicy(this.#options.minPingIntervalMillis);
-    const connection: Connection = {
+    const connection: CallConnection = {
       peer: peerOf(socket),
       peerCommonName: commonNameOf(socket),
-      openCalls: 0,
       onSend: () => pings.forgive(),
-      onEnd: (call) => {
-        connection.openCalls -= 1;
-        this.#calls.delete(call);
-      },
+      onEnd: (call) => this.#calls.delete(call),
     };
     this.#connections.set(session, connection);
     session.once("close", () => this.#connections.delete(session));
     session.on("ping", () => {
-      if (pings.isAbuse(performance.now(), connection.openCalls)) disconnect(session);
+      if (pings.isAbuse(performance.now())) disconnect(session);
     });
     const { keepaliveTimeMillis, quietProbeMillis, keepaliveTimeoutMillis } = this.#options;
     const silenceMillis = Math.min(keepaliveTimeMillis || quietProbeMillis, quietProbeMillis);
@@ -172,7 +163,7 @@ export class GrpcJsServer implements RpcServer {
   #admit({ stream, headers }: StreamRequest):
     | {
         readonly method: RpcMethod;
-        readonly connection: Connection;
+        readonly connection: CallConnection;
         readonly timeoutMillis: number | undefined;
       }
     | undefined {

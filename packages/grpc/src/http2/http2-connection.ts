@@ -365,7 +365,7 @@ export class Http2Connection
       }
       return;
     }
-    if (this.#pings.isAbuse(this.nowMillis, this.#streams.table.size)) {
+    if (this.#pings.isAbuse(this.nowMillis)) {
       throw new ConnectionError(ErrorCode.ENHANCE_YOUR_CALM, "too_many_pings");
     }
     this.#sender.control(FrameType.PING, FrameFlag.ACK, 0, payload);

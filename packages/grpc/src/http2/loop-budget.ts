@@ -20,13 +20,18 @@ export interface LoopBudgetOptions {
   readonly sliceMillis: number;
   /** How many bytes may be deferred. Beyond that, nothing is deferred, whatever the time. */
   readonly maxHeldBytes: number;
+  /** Told how long deferred work has waited. @default nobody is */
+  readonly onDelay?: ((millis: number) => void) | undefined;
 }
 
 /**
  * Five milliseconds. Everything read in one slice usually reaches a later stage together, and
  * handling it there may take six times as long.
  */
-const defaultOptions: LoopBudgetOptions = { sliceMillis: 5, maxHeldBytes: 67_108_864 };
+export const defaultLoopBudgetOptions: LoopBudgetOptions = {
+  sliceMillis: 5,
+  maxHeldBytes: 67_108_864,
+};
 
 const nodeEventLoop: EventLoop = {
   now: () => performance.now(),
@@ -62,7 +67,10 @@ export class LoopBudget {
   /** Whether a callback is scheduled for the end of this iteration. */
   #isArmed = false;
 
-  constructor(options: LoopBudgetOptions = defaultOptions, eventLoop: EventLoop = nodeEventLoop) {
+  constructor(
+    options: LoopBudgetOptions = defaultLoopBudgetOptions,
+    eventLoop: EventLoop = nodeEventLoop,
+  ) {
     this.#options = options;
     this.#eventLoop = eventLoop;
   }
@@ -76,7 +84,7 @@ export class LoopBudget {
   /** Defers work to a later iteration. */
   hold(taker: DeferredWork, bytes: number): void {
     this.#heldBytes += bytes;
-    this.#work.push(taker);
+    this.#work.push(taker, this.#endMillis);
   }
 
   /** Releases the bytes of {@link LoopBudget.hold}. The deferred work still runs. */
@@ -89,7 +97,7 @@ export class LoopBudget {
    * requests do not wait for them.
    */
   holdClose(taker: DeferredWork): void {
-    this.#closes.push(taker);
+    this.#closes.push(taker, this.#endMillis);
   }
 
   /**
@@ -112,7 +120,9 @@ export class LoopBudget {
   #slice(): void {
     this.#isArmed = false;
     if (this.#isEmpty()) return;
-    const endMillis = this.#eventLoop.now() + this.#options.sliceMillis;
+    const nowMillis = this.#eventLoop.now();
+    const endMillis = nowMillis + this.#options.sliceMillis;
+    if (!this.#work.isEmpty) this.#options.onDelay?.(nowMillis - this.#work.sinceMillis);
     try {
       do {
         this.#work.shift()?.runDeferred();
@@ -133,18 +143,27 @@ class Backlog {
   #in: DeferredWork[] = [];
   #out: DeferredWork[] = [];
   #next = 0;
+  /** When the first of `#in`, and of `#out`, was added. */
+  #inMillis = 0;
+  #outMillis = 0;
+
+  /** No work has waited since before this time. */
+  get sinceMillis(): number {
+    return this.#next < this.#out.length ? this.#outMillis : this.#inMillis;
+  }
 
   get isEmpty(): boolean {
     return this.#in.length === 0 && this.#next === this.#out.length;
   }
 
-  push(taker: DeferredWork): void {
-    this.#in.push(taker);
+  push(taker: DeferredWork, nowMillis: number): void {
+    if (this.#in.push(taker) === 1) this.#inMillis = nowMillis;
   }
 
   shift(): DeferredWork | undefined {
     if (this.#next === this.#out.length) {
       this.#out = this.#in;
+      this.#outMillis = this.#inMillis;
       this.#in = [];
       this.#next = 0;
     }

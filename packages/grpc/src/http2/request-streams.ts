@@ -34,6 +34,8 @@ export interface RequestStreamsOwner {
 /** How much all streams of a connection together may send before the window is extended. */
 const connectionWindowBytes = 16_777_216;
 const maxHeaderFields = 128;
+/** Further streams of a connection are refused, whatever the settings allow. */
+const maxOpenStreams = 100_000;
 /**
  * Header blocks up to this multiple of the largest list are decoded, so that only their own call
  * fails.
@@ -267,7 +269,8 @@ export class RequestStreams implements StreamConnection {
     this.table.use(id);
     const { nowMillis } = this.#owner;
     const isAboveLimit = this.table.size >= this.#options.maxConcurrentStreams;
-    if (isAboveLimit || this.#owner.isRefusing || this.#sender.isFull) {
+    const isFull = this.table.size >= maxOpenStreams || this.#sender.isFull;
+    if (isAboveLimit || this.#owner.isRefusing || isFull) {
       this.#sender.controlNumber(FrameType.RST_STREAM, id, ErrorCode.REFUSED_STREAM);
       this.table.removeReset(id);
       // Charge only for the limit that the client knows. It cannot know how many responses are
