@@ -19,6 +19,7 @@ export const LeaderRequestKind = {
   memberChange: 3,
   report: 4,
   traces: 5,
+  saturation: 6,
 } as const;
 
 /** One of the numbers of {@link LeaderRequestKind}. */

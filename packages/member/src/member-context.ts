@@ -18,6 +18,8 @@ export interface MemberContext extends MemberDependencies {
   readonly transport: PeerTransport;
   /** Adds a linearizable read. */
   readonly read: (read: QueuedRead) => void;
+  /** Adds one that passes the others. */
+  readonly readUrgent: (read: QueuedRead) => void;
   /** The leader, if it is another member. */
   readonly remoteLeader: () => MemberId | undefined;
   /** The term in which this member leads; undefined when it does not. */

@@ -43,6 +43,7 @@ import { LeaderRequestKind, LeaderRequests } from "./leader-requests.ts";
 import { LeaseCheckpoints } from "./leases/lease-checkpoints.ts";
 import { LeaseRouter } from "./leases/lease-router.ts";
 import { Lessor } from "./leases/lessor.ts";
+import { Saturation } from "./leases/saturation.ts";
 import { LogCompactor } from "./log/log-compactor.ts";
 import type { MemberContext } from "./member-context.ts";
 import type { MemberDependencies } from "./member-dependencies.ts";
@@ -66,6 +67,7 @@ import { RequestSpans } from "./request-spans.ts";
 export class Member {
   readonly state: StateMachine;
   readonly leases: LeaseRouter;
+  readonly saturation: Saturation;
   readonly #context: MemberContext;
   readonly #schedule: FlushSchedule;
   readonly #directory: PeerDirectory;
@@ -75,7 +77,8 @@ export class Member {
   readonly #leaderState: LeaderState;
   readonly #proposals: ProposalQueue<MemberProposal, RequestOutcome>;
   readonly #router: ProposalRouter;
-  readonly #reads: ReadQueue;
+  /** The queue of renewals comes first. */
+  readonly #reads: readonly [urgent: ReadQueue, ordinary: ReadQueue];
   readonly #applier: Applier;
   readonly #membership: Membership;
   readonly #joining: Joining;
@@ -108,6 +111,7 @@ export class Member {
       raft,
       transport,
       read: (read) => this.read(read),
+      readUrgent: (read) => this.readUrgent(read),
       remoteLeader: () => (this.leader === memberId ? undefined : this.leader),
       leadingTerm: () => (this.isLeader ? raft.term : undefined),
       isRestoring: () => this.isRestoring,
@@ -136,7 +140,13 @@ export class Member {
 
     this.#proposals = new ProposalQueue(context, firstSequence(random.nextBigUint64()));
     this.#router = new ProposalRouter(context, this.#proposals);
-    this.#reads = new ReadQueue(context, () => (this.isRestoring ? undefined : state.appliedIndex));
+    const appliedIndex = (): number | undefined =>
+      this.isRestoring ? undefined : state.appliedIndex;
+    const ids = { next: 1 };
+    this.#reads = [
+      new ReadQueue(context, appliedIndex, ids),
+      new ReadQueue(context, appliedIndex, ids),
+    ];
 
     const leaderRequests = new LeaderRequests(context, (kind, payload, from) =>
       this.#respond(kind, payload, from),
@@ -146,6 +156,10 @@ export class Member {
     this.#corruptionCheck = new CorruptionCheck(context, this, this.#reports);
     this.#membership = new Membership(context, leaderRequests);
     this.#joining = new Joining(memberId, state, (listener) => this.readIndex(listener));
+    this.saturation = new Saturation(context, leaderRequests, {
+      applyMillis: (nowMillis) => this.#applier.delayMillis(nowMillis),
+      renewalMillis: (nowMillis) => this.#reads[0].delayMillis(nowMillis),
+    });
     const lessor = this.#createLessor();
     this.leases = new LeaseRouter(lessor, leaderRequests, context);
     this.#logCompactor = new LogCompactor(context, this.#divergenceCheck);
@@ -173,11 +187,12 @@ export class Member {
       this.#ticker,
       this.#driver,
       this.#applier,
+      this.saturation,
       lessor,
       this.leases,
       this.#proposals,
       this.#membership,
-      this.#reads,
+      ...this.#reads,
       leaderRequests,
       this.#logCompactor,
       this.#directory,
@@ -311,7 +326,7 @@ export class Member {
 
   /** Linearizable reads that wait, at most {@link MemberLimits.readsMax}. O(1). */
   get pendingReads(): number {
-    return this.#reads.size;
+    return this.#reads[1].size;
   }
 
   /** The time since which a peer has been connected, in monotonic milliseconds. */
@@ -363,17 +378,16 @@ export class Member {
 
   /** The same for a read that is an object of its own. */
   read(read: QueuedRead): void {
-    if (this.#closing !== undefined) {
-      read.settle("stopped");
-      return;
-    }
-    this.#reads.add(this.#schedule.nowMillis(), read);
-    this.#schedule.request();
+    this.#addRead(this.#reads[1], read);
+  }
+
+  /** The same for a heartbeat, which passes all other reads. It must take little time. */
+  readUrgent(read: QueuedRead): void {
+    this.#addRead(this.#reads[0], read);
   }
 
   /**
-   * Calls back when this member's own state may be read, however old it is: at once, unless long
-   * reads have used up their time in this turn.
+   * Calls back at once, since this member's own state may be read however old it is.
    *
    * A member that has restarted is the exception, as reads must never go backwards. Say a client
    * read revision 7 here before a crash, and the database had only flushed revision 5. Until the
@@ -381,7 +395,6 @@ export class Member {
    */
   readSerializable(read: QueuedRead): void {
     if (this.state.appliedIndex < this.#shownIndexMax) this.read(read);
-    else if (read.isLong === true) this.#reads.addSerializable(read);
     else read.settle(undefined);
   }
 
@@ -443,14 +456,27 @@ export class Member {
     if (kind === LeaderRequestKind.traces)
       return Promise.resolve(this.#spans?.respond(from, payload));
     if (kind === LeaderRequestKind.memberChange) return this.#membership.respond(payload);
-    return this.leases.respond(kind, payload);
+    if (kind === LeaderRequestKind.saturation)
+      return Promise.resolve(this.saturation.respond(from, payload));
+    return this.leases.respond(kind, payload, from);
+  }
+
+  #addRead(queue: ReadQueue, read: QueuedRead): void {
+    if (this.#closing !== undefined) {
+      read.settle("stopped");
+      return;
+    }
+    queue.add(this.#schedule.nowMillis(), read);
+    this.#schedule.request();
   }
 
   #startReadRound(): void {
     if (this.leader === undefined) return;
-    const requestId = this.#reads.startRound();
-    if (requestId === undefined) return;
-    if (this.#context.raft.readIndex(requestId).kind === "dropped") this.#reads.abandon(requestId);
+    for (const reads of this.#reads) {
+      const requestId = reads.startRound();
+      if (requestId === undefined) continue;
+      if (this.#context.raft.readIndex(requestId).kind === "dropped") reads.abandon(requestId);
+    }
   }
 
   #tick(): void {
@@ -462,7 +488,7 @@ export class Member {
 
   #createLessor(): Lessor {
     return new Lessor(
-      this.#context,
+      { ...this.#context, saturation: this.saturation },
       (ids, term, onEnd) => this.propose(encodeExpiry(ids, term, onEnd)),
       new LeaseCheckpoints(this.#context, this),
     );
@@ -479,12 +505,16 @@ export class Member {
       onCommitted: (entries) => this.#applier.push(entries),
       onSnapshot: (mark, durable) => this.#applier.pushSnapshot(mark, durable),
       onReadState: ({ requestId, index }) => {
-        this.#reads.confirm(requestId, index);
-        this.#reads.serve();
+        for (const reads of this.#reads) {
+          reads.confirm(requestId, index);
+          reads.serve();
+        }
         // The next round may begin.
         this.#schedule.request();
       },
-      onReadAbandoned: (requestId) => this.#reads.abandon(requestId),
+      onReadAbandoned: (requestId) => {
+        for (const reads of this.#reads) reads.abandon(requestId);
+      },
       onSnapshotWanted: (message) => this.#logCompactor.sendSnapshot(message),
       onPersisted: () => this.#flush(),
       onLogFailure: onFatal,

@@ -11,6 +11,8 @@ import { noopMemberMeter } from "../../../test/support/noop-member-meter.ts";
 import { LeaseRenewal, RenewalBatch } from "../src/leases/lease-renewal.ts";
 import { LeaseSchedule } from "../src/leases/lease-schedule.ts";
 import { Lessor } from "../src/leases/lessor.ts";
+import { encodeSeconds } from "../src/leases/lease-frames.ts";
+import { Saturation } from "../src/leases/saturation.ts";
 import type { Member } from "../src/member.ts";
 import type { MemberTiming } from "../src/member-timing.ts";
 import { toProposal } from "../src/proposals/member-proposal.ts";
@@ -108,11 +110,25 @@ function createLessor() {
   const expiries: { readonly ids: readonly bigint[]; readonly term: number }[] = [];
   /** Time that has passed without a timer. */
   const pause = { millis: 0 };
+  const timing = { electionTicks: 10, tickMillis: 100, requestTimeoutMillis: 7_000 };
+  const clock = { monotonicMillis: () => scheduler.nowMillis + pause.millis, wallMillis: () => 0 };
+  const saturation = new Saturation(
+    { clock, timing, remoteLeader: () => undefined, logger: { warn() {}, info() {} } } as never,
+    { ask: assert.fail },
+    { applyMillis: () => 0, renewalMillis: () => 0 },
+  );
+  /** Lets time pass with ticks, in which work waits so long. */
+  const run = (millis: number, delayMillis = 0): void => {
+    for (let left = millis; left > 0; left -= 100) {
+      scheduler.advance(100);
+      saturation.note(delayMillis);
+      saturation.tick(clock.monotonicMillis());
+    }
+  };
   const lessor = new Lessor(
     {
-      timing: { electionTicks: 10, tickMillis: 100, requestTimeoutMillis: 7_000 },
+      ...{ timing, clock, saturation, memberId: toMemberId(1n) },
       state: { leases: Object.assign(leases, { records: () => leases.values() }) },
-      clock: { monotonicMillis: () => scheduler.nowMillis + pause.millis, wallMillis: () => 0 },
       timers: new SimTimers(scheduler),
       meter: noopMemberMeter,
     },
@@ -137,19 +153,41 @@ function createLessor() {
     lessor.renew(batch);
     return answers;
   };
-  return { scheduler, leases, lessor, expiries, grant, ask, pause };
+  return { scheduler, leases, lessor, expiries, grant, ask, pause, saturation, run };
 }
 
-test("Lessor waits for renewals after a standstill, but not again and again", () => {
-  const { scheduler, lessor, expiries, grant, ask, pause } = createLessor();
+test("leases wait while the leader is saturated, and as long again, up to ten seconds", () => {
+  for (const [name, standstillMillis, slowMillis, delayMillis, endSeconds] of [
+    ["a small delay", 0, 60_000, 200, 10],
+    ["a short standstill", 3_000, 0, 0, 14],
+    ["a long standstill", 20_000, 0, 0, 38],
+    ["a minute of delay", 0, 60_000, 250, 78],
+    ["delay without end", 0, 600_000, 250, 310],
+  ] as const) {
+    const { scheduler, lessor, expiries, grant, pause, run } = createLessor();
+    lessor.promote(1);
+    grant(1n, 10);
+    run(8_000);
+    pause.millis += standstillMillis;
+    while (expiries.length === 0)
+      run(100, scheduler.nowMillis < 8_000 + slowMillis ? delayMillis : 0);
+    assert.equal(Math.round((scheduler.nowMillis + pause.millis) / 1_000), endSeconds, name);
+  }
+});
+
+test("a saturated follower delays only the leases that may be renewed through it", () => {
+  const { lessor, expiries, grant, saturation, run } = createLessor();
+  const [slow, dead] = [toMemberId(2n), toMemberId(3n)];
   lessor.promote(1);
-  for (const id of [1n, 2n]) grant(id, 10);
-  pause.millis += 20_000;
-  scheduler.advance(3_000);
-  assert.deepEqual([ask(1n), expiries], [["ttl 10"], []]);
-  pause.millis += 3_000;
-  scheduler.advance(100);
-  assert.deepEqual(expiries, [{ ids: [2n], term: 1 }]);
+  for (const id of [1n, 2n, 3n]) grant(id, 10);
+  lessor.tryRenew(0, 1, slow);
+  lessor.tryRenew(0, 2, dead);
+  run(9_000);
+  saturation.respond(slow, encodeSeconds([5]));
+  run(2_000);
+  assert.deepEqual(expiries.splice(0), [{ ids: [2n], term: 1 }]);
+  run(3_100);
+  assert.deepEqual(expiries[0]?.ids.toSorted(), [1n, 3n]);
 });
 
 test("Lessor answers the renewal of an expiring lease when it is granted again or leadership is lost", () => {
@@ -202,21 +240,6 @@ test("a new leader's Lessor schedules leases in several turns, with full TTL and
   assert.deepEqual(expiries, [], "nothing ends early");
   scheduler.advance(6_000);
   assert.equal(BigInt(new Set(expiries.flatMap(({ ids }) => ids)).size), count);
-});
-
-test("when a cluster starts, the holders of many leases get time to connect, and at a later election they do not", () => {
-  const { scheduler, leases, lessor, grant } = createLessor();
-  for (let id = 1n; id <= 2_000n; id += 1n) leases.set(id, record(id, 10));
-  scheduler.advance(100_000);
-  lessor.handleLeader({ role: "leader", leader: toMemberId(1n) });
-  lessor.promote(1);
-  grant(9_000n, 10);
-  assert.deepEqual([lessor.deadlineMillis(1n), lessor.deadlineMillis(9_000n)], [150_000, 110_000]);
-  lessor.handleLeader({ role: "follower", leader: toMemberId(2n) });
-  scheduler.advance(50_000);
-  lessor.handleLeader({ role: "leader", leader: toMemberId(1n) });
-  lessor.promote(3);
-  assert.equal(lessor.deadlineMillis(1n), 161_000);
 });
 
 /** A cluster with a leader, another member, and leases 1 to `count` of ten seconds. */

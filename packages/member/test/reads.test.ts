@@ -90,12 +90,6 @@ class Bench {
     this.queue.serve();
   }
 
-  /** Adds serializable reads in one turn. */
-  readSerializable(count: number, millis: number): void {
-    for (let index = 0; index < count; index += 1)
-      this.queue.addSerializable(this.#read(millis, true));
-  }
-
   /** Ends a turn of the event loop. */
   turn(): void {
     for (const callback of this.#immediates.splice(0)) callback();
@@ -150,35 +144,6 @@ test("ReadQueue checks the time after each long read, and every few short ones",
   bench.appliedIndex = 1;
   bench.queue.serve();
   assert.equal(bench.settled.length, 2, "over many short rounds, too");
-});
-
-test("ReadQueue serves a serializable read at once, and a burst of them in several turns", () => {
-  const bench = new Bench();
-  bench.readSerializable(1, 4);
-  assert.equal(bench.settled.length, 1);
-  bench.readSerializable(100, 4);
-  assert.equal(bench.settled.length, 3, "10 ms are over");
-  bench.confirm(100, 4, true);
-  assert.equal(bench.settled.length, 3, "confirmed ones wait beside them");
-  for (let turns = 0; bench.settled.length < 201; turns += 1) {
-    assert.ok(turns < 100, "both kinds go on");
-    const before = bench.now;
-    bench.turn();
-    assert.ok(bench.now - before <= 12, `a turn took ${bench.now - before} ms`);
-  }
-  bench.turn();
-  bench.readSerializable(1, 4);
-  assert.equal(bench.settled.length, 202, "at once again");
-});
-
-test("ReadQueue refuses serializable reads beyond its bound, and fails waiting ones when it closes", () => {
-  const bench = new Bench();
-  bench.readSerializable(5_011, 10);
-  assert.equal(bench.refused, 10, "one was served, five thousand wait");
-  assert.equal(bench.settled.length, 11);
-  bench.queue.close();
-  bench.turn();
-  assert.equal(bench.settled.length, 5_011, "each once");
 });
 
 test("ReadQueue serves nothing while the state is being replaced, and then continues", () => {

@@ -83,8 +83,8 @@ export const serviceMutants: readonly Mutant[] = [
     row: "L1",
     fault: "counts the time of leases on from nothing when it begins to lead",
     file: "packages/member/src/leases/lessor.ts",
-    find: "const extension = shortened + Math.max(this.#promotionExtensionMillis, leftMillis);",
-    replace: "const extension = shortened - 800 * ttlSeconds;",
+    find: "shortened + this.#promotionExtensionMillis",
+    replace: "shortened - 800 * ttlSeconds",
   },
   {
     name: "renewed-while-expiring",
@@ -101,7 +101,7 @@ export const serviceMutants: readonly Mutant[] = [
     row: "C45",
     fault: "renews leases without asking a quorum whether it leads",
     file: "packages/member/src/leases/lease-router.ts",
-    find: "    batch.term = term;\n    this.#dependencies.read(batch);",
+    find: "    batch.term = term;\n    this.#dependencies.readUrgent(batch);",
     replace: "    batch.term = term;\n    this.handleConfirmed(batch, undefined);",
   },
   {

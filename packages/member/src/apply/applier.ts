@@ -53,7 +53,12 @@ export interface ApplierDependencies {
 const heldBackMillis = 10;
 
 type Work =
-  | { readonly kind: "entries"; readonly entries: readonly Entry[]; next: number }
+  | {
+      readonly kind: "entries";
+      readonly entries: readonly Entry[];
+      readonly sinceMillis: number;
+      next: number;
+    }
   | { readonly kind: "snapshot"; readonly mark: SnapshotMark; readonly durable: Promise<void> };
 
 export class Applier implements MemberPart {
@@ -104,7 +109,14 @@ export class Applier implements MemberPart {
 
   /** Adds committed entries. */
   push(entries: readonly Entry[]): void {
-    this.#queue.push({ kind: "entries", entries, next: 0 });
+    const sinceMillis = this.#dependencies.clock.monotonicMillis();
+    this.#queue.push({ kind: "entries", entries, sinceMillis, next: 0 });
+  }
+
+  /** How long the oldest committed entry has waited. */
+  delayMillis(nowMillis: number): number {
+    const [work] = this.#queue;
+    return work?.kind === "entries" ? nowMillis - work.sinceMillis : 0;
   }
 
   /** Adds a snapshot, which replaces the state once `durable` has resolved. */

@@ -18,7 +18,7 @@ export interface ApplyingParts {
   readonly all: () => readonly MemberPart[];
   readonly proposals: ProposalQueue<MemberProposal, RequestOutcome>;
   readonly router: Pick<ProposalRouter, "hasWaiting">;
-  readonly reads: ReadQueue;
+  readonly reads: readonly ReadQueue[];
   readonly lessor: Lessor;
   readonly membership: Membership;
   readonly joining: Joining;
@@ -66,7 +66,7 @@ export class EntryDispatcher implements ApplierEvents {
     meter.applyBatchEntries?.observe(entries);
     raft.applied(toLogIndex(appliedIndex));
     this.#parts.joining.tick();
-    this.#parts.reads.serve();
+    for (const reads of this.#parts.reads) reads.serve();
     if (this.#hasMore()) this.#context.schedule();
     this.#parts.logCompactor.handleProgress();
   }
@@ -76,7 +76,7 @@ export class EntryDispatcher implements ApplierEvents {
     for (const part of this.#parts.all()) part.handleRestored?.(mark);
     this.#context.raft.applied(mark.index);
     this.#parts.onConfiguration();
-    this.#parts.reads.serve();
+    for (const reads of this.#parts.reads) reads.serve();
     this.#context.schedule();
   }
 
@@ -88,7 +88,10 @@ export class EntryDispatcher implements ApplierEvents {
   #hasMore(): boolean {
     const { proposals, router, reads } = this.#parts;
     return (
-      proposals.size > 0 || reads.size > 0 || router.hasWaiting || this.#context.raft.hasReady()
+      proposals.size > 0 ||
+      reads.some(({ size }) => size > 0) ||
+      router.hasWaiting ||
+      this.#context.raft.hasReady()
     );
   }
 

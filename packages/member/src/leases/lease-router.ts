@@ -13,6 +13,7 @@
  * a lease twice does no harm, so requests are repeated until their time is up.
  */
 import type { Timer } from "@quorate/platform";
+import type { MemberId } from "@quorate/raft";
 import { highOfId, idOfHalves, lowOfId } from "@quorate/state-machine";
 import { LeaderRequestKind, type LeaderRequests } from "../leader-requests.ts";
 import type { MemberContext } from "../member-context.ts";
@@ -28,7 +29,10 @@ import { type LeaseRenewal, RenewalBatch, type RenewalRouter } from "./lease-ren
 import type { Lessor } from "./lessor.ts";
 import { ListenedRead, type ReadFailure } from "../reads/read-queue.ts";
 
-type Dependencies = Pick<MemberContext, "clock" | "timers" | "timing" | "remoteLeader" | "read">;
+type Dependencies = Pick<
+  MemberContext,
+  "clock" | "timers" | "timing" | "remoteLeader" | "read" | "readUrgent"
+>;
 
 /** Pause before a request is repeated. */
 const retryMillis = 50;
@@ -109,11 +113,15 @@ export class LeaseRouter implements RenewalRouter, MemberPart {
   }
 
   /** Responds to another member's request; undefined when this member does not lead. */
-  async respond(kind: number, payload: Uint8Array): Promise<Uint8Array | undefined> {
+  async respond(
+    kind: number,
+    payload: Uint8Array,
+    from?: MemberId,
+  ): Promise<Uint8Array | undefined> {
     const ids = decodeIds(payload);
     const [first] = ids;
     if (first === undefined || ids.length > renewalsPerMessage) return undefined;
-    if (kind === LeaderRequestKind.leaseRenew) return this.#renewFor(ids);
+    if (kind === LeaderRequestKind.leaseRenew) return this.#renewFor(ids, from);
     if (kind !== LeaderRequestKind.leaseTimeToLive) return undefined;
     const seconds = await this.#lookHere(idOfHalves(first.idHigh, first.idLow));
     return seconds === undefined ? undefined : encodeSeconds([seconds]);
@@ -175,7 +183,7 @@ export class LeaseRouter implements RenewalRouter, MemberPart {
     }
     this.#confirming += count;
     batch.term = term;
-    this.#dependencies.read(batch);
+    this.#dependencies.readUrgent(batch);
   }
 
   #sendOutgoing(): void {
@@ -224,14 +232,14 @@ export class LeaseRouter implements RenewalRouter, MemberPart {
   }
 
   /** Renews for another member, which asks again about leases that are being expired. */
-  #renewFor(ids: readonly IdHalves[]): Promise<Uint8Array | undefined> {
-    return this.#whenConfirmed(() =>
-      encodeSeconds(ids.map(({ idHigh, idLow }) => this.#lessor.tryRenew(idHigh, idLow))),
+  #renewFor(ids: readonly IdHalves[], from: MemberId | undefined): Promise<Uint8Array | undefined> {
+    return this.#whenConfirmed("readUrgent", () =>
+      encodeSeconds(ids.map(({ idHigh, idLow }) => this.#lessor.tryRenew(idHigh, idLow, from))),
     );
   }
 
   #lookHere(id: bigint): Promise<number | undefined> {
-    return this.#whenConfirmed(() => this.#lessor.remainingSeconds(id));
+    return this.#whenConfirmed("read", () => this.#lessor.remainingSeconds(id));
   }
 
   async #lookThere(id: bigint, leftMillis: number): Promise<number | undefined> {
@@ -248,7 +256,10 @@ export class LeaseRouter implements RenewalRouter, MemberPart {
   }
 
   /** Runs `body` once a quorum has confirmed that this member still leads in its term. */
-  #whenConfirmed<Result>(body: () => Result): Promise<Result | undefined> {
+  #whenConfirmed<Result>(
+    queue: "read" | "readUrgent",
+    body: () => Result,
+  ): Promise<Result | undefined> {
     const { term } = this.#lessor;
     if (term === undefined) return Promise.resolve(undefined);
     return new Promise((resolve) => {
@@ -256,7 +267,7 @@ export class LeaseRouter implements RenewalRouter, MemberPart {
         const isConfirmed = failure === undefined && this.#lessor.term === term;
         resolve(isConfirmed ? body() : undefined);
       });
-      this.#dependencies.read(read);
+      this.#dependencies[queue](read);
     });
   }
 

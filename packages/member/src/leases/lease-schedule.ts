@@ -1,3 +1,4 @@
+import type { MemberId } from "@quorate/raft";
 import { highOfId, IdTable, type LeaseRecord, lowOfId } from "@quorate/state-machine";
 
 /**
@@ -5,7 +6,7 @@ import { highOfId, IdTable, type LeaseRecord, lowOfId } from "@quorate/state-mac
  * that is set back or forward must neither extend leases nor end them.
  *
  * A binary heap orders leases by the time of their next *check*, which is never later than their
- * deadline. A renewal only moves the deadline: O(1), no allocation, no heap work, however many
+ * expiry. A renewal only moves the deadline: O(1), no allocation, no heap work, however many
  * leases there are. A check that finds the deadline moved puts the lease back into the heap.
  *
  * ```
@@ -103,10 +104,12 @@ export class LeaseSchedule {
    * Renews a lease. A lease whose expiry was proposed cannot be renewed: its keys may be deleted by
    * the time the client gets the answer.
    *
+   * @param via - The member that the holder is connected to.
    * @returns The TTL in seconds; undefined for a lease that is being expired.
    */
-  renew(lease: ScheduledLease, nowMillis: number): number | undefined {
+  renew(lease: ScheduledLease, nowMillis: number, via?: MemberId): number | undefined {
     if (lease.isExpiring) return undefined;
+    lease.via = via;
     lease.deadline = nowMillis + lease.ttlMillis;
     return lease.record.ttlSeconds;
   }
@@ -118,8 +121,14 @@ export class LeaseSchedule {
    * @param limit - Most leases returned by one call, so that one turn stays short.
    * @param looks - Most leases checked by one call: a million renewed leases may all have their
    *   check at the same moment. `nextCheckAt` says whether some are left.
+   * @param waitsUntil - The time before which a lease stays although its deadline has passed.
    */
-  takeDue(nowMillis: number, limit: number, looks: number = Infinity): bigint[] {
+  takeDue(
+    nowMillis: number,
+    limit: number,
+    looks: number = Infinity,
+    waitsUntil: (lease: ScheduledLease) => number = () => -Infinity,
+  ): bigint[] {
     const due: bigint[] = [];
     for (let count = 0; due.length < limit && count < looks; count += 1) {
       const lease = this.#heap[0];
@@ -128,8 +137,9 @@ export class LeaseSchedule {
         this.remove(lease.record.id);
         continue;
       }
-      if (lease.deadline > nowMillis) {
-        lease.checkAt = lease.deadline;
+      const endMillis = lease.deadline > nowMillis ? lease.deadline : waitsUntil(lease);
+      if (endMillis > nowMillis && !lease.isExpiring) {
+        lease.checkAt = endMillis;
       } else {
         due.push(lease.record.id);
         lease.isExpiring = true;
@@ -204,6 +214,8 @@ export class ScheduledLease {
   checkAt: number;
   /** Whether the lease's expiry was proposed, so that it can no longer be renewed. */
   isExpiring = false;
+  /** The member through which it was last renewed; undefined before its first renewal under this leader. */
+  via: MemberId | undefined = undefined;
   /** Whether the log has, or may get, a checkpoint of it; see `lease-checkpoints.ts`. */
   checkpoint: "none" | "made" | "clearing";
   /** The lease's index in the heap. */

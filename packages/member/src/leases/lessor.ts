@@ -8,9 +8,12 @@
  * "renewed" while B lets the lease expire and deletes its keys. With it A gets no confirmation, and
  * the client's renewal goes on to B. For the same reason A cannot expire a lease that B keeps: its
  * proposal carries the term and is void in any other.
+ *
+ * A lease whose time is up waits while the leader, or the member that its holder uses, is saturated
+ * (`saturation.ts`): its renewal may be in their queues. A late expiry never gives a lock to two holders.
  */
 import type { Clock, Timer, Timers } from "@quorate/platform";
-import type { SoftState } from "@quorate/raft";
+import type { MemberId, SoftState } from "@quorate/raft";
 import { highOfId, idOfHalves, type LeaseRecord, lowOfId } from "@quorate/state-machine";
 import type { MemberMeter } from "../member-meter.ts";
 import type { MemberPart } from "../member-part.ts";
@@ -18,6 +21,7 @@ import type { MemberTiming } from "../member-timing.ts";
 import type { LeaseCheckpoints } from "./lease-checkpoints.ts";
 import { type LeaseRenewal, RenewalBatch } from "./lease-renewal.ts";
 import { LeaseSchedule, type ScheduledLease } from "./lease-schedule.ts";
+import type { Saturation } from "./saturation.ts";
 
 /** What the lessor works with. */
 export interface LessorDependencies {
@@ -25,6 +29,8 @@ export interface LessorDependencies {
   readonly timers: Timers;
   readonly timing: Pick<MemberTiming, "electionTicks" | "tickMillis" | "requestTimeoutMillis">;
   readonly meter: Pick<MemberMeter, "leasesExpired" | "leasesRenewed">;
+  readonly memberId: MemberId;
+  readonly saturation: Pick<Saturation, "look" | "untilMillis">;
   /** The replicated half. */
   readonly state: {
     readonly leases: {
@@ -37,8 +43,8 @@ export interface LessorDependencies {
 
 /** How often due leases are looked for. */
 const scanMillis = 100;
-/** After a standstill, the time that clients get to connect again and renew. */
-const recoveryMillis = 5_000;
+/** The longest that a lease waits for saturated members after its time is up. */
+const maxWaitMillis = 5 * 60_000;
 /** Most leases that one log entry expires, so that a mass expiry does not stall other requests. */
 const expiriesPerScan = 1_000;
 /** Pause between such entries while more leases are due: 10^5 expire in about 2 s. */
@@ -49,13 +55,6 @@ const looksPerScan = 20_000;
  * Most leases scheduled in one turn after an election: a million at once would delay heartbeats.
  */
 const promotionsPerTurn = 10_000;
-
-/**
- * When a cluster starts, as after a restore, the holders of all leases connect at once. For each lease they get this
- * much time, up to the limit, before one that was granted earlier expires.
- */
-const connectMillisPerLease = 20;
-const maxConnectMillis = 120_000;
 
 /** Proposes to expire leases, and says whether that was applied. */
 type ProposeExpiry = (
@@ -76,11 +75,6 @@ export class Lessor implements MemberPart {
   readonly #waitingForRevoke = new Map<bigint, RenewalBatch[]>();
   #term: number | undefined;
   #scanTimer: Timer | undefined;
-  #scannedMillis = 0;
-  /** No lease expires before this time. Undefined once a scan has run after it. */
-  #recoveredMillis: number | undefined;
-  /** When this member first knew a leader since its start. */
-  #servingMillis: number | undefined;
   #promotion: Iterator<LeaseRecord> | undefined;
 
   /** @param proposeExpiry - Proposes to expire leases; the proposal must be void in other terms. */
@@ -112,16 +106,13 @@ export class Lessor implements MemberPart {
   promote(term: number): void {
     this.demote();
     this.#term = term;
-    this.#scannedMillis = this.#now();
-    this.#recoveredMillis = undefined;
     this.#checkpoints?.begin(this.#now());
     this.#promotion = this.#dependencies.state.leases.records()[Symbol.iterator]();
     this.#continuePromotion();
     this.#scan();
   }
 
-  handleLeader({ role, leader }: SoftState): void {
-    if (leader !== undefined) this.#servingMillis ??= this.#now();
+  handleLeader({ role }: SoftState): void {
     if (role !== "leader") this.demote();
   }
 
@@ -157,7 +148,7 @@ export class Lessor implements MemberPart {
       if (this.#find(highOfId(id), lowOfId(id))?.isExpiring === true) continue;
       this.#waitingForRevoke.delete(id);
       // If one entry revoked the lease and granted it again, this renews the new one.
-      const ttlSeconds = this.#renew(highOfId(id), lowOfId(id), this.#now());
+      const ttlSeconds = this.#renew(highOfId(id), lowOfId(id), this.#now(), undefined);
       for (const batch of waiting) {
         if (ttlSeconds === undefined) batch.router.retry(batch);
         else for (const each of batch.renewals) each.finish(ttlSeconds);
@@ -172,9 +163,10 @@ export class Lessor implements MemberPart {
    */
   renew(batch: RenewalBatch): void {
     const now = this.#now();
+    const { memberId } = this.#dependencies;
     let renewed = 0;
     for (const renewal of batch.renewals) {
-      const ttlSeconds = this.#renew(renewal.idHigh, renewal.idLow, now);
+      const ttlSeconds = this.#renew(renewal.idHigh, renewal.idLow, now, memberId);
       if (ttlSeconds === undefined) {
         this.#putOff(renewal, batch);
         continue;
@@ -188,11 +180,12 @@ export class Lessor implements MemberPart {
   /**
    * Renews a lease by the halves of its id, after a quorum has confirmed that this member leads.
    *
+   * @param via - The member that has passed the renewal on.
    * @returns TTL in seconds, or 0 if there is no such lease; undefined for one that is being
    *   expired or has a checkpoint, as its renewal has no answer until an entry is applied.
    */
-  tryRenew(idHigh: number, idLow: number): number | undefined {
-    const ttlSeconds = this.#renew(idHigh, idLow, this.#now());
+  tryRenew(idHigh: number, idLow: number, via?: MemberId): number | undefined {
+    const ttlSeconds = this.#renew(idHigh, idLow, this.#now(), via);
     if (ttlSeconds !== undefined && ttlSeconds !== 0) this.#dependencies.meter.leasesRenewed.add();
     return ttlSeconds;
   }
@@ -210,10 +203,15 @@ export class Lessor implements MemberPart {
   }
 
   // Hot: test/bench, row leases-100000.
-  #renew(idHigh: number, idLow: number, nowMillis: number): number | undefined {
+  #renew(
+    idHigh: number,
+    idLow: number,
+    nowMillis: number,
+    via: MemberId | undefined,
+  ): number | undefined {
     const lease = this.#find(idHigh, idLow);
     if (lease === undefined) return 0;
-    const ttlSeconds = this.#schedule.renew(lease, nowMillis);
+    const ttlSeconds = this.#schedule.renew(lease, nowMillis, via);
     if (lease.checkpoint === "none" || ttlSeconds === undefined) return ttlSeconds;
     this.#checkpoints?.clear(lease);
     return undefined;
@@ -251,11 +249,7 @@ export class Lessor implements MemberPart {
     const { ttlSeconds, remainingTtlSeconds } = record;
     const remaining = remainingTtlSeconds > 0 ? remainingTtlSeconds : ttlSeconds;
     const shortened = (remaining - ttlSeconds) * 1000;
-    const { size } = this.#dependencies.state.leases;
-    const connectMillis = Math.min(size * connectMillisPerLease, maxConnectMillis);
-    const leftMillis = (this.#servingMillis ?? -Infinity) + connectMillis - this.#now();
-    const extension = shortened + Math.max(this.#promotionExtensionMillis, leftMillis);
-    this.#schedule.add(record, this.#now(), extension);
+    this.#schedule.add(record, this.#now(), shortened + this.#promotionExtensionMillis);
   }
 
   #continuePromotion(): void {
@@ -278,12 +272,12 @@ export class Lessor implements MemberPart {
     const term = this.#term;
     if (term === undefined) return;
     const now = this.#now();
-    if (this.#isRecovering(now)) {
-      this.#scanTimer = this.#dependencies.timers.setTimer(scanMillis, () => this.#scan());
-      return;
-    }
+    const { saturation } = this.#dependencies;
+    saturation.look(now);
     this.#schedule.sweep(looksPerScan);
-    const due = this.#schedule.takeDue(now, expiriesPerScan, looksPerScan);
+    const due = this.#schedule.takeDue(now, expiriesPerScan, looksPerScan, ({ via, deadline }) =>
+      Math.min(saturation.untilMillis(via), deadline + maxWaitMillis),
+    );
     if (due.length > 0) {
       this.#proposeExpiry(due, term, (isApplied) => {
         if (isApplied) this.#dependencies.meter.leasesExpired.add(due.length);
@@ -298,21 +292,6 @@ export class Lessor implements MemberPart {
     if (!hasMore) this.#scanTimer = timers.setTimer(scanMillis, again);
     else if (due.length < expiriesPerScan) this.#scanTimer = timers.setImmediate(again);
     else this.#scanTimer = timers.setTimer(massExpiryMillis, again);
-  }
-
-  /**
-   * A leader that stood still, as a suspended machine does, has read no renewals. In a larger cluster
-   * it is replaced, and the leases begin anew; a single member must wait for the renewals itself.
-   */
-  #isRecovering(now: number): boolean {
-    const gapMillis = now - this.#scannedMillis;
-    this.#scannedMillis = now;
-    // Not while it is recovering: repeated standstills must not keep leases alive for ever.
-    if (gapMillis > 2 * this.#promotionExtensionMillis)
-      this.#recoveredMillis ??= now + Math.min(gapMillis, recoveryMillis);
-    if (now < (this.#recoveredMillis ?? 0)) return true;
-    this.#recoveredMillis = undefined;
-    return false;
   }
 
   #now(): number {

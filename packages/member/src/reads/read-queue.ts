@@ -17,14 +17,13 @@
  * asked for, and the first stays open. A response confirms the reads of its own round and of earlier
  * ones, which had all arrived when it was asked for, and never those of a later round.
  *
- * **Serializable reads** wait for nobody: they see whatever this member has applied.
+ * **Renewals** have a queue of their own, so that they never wait behind the reads of clients.
  *
  * **Time.** Serving is bounded to a slice of each turn of the event loop, as heartbeats must go
  * out. Many events make reads ready: a confirmed round, applied entries, a restored snapshot. If
  * each served a slice and scheduled another, such chains would pile up in one turn and never end
  * while reads arrive. So while a backlog is left only one scheduled continuation serves reads, and
- * it serves whatever is ready by then. A long serializable read is served at once, until such reads
- * have used a slice's time together; after that they wait for the continuation, too.
+ * it serves whatever is ready by then.
  */
 import type { Clock, Timers } from "@quorate/platform";
 import type { MemberMeter } from "../member-meter.ts";
@@ -68,7 +67,6 @@ export interface ReadQueueDependencies {
   readonly clock: Clock;
   readonly timers: Pick<Timers, "setImmediate">;
   readonly timing: Pick<MemberTiming, "requestTimeoutMillis">;
-  /** `readsMax` bounds each of the two kinds. */
   readonly limits: Pick<MemberLimits, "readsMax">;
   readonly meter: Pick<
     MemberMeter,
@@ -87,6 +85,7 @@ interface Round {
 
 interface ConfirmedRound {
   readonly index: number;
+  readonly confirmedMillis: number;
   readonly reads: QueuedRead[];
 }
 
@@ -94,8 +93,6 @@ interface ConfirmedRound {
 const retryMillis = 500;
 /** Longest time spent on reads in one turn. */
 const sliceMillis = 10;
-/** The share of waiting serializable reads, so that neither kind starves the other. */
-const serializableSliceMillis = 5;
 /** Short reads that are served between two looks at the clock. */
 const readsPerLook = 16;
 
@@ -103,27 +100,31 @@ const readsPerLook = 16;
 export class ReadQueue implements MemberPart {
   readonly #dependencies: ReadQueueDependencies;
   readonly #appliedIndex: () => number | undefined;
+  readonly #ids: { next: number };
   /** Linearizable reads that no round has been asked for yet. */
   #waiting: QueuedRead[] = [];
   /** Rounds without a response, oldest first. The oldest has reads; all but the last are slow. */
   readonly #rounds: Round[] = [];
   /** Confirmed rounds with unserved reads, ascending by index. */
   #confirmed: ConfirmedRound[] = [];
-  #nextRequestId = 1;
   #size = 0;
-  /** Long serializable reads that found no time. */
-  readonly #serializable: QueuedRead[] = [];
-  /** Time that serializable reads have taken since the last continuation. */
-  #serializableMillis = 0;
   /** A backlog is left, and its continuation scheduled. */
   #isContinuing = false;
   /** When the current slice ends. */
   #endMillis = 0;
 
-  /** @param appliedIndex - How much is applied; undefined while the state cannot be read. */
-  constructor(dependencies: ReadQueueDependencies, appliedIndex: () => number | undefined) {
+  /**
+   * @param appliedIndex - How much is applied; undefined while the state cannot be read.
+   * @param ids - The ids of rounds, which the queues of a member share.
+   */
+  constructor(
+    dependencies: ReadQueueDependencies,
+    appliedIndex: () => number | undefined,
+    ids: { next: number } = { next: 1 },
+  ) {
     this.#dependencies = dependencies;
     this.#appliedIndex = appliedIndex;
+    this.#ids = ids;
   }
 
   /** Linearizable reads that wait, whether for a round or for an index. */
@@ -143,21 +144,9 @@ export class ReadQueue implements MemberPart {
     this.#waiting.push(read);
   }
 
-  /** Serves a long serializable read: now, or later if earlier ones have used up the time. */
-  addSerializable(read: QueuedRead): void {
-    const { clock, limits } = this.#dependencies;
-    if (this.#serializable.length >= limits.readsMax) {
-      this.#refuse(read);
-      return;
-    }
-    if (this.#isContinuing || this.#serializable.length > 0) {
-      this.#serializable.push(read);
-      return;
-    }
-    const beginMillis = clock.monotonicMillis();
-    read.settle(undefined);
-    this.#serializableMillis += clock.monotonicMillis() - beginMillis;
-    if (this.#serializableMillis >= sliceMillis) this.#continueLater();
+  /** How long the oldest read has waited since a quorum confirmed it. */
+  delayMillis(nowMillis: number): number {
+    return nowMillis - (this.#confirmed[0]?.confirmedMillis ?? nowMillis);
   }
 
   /**
@@ -168,7 +157,7 @@ export class ReadQueue implements MemberPart {
   startRound(): number | undefined {
     if (!(this.#rounds.at(-1)?.isSlow ?? this.#waiting.length > 0)) return undefined;
     const { clock, meter } = this.#dependencies;
-    const requestId = this.#nextRequestId++;
+    const requestId = this.#ids.next++;
     const reads = this.#waiting;
     this.#waiting = [];
     meter.readRounds.add();
@@ -197,24 +186,20 @@ export class ReadQueue implements MemberPart {
     const round = this.#rounds[at];
     if (round === undefined) return;
     const { clock, meter } = this.#dependencies;
-    meter.readRoundSeconds?.observe((clock.monotonicMillis() - round.beganMillis) / 1000);
+    const confirmedMillis = clock.monotonicMillis();
+    meter.readRoundSeconds?.observe((confirmedMillis - round.beganMillis) / 1000);
     for (const { reads } of this.#rounds.splice(0, at + 1))
-      if (reads.length > 0) this.#confirmed.push({ index, reads });
+      if (reads.length > 0) this.#confirmed.push({ index, confirmedMillis, reads });
     this.#dropNeedlessRounds();
   }
 
   /** Serves reads that are ready, for one slice; does nothing while a continuation is scheduled. */
   serve(): void {
-    if (this.#isContinuing) return;
+    if (this.#isContinuing || this.#confirmed.length === 0) return;
     const index = this.#appliedIndex();
     if (index === undefined) return;
-    const beginMillis = this.#dependencies.clock.monotonicMillis();
-    if (this.#serializable.length > 0) {
-      this.#endMillis = beginMillis + serializableSliceMillis;
-      this.#serveSerializable();
-    }
-    this.#endMillis = beginMillis + sliceMillis;
-    if (this.#serveConfirmed(index) || this.#serializable.length > 0) this.#continueLater();
+    this.#endMillis = this.#dependencies.clock.monotonicMillis() + sliceMillis;
+    if (this.#serveConfirmed(index)) this.#continueLater();
   }
 
   /** Notes that a round is slow, and fails reads whose time is up. */
@@ -230,9 +215,9 @@ export class ReadQueue implements MemberPart {
     this.#waiting = takeLate(this.#waiting, nowMillis, late);
     if (this.#confirmed.length > 0) {
       // Applying may be stuck because of a disk or a snapshot.
-      this.#confirmed = this.#confirmed.flatMap(({ index, reads }) => {
+      this.#confirmed = this.#confirmed.flatMap(({ index, confirmedMillis, reads }) => {
         const rest = takeLate(reads, nowMillis, late);
-        return rest.length === 0 ? [] : [{ index, reads: rest }];
+        return rest.length === 0 ? [] : [{ index, confirmedMillis, reads: rest }];
       });
     }
     this.#fail(late, hasLeader ? "timeout" : "no-leader");
@@ -244,7 +229,6 @@ export class ReadQueue implements MemberPart {
     this.#waiting = [];
     this.#confirmed = [];
     this.#fail(reads, "stopped");
-    for (const read of this.#serializable.splice(0)) read.settle("stopped");
   }
 
   /** Forgets the rounds whose response would confirm no read. */
@@ -263,7 +247,7 @@ export class ReadQueue implements MemberPart {
       // Checked between rounds, too: many rounds of a single read share the time.
       if (isEnough) return true;
       this.#confirmed.shift();
-      const { reads } = first;
+      const { index, confirmedMillis, reads } = first;
       let served = 0;
       for (const read of reads) {
         served += 1;
@@ -276,26 +260,15 @@ export class ReadQueue implements MemberPart {
         if (isEnough) break;
       }
       if (served === reads.length) continue;
-      this.#confirmed.unshift({ index: first.index, reads: reads.slice(served) });
+      this.#confirmed.unshift({ index, confirmedMillis, reads: reads.slice(served) });
       return true;
     }
-  }
-
-  #serveSerializable(): void {
-    let served = 0;
-    for (const read of this.#serializable) {
-      read.settle(undefined);
-      served += 1;
-      if (this.#isSliceOver()) break;
-    }
-    this.#serializable.splice(0, served);
   }
 
   #continueLater(): void {
     this.#isContinuing = true;
     this.#dependencies.timers.setImmediate(() => {
       this.#isContinuing = false;
-      this.#serializableMillis = 0;
       this.serve();
     });
   }
