@@ -45,6 +45,8 @@ class LeaseJudge {
   readonly #bounds: LeaseBounds;
   /** Whether a wall clock has jumped in this run. */
   readonly #hasJumped: boolean;
+  /** Whether a member was slowed or paused in this run. */
+  readonly #wasSlow: boolean;
 
   constructor(
     lives: LeaseLives,
@@ -58,6 +60,7 @@ class LeaseJudge {
     this.#bounds = bounds;
     const faults = coverage.counts("faults");
     this.#hasJumped = faults.some(([kind, count]) => kind === "clock-jump" && count > 0);
+    this.#wasSlow = faults.some(([kind, count]) => /^(pause|slow)(-all)?$/.test(kind) && count > 0);
   }
 
   call(call: LeaseCall): void {
@@ -106,6 +109,9 @@ class LeaseJudge {
         for (const atMillis of leadershipsMillis) {
           if (atMillis > quietMillis && atMillis <= dueMillis) dueMillis = atMillis + lateMillis;
         }
+        // L8: the time that the members stay saturated takes the place of the TTL.
+        const caughtUpMillis = healedMillis + lateMillis - ttlMillis + 10_000 * (1 + driftMax);
+        if (this.#wasSlow) dueMillis = Math.max(dueMillis, caughtUpMillis);
         if (dueMillis > endMillis) continue;
         check(endedMillis <= dueMillis, "L2", () => {
           const end = endedMillis === Infinity ? "not yet" : `at ${endedMillis}`;
