@@ -23,6 +23,9 @@ export const catalogParts = {
 /** How many agents hold the whole catalog in any case. */
 export const deputyCount = 2;
 
+/** The most leases that one probe renews. */
+export const maxProbeLeases = 256;
+
 /** An IPv6 address can be written in many ways, and may stand for one of IPv4. Its last 32 bits are the same in all. */
 function lastBitsOf(address: string): string {
   if (!address.includes(":")) return address;

@@ -1,5 +1,5 @@
 // For other packages and for tests. These names may change or go in any release.
-export { catalogParts, deputyCount } from "./catalog-parts.ts";
+export { catalogParts, deputyCount, maxProbeLeases } from "./catalog-parts.ts";
 export { isHistoryGrowing, type HistoryFacts } from "./history-growth.ts";
 export {
   formatRefusedProgram,

@@ -17,6 +17,7 @@ import { HeldConnections } from "./held-connections.ts";
 import { createHttpServer } from "./http.ts";
 import { openPorts } from "./listen-address.ts";
 import { LastHour, readingOf } from "./node/last-hour.ts";
+import { reportOverload } from "./node/overload-metrics.ts";
 import { logSlowCalls } from "./node/slow-calls.ts";
 import type { NodeRuntime } from "./node/node-runtime.ts";
 import { EmbeddedClient } from "./services/embedded/embedded-client.ts";
@@ -52,12 +53,13 @@ export async function openClientListeners(
   const methods = createMethods(context, streams).map((method) =>
     tracing === undefined ? method : traceMethod(tracing, method),
   );
-  const rpc = await createRpcServer(methods, options, runtime);
+  const { member } = context;
+  const onDelay = (millis: number): void => member.saturation.note(millis);
+  const rpc = await createRpcServer(methods, options, { ...runtime, onDelay });
   const held = new HeldConnections(rpc, runtime.timers);
   const { hasConsole, clientTls: tls, dataDirectory } = options.member;
   const guard = consoleGuardOf(options);
   const pages = new ConsoleProcess({ ...runtime, rpc: held, guard, tls, dataDirectory });
-  const { member } = context;
   const { instruments, registry } = runtime.metrics;
   const lastHour = new LastHour(
     () =>
@@ -77,6 +79,7 @@ export async function openClientListeners(
     instruments.quorate_grpc_connections.set(rpc.connectionCount);
     instruments.quorate_watch_buffered_bytes.set(streams.watchBufferedBytes);
   });
+  reportOverload(runtime.metrics, context);
   const onRefused = createRefusalListener(runtime);
   const { certificates, maxConnections } = runtime;
   if (member.hasJoined) held.open();
@@ -86,7 +89,7 @@ export async function openClientListeners(
     urls: readonly string[],
     handlers: PortServerDependencies,
   ): Promise<readonly string[]> =>
-    openPorts(urls, { certificates, maxConnections }, { ...handlers, onRefused }, ports);
+    openPorts(urls, { certificates, maxConnections }, { ...handlers, onRefused, onDelay }, ports);
   let clientUrls: readonly string[];
   try {
     const { listenClientUrls, listenClientHttpUrls = [], listenMetricsUrls } = options.member;
@@ -155,7 +158,7 @@ function createRefusalListener({
 async function createRpcServer(
   methods: readonly RpcMethod[],
   options: ServerOptions,
-  { metrics, clock, logger }: NodeRuntime,
+  { metrics, clock, logger, onDelay }: NodeRuntime & { readonly onDelay: (millis: number) => void },
 ): Promise<ClientServer> {
   const { member } = options;
   // Load grpc-js only if it is selected.
@@ -173,6 +176,7 @@ async function createRpcServer(
     },
     {
       observer: logSlowCalls(metrics.rpcObserver, member.warningRequestMillis, { clock, logger }),
+      onDelay,
       onHandlerError: (path, error) => {
         metrics.instruments.quorate_handler_errors_total.add();
         logger.error("request handler failed", { method: path, error: String(error) });

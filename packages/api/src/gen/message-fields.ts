@@ -455,6 +455,8 @@ export const messageFields: Readonly<Record<string, readonly MessageField[]>> = 
     { number: 4, name: "probe", type: "int64" },
     { number: 5, name: "is_routine", type: "bool" },
     { number: 6, name: "lease", type: "int64", cardinality: "repeated" },
+    { number: 7, name: "accepts_stale", type: "bool" },
+    { number: 8, name: "known_revision", type: "int64" },
   ],
   WantedPart: [
     { number: 1, name: "name", type: "string" },
@@ -466,6 +468,7 @@ export const messageFields: Readonly<Record<string, readonly MessageField[]>> = 
     { number: 3, name: "probe", type: "int64" },
     { number: 4, name: "ttls", type: "int64", cardinality: "repeated" },
     { number: 5, name: "has_users", type: "bool" },
+    { number: 6, name: "failed_probe", type: "int64" },
   ],
   PartChange: [
     { number: 1, name: "name", type: "string" },

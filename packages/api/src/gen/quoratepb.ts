@@ -24,6 +24,8 @@ export interface FollowRequest {
   probe: number;
   isRoutine: boolean;
   lease: bigint[];
+  acceptsStale: boolean;
+  knownRevision: number;
 }
 
 /** {@link FollowRequest} to encode: what is absent has its default. */
@@ -34,6 +36,8 @@ export interface FollowRequestInit {
   readonly probe?: number | undefined;
   readonly isRoutine?: boolean | undefined;
   readonly lease?: readonly bigint[] | undefined;
+  readonly acceptsStale?: boolean | undefined;
+  readonly knownRevision?: number | undefined;
 }
 
 function mergeFollowRequest(reader: Reader, message: FollowRequest): void {
@@ -69,8 +73,14 @@ function mergeFollowRequest(reader: Reader, message: FollowRequest): void {
         reader.leave(outerEnd);
         break;
       }
+      case 56:
+        message.acceptsStale = reader.bool();
+        break;
+      case 64:
+        message.knownRevision = reader.int64();
+        break;
       default:
-        reader.skipUnknown(tag, tag >>> 3 <= 6);
+        reader.skipUnknown(tag, tag >>> 3 <= 8);
     }
   }
 }
@@ -116,6 +126,10 @@ function sizeFollowRequest(message: FollowRequestInit, lengths: number[]): numbe
     lengths.push(length);
     size += 1 + bytesSize(length);
   }
+  const acceptsStale = message.acceptsStale;
+  if (acceptsStale === true) size += 1 + 1;
+  const knownRevision = message.knownRevision;
+  if (knownRevision !== undefined && knownRevision !== 0) size += 1 + int64Size(knownRevision);
   return size;
 }
 
@@ -158,6 +172,16 @@ function writeFollowRequest(writer: Writer, message: FollowRequestInit): void {
       writer.varintExact(item);
     }
   }
+  const acceptsStale = message.acceptsStale;
+  if (acceptsStale === true) {
+    writer.byte(56);
+    writer.byte(acceptsStale ? 1 : 0);
+  }
+  const knownRevision = message.knownRevision;
+  if (knownRevision !== undefined && knownRevision !== 0) {
+    writer.byte(64);
+    writer.varint(knownRevision);
+  }
 }
 
 /** Encodes `quoratepb.FollowRequest`. */
@@ -176,6 +200,8 @@ function createFollowRequest(): FollowRequest {
     probe: 0,
     isRoutine: false,
     lease: [],
+    acceptsStale: false,
+    knownRevision: 0,
   };
 }
 
@@ -269,6 +295,7 @@ export interface FollowResponse {
   probe: number;
   ttls: number[];
   hasUsers: boolean;
+  failedProbe: number;
 }
 
 /** {@link FollowResponse} to encode: what is absent has its default. */
@@ -278,6 +305,7 @@ export interface FollowResponseInit {
   readonly probe?: number | undefined;
   readonly ttls?: readonly number[] | undefined;
   readonly hasUsers?: boolean | undefined;
+  readonly failedProbe?: number | undefined;
 }
 
 function mergeFollowResponse(reader: Reader, message: FollowResponse): void {
@@ -314,8 +342,11 @@ function mergeFollowResponse(reader: Reader, message: FollowResponse): void {
       case 40:
         message.hasUsers = reader.bool();
         break;
+      case 48:
+        message.failedProbe = reader.int64();
+        break;
       default:
-        reader.skipUnknown(tag, tag >>> 3 <= 5);
+        reader.skipUnknown(tag, tag >>> 3 <= 6);
     }
   }
 }
@@ -360,6 +391,8 @@ function sizeFollowResponse(message: FollowResponseInit, lengths: number[]): num
   }
   const hasUsers = message.hasUsers;
   if (hasUsers === true) size += 1 + 1;
+  const failedProbe = message.failedProbe;
+  if (failedProbe !== undefined && failedProbe !== 0) size += 1 + int64Size(failedProbe);
   return size;
 }
 
@@ -396,6 +429,11 @@ function writeFollowResponse(writer: Writer, message: FollowResponseInit): void 
     writer.byte(40);
     writer.byte(hasUsers ? 1 : 0);
   }
+  const failedProbe = message.failedProbe;
+  if (failedProbe !== undefined && failedProbe !== 0) {
+    writer.byte(48);
+    writer.varint(failedProbe);
+  }
 }
 
 /** Encodes `quoratepb.FollowResponse`. */
@@ -413,6 +451,7 @@ function createFollowResponse(): FollowResponse {
     probe: 0,
     ttls: [],
     hasUsers: false,
+    failedProbe: 0,
   };
 }
 

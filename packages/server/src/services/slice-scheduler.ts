@@ -11,6 +11,7 @@
  */
 import type { RpcCall } from "@quorate/grpc";
 import type { Clock, Timers } from "@quorate/platform";
+import { ClientQueues } from "./client-queues.ts";
 import { UnsentResponses } from "./kv/unsent-responses.ts";
 
 /** Work that is done in slices of a few milliseconds. */
@@ -19,6 +20,8 @@ export interface SlicedTask {
   readonly heldBytes: number | undefined;
   /** Whether the call has gone away, so that the task can be dropped. */
   readonly isCancelled: boolean;
+  /** The connection that it works for. Its further requests wait while it has several such tasks. */
+  readonly peer?: string;
   /** Works like `UnaryCall.waitForTurn`. The task leaves the rotation meanwhile. @default it never waits */
   waitForTurn?(resume: () => void): boolean;
   /** Runs the next slice. Must not throw. Returns whether there is more to do. */
@@ -33,6 +36,8 @@ const defaultMaxHeldBytes = 256 * 1024 * 1024;
 const pauseMillis = 50;
 
 export class SliceScheduler {
+  /** Decides when the requests of each connection begin. */
+  readonly clients: ClientQueues;
   readonly #clock: Clock;
   readonly #timers: Timers;
   readonly #maxHeldBytes: number;
@@ -53,6 +58,7 @@ export class SliceScheduler {
     this.#clock = clock;
     this.#timers = timers;
     this.#maxHeldBytes = maxHeldBytes;
+    this.clients = new ClientQueues(clock, timers, (task) => this.add(task));
   }
 
   /** Whether responses hold so much memory that a new one should begin with a small slice. */
@@ -79,6 +85,7 @@ export class SliceScheduler {
 
   /** Runs all slices in later turns. Has no effect for a task that is already waiting. */
   add(task: SlicedTask): void {
+    if (task.peer !== undefined && !this.#tasks.has(task)) this.clients.countTask(task.peer, 1);
     this.#tasks.add(task);
     this.#schedule();
   }
@@ -161,6 +168,7 @@ export class SliceScheduler {
 
   #remove(task: SlicedTask): void {
     this.#tasks.delete(task);
+    if (task.peer !== undefined) this.clients.countTask(task.peer, -1);
     if (task === this.#favoured) this.#favoured = undefined;
   }
 }

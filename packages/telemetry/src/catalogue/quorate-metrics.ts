@@ -27,7 +27,16 @@ export const quorateMetrics = {
   quorate_requests_shed_total: {
     type: "counter",
     help: "Requests refused because a limit was reached.",
-    labels: { bound: ["proposal-queue", "apply-gap", "read-queue", "watch-buffer", "connections"] },
+    labels: {
+      bound: [
+        "proposal-queue",
+        "apply-gap",
+        "read-queue",
+        "watch-buffer",
+        "connections",
+        "client-queue",
+      ],
+    },
   },
   quorate_read_rounds_total: {
     type: "counter",
@@ -170,6 +179,15 @@ export const quorateMetrics = {
     type: "gauge",
     help: "1 for each program that says that the store refuses it, and each host whose TLS handshakes keep failing.",
     labels: { program: "text", name: "text", address: "text", reason: "text" },
+  },
+  quorate_saturated_seconds: {
+    type: "gauge",
+    help: "How long the member has been so slow that leases wait for it; 0 if it is not.",
+  },
+  quorate_greedy_client_requests: {
+    type: "gauge",
+    help: "The most waiting requests of each client that has lately asked more than the member could do.",
+    labels: { address: "text", user: "text" },
   },
   quorate_election_timeout_seconds: {
     type: "gauge",

@@ -1,8 +1,8 @@
 /** Keeps a {@link PartIndex} at the store's revision, and passes the changes of parts on to their followers. */
 import { decodeEvent, encodeFollowResponse, encodeKeyValue, EventEventType } from "@quorate/api";
+import { ListenedRead } from "@quorate/member";
 import { type Key, keyFromBytes, keyToBytes, prefixRangeEnd } from "@quorate/mvcc";
 import type { RangeCursor, WatchStream } from "@quorate/mvcc";
-import { whenLinearizable } from "../calls.ts";
 import type { ServiceContext } from "../service-context.ts";
 import { ServiceError } from "../status.ts";
 import { indexRow, type Roots } from "./indexed-row.ts";
@@ -94,14 +94,20 @@ export class CatalogFeed {
     });
   }
 
-  /** Calls back once the index has all that was committed before this call; never, if no quorum says so. */
-  whenCurrent(callback: () => void): void {
-    const context = this.#context;
-    const wait = (): void => {
-      this.#waiters.push({ revision: context.member.state.store.currentRevision, callback });
-      this.#schedule(0);
-    };
-    whenLinearizable(context, () => undefined, wait);
+  /** Calls back once the index has all that was committed before this call, or with false if no quorum says so. */
+  whenCurrent(callback: (isCurrent: boolean) => void): void {
+    const { member } = this.#context;
+    const read = new ListenedRead((failure) => {
+      if (failure !== undefined) callback(false);
+      else this.whenAt(member.state.store.currentRevision, () => callback(true));
+    });
+    member.readUrgent(read);
+  }
+
+  /** Calls back once the index has all changes up to a revision. */
+  whenAt(revision: number, callback: () => void): void {
+    this.#waiters.push({ revision, callback });
+    this.#schedule(0);
   }
 
   /** Ends all followers. Idempotent. */
@@ -115,6 +121,10 @@ export class CatalogFeed {
 
   /** @returns Whether there is more to read. */
   #read(cursors: readonly RangeCursor[], revision: number): boolean {
+    // Agents wait for this, and renew no further lease meanwhile.
+    const { member, clock } = this.#context;
+    if (this.followers.size > 0)
+      member.saturation.note(clock.monotonicMillis() - this.#followedMillis);
     const cursor = cursors.find(({ isDone }) => !isDone);
     if (cursor === undefined) {
       this.revision = revision;

@@ -5,7 +5,7 @@
 import { type FollowRequest, services, unknownMethod } from "@quorate/api";
 import type { BidiStream, RpcMethod } from "@quorate/grpc";
 import { type Key, keyFromBytes, prefixRangeEnd } from "@quorate/mvcc";
-import { checkRangeAccess, type KeyAccess } from "@quorate/state-machine";
+import { checkKeysAccess, checkRangeAccess, type KeyAccess } from "@quorate/state-machine";
 import { failCall } from "../calls.ts";
 import type { OpenStreams } from "../open-streams.ts";
 import type { ServiceContext } from "../service-context.ts";
@@ -42,6 +42,7 @@ class CatalogService {
   open(stream: BidiStream): void {
     if (!this.#streams.admitOrFail(stream)) return;
     const context = this.#context;
+    const { state } = context.member;
     let release = (): void => undefined;
     let follower: FollowStream | undefined;
     const fail = (error: unknown): void => {
@@ -70,8 +71,13 @@ class CatalogService {
       const isOfCatalog = (key: Key): boolean =>
         key.startsWith(roots.catalog) || key.startsWith(roots.registry);
       const mayRenew = (lease: bigint): boolean =>
-        mayWrite && context.member.state.leases.everyKey(lease, isOfCatalog);
-      const own = (follower = new FollowStream(context, stream, feed, { mayRenew, fail }));
+        (mayWrite && state.leases.everyKey(lease, isOfCatalog)) || this.#mayRenew(user, lease);
+      const { acceptsStale, knownRevision } = request;
+      const own = (follower = new FollowStream(context, stream, feed, {
+        acceptsStale,
+        mayRenew,
+        fail,
+      }));
       const check = (): void => {
         mayWrite = this.#mayWrite(user, roots);
         attempt(() => this.#checkPermission(user, "read", roots));
@@ -81,19 +87,27 @@ class CatalogService {
         this.#checks.delete(check);
         own.close();
       };
-      // This member may be behind the one that the client has come from.
       stream.pause();
-      feed.whenCurrent(() => {
-        attempt(() => own.handle(request));
+      const serve = (): void => {
+        attempt(() => own.follow(request));
         if (!own.isCancelled) stream.resume();
-      });
+      };
+      // This member may be behind the one that the client has come from. Or the store was restored.
+      if (acceptsStale && state.store.currentRevision >= knownRevision)
+        feed.whenAt(knownRevision, serve);
+      else
+        feed.whenCurrent((isCurrent) =>
+          isCurrent ? serve() : fail(new ServiceError("no-leader")),
+        );
+      own.probe(request);
     };
     this.#streams.add(stream, () => release());
     stream.onMessage((bytes) =>
       attempt(() => {
         const request = services.catalog.follow.decodeRequest(bytes);
-        if (follower === undefined) begin(request);
-        else follower.handle(request);
+        if (follower === undefined) return begin(request);
+        follower.follow(request);
+        follower.probe(request);
       }),
     );
     stream.onHalfClose(() => undefined);
@@ -108,6 +122,18 @@ class CatalogService {
       this.#feeds.set(prefix, new CatalogFeed(this.#context, roots, onClose));
     }
     return this.#feeds.get(prefix);
+  }
+
+  /** The rule of `LeaseKeepAlive`. */
+  #mayRenew(user: string | undefined, lease: bigint): boolean {
+    const { access, member } = this.#context;
+    try {
+      if (access.isEnabled)
+        checkKeysAccess(member.state, user ?? "", "write", member.state.leases.keysOf(lease));
+      return true;
+    } catch {
+      return false;
+    }
   }
 
   #mayWrite(user: string | undefined, roots: Roots): boolean {

@@ -1,4 +1,5 @@
 import { encodeFollowResponse, type FollowRequest, type PartChangeInit } from "@quorate/api";
+import { maxProbeLeases } from "@quorate/api/internal";
 import type { BidiStream } from "@quorate/grpc";
 import { LeaseRenewal } from "@quorate/member";
 import { highOfId, lowOfId } from "@quorate/state-machine";
@@ -9,14 +10,14 @@ import type { CatalogFeed, Follower } from "./catalog-feed.ts";
 import { isNodePart } from "./part-index.ts";
 
 const maxParts = 50_000;
-/** The leases that one probe renews. A client renews further ones by `LeaseKeepAlive`. */
-const maxLeases = 256;
 const bytesPerSlice = 128 * 1024;
 /** A client that leaves more changes than this unread is disconnected, and reads its parts again. */
 const maxUnreadBytes = 16 * 1024 * 1024;
 
 /** What a {@link FollowStream} asks of its service. */
 export interface FollowOwner {
+  /** Whether the client is told of probes that fail. One of an earlier release leaves a silent stream by itself. */
+  readonly acceptsStale: boolean;
   mayRenew(lease: bigint): boolean;
   fail(error: unknown): void;
 }
@@ -48,8 +49,8 @@ export class FollowStream implements Follower, SlicedTask {
     });
   }
 
-  /** The feed must be current. @throws ServiceError */
-  handle({ add, remove, probe, isRoutine, lease }: FollowRequest): void {
+  /** Changes the parts. The feed must have the client's revision. @throws ServiceError */
+  follow({ add, remove }: FollowRequest): void {
     for (const part of remove) this.#remove(part);
     if (this.#parts.size + add.length > maxParts) throw new ServiceError("too-many-requests");
     const changes = add.map(({ name, digest: known }): PartChangeInit => {
@@ -62,8 +63,12 @@ export class FollowStream implements Follower, SlicedTask {
     });
     if (changes.length > 0) this.#send([encodeFollowResponse({ changes })]);
     if (this.#unsent.size > 0) this.#context.slices.add(this);
+  }
+
+  /** Renews the leases of a request's probe, if it has one, and responds when the feed is current. */
+  probe({ probe, isRoutine, lease }: FollowRequest): void {
     if (probe === 0) return;
-    const confirm = (): void => this.#confirm(probe, lease.slice(0, maxLeases));
+    const confirm = (): void => this.#confirm(probe, lease.slice(0, maxProbeLeases));
     if (isRoutine) this.#feed.gather(confirm);
     else confirm();
   }
@@ -111,16 +116,17 @@ export class FollowStream implements Follower, SlicedTask {
     this.#feed.followers.delete(this);
   }
 
-  /** Responds to a probe when the feed is current and the leases are renewed. */
   // Hot: all that an idle host costs; test/bench/fleet.
   #confirm(probe: number, leases: readonly bigint[]): void {
     if (this.isCancelled) return;
     const { member, access } = this.#context;
-    let pending = leases.length + 1;
+    let [pending, isCurrent] = [leases.length + 1, false];
     const handleRenewed = (): void => {
       if (--pending > 0) return;
-      const ttls = renewals.map(({ ttlSeconds = 0 }) => ttlSeconds);
-      this.#send([encodeFollowResponse({ probe, ttls, hasUsers: access.isEnabled })]);
+      const ttls = renewals.map(({ ttlSeconds = -1 }) => ttlSeconds);
+      if (isCurrent && !ttls.includes(-1))
+        this.#send([encodeFollowResponse({ probe, ttls, hasUsers: access.isEnabled })]);
+      else if (this.#owner.acceptsStale) this.#send([encodeFollowResponse({ failedProbe: probe })]);
     };
     const renewals = leases.map(
       (id) => new LeaseRenewal(highOfId(id), lowOfId(id), 0, { handleRenewed }),
@@ -128,7 +134,10 @@ export class FollowStream implements Follower, SlicedTask {
     for (const [index, renewal] of renewals.entries())
       if (this.#owner.mayRenew(leases[index] ?? 0n)) member.leases.renew(renewal);
       else renewal.finish(0);
-    this.#feed.whenCurrent(handleRenewed);
+    this.#feed.whenCurrent((isSo) => {
+      isCurrent = isSo;
+      handleRenewed();
+    });
   }
 
   #remove(part: string): void {

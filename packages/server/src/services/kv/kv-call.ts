@@ -3,8 +3,16 @@
  */
 import { decodeTxnRequest, type DeleteRangeRequest, type TxnRequest } from "@quorate/api";
 import type { UnaryCall } from "@quorate/grpc";
-import { notQueued, type Proposal, type ProposalFailure } from "@quorate/member";
+import {
+  type MemberProposal,
+  notQueued,
+  type Proposal,
+  type ProposalFailure,
+} from "@quorate/member";
 import type { PutCommand, RequestOutcome } from "@quorate/state-machine";
+import { proposeAs } from "../auth/user-proposal.ts";
+import { failCall } from "../calls.ts";
+import { type QueuedRequest, weightOf } from "../client-queues.ts";
 import type { ServiceContext } from "../service-context.ts";
 import { responseTooLarge, failureError, toStatus } from "../status.ts";
 import {
@@ -14,26 +22,51 @@ import {
 } from "./write-response.ts";
 
 /** What pending writes have in common. */
-abstract class WriteCall implements Proposal<RequestOutcome> {
+abstract class WriteCall implements Proposal<RequestOutcome>, QueuedRequest {
   abstract readonly kind: "put" | "delete-range" | "txn";
   abstract readonly bytes: Uint8Array;
   abstract readonly message: PutCommand | DeleteRangeRequest | TxnRequest;
   readonly authRevision = 0;
   sequence: number = notQueued;
+  weight = 0;
   readonly #context: ServiceContext;
   readonly #call: UnaryCall;
+  readonly #peer: string;
 
   constructor(context: ServiceContext, call: UnaryCall) {
     this.#context = context;
     this.#call = call;
+    this.#peer = call.peer;
+  }
+
+  /** Sends it through the log when its connection has its turn. */
+  submit(this: WriteCall & MemberProposal): void {
+    this.weight = weightOf(this.bytes);
+    this.#context.slices.clients.admit(this.#call, this);
+  }
+
+  begin(this: WriteCall & MemberProposal): void {
+    try {
+      proposeAs(this.#context, this.#context.access.identityOf(this.#call), this, this.#call);
+    } catch (error) {
+      failCall(this.#context, this.#call, error);
+      this.#release();
+    }
   }
 
   settle(outcome: RequestOutcome): void {
     respond(this.#context, this.#call, outcome);
+    this.#release();
   }
 
   fail({ reason }: ProposalFailure): void {
     this.#call.fail(toStatus(failureError(reason)));
+    this.#release();
+  }
+
+  #release(): void {
+    const { slices, member } = this.#context;
+    slices.clients.release(this.#peer, this.weight, member.saturation.busyMillis);
   }
 }
 

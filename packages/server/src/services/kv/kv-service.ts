@@ -1,7 +1,6 @@
 /** `etcdserverpb.KV`: the store itself. */
 import { services, type TxnRequest } from "@quorate/api";
 import type { RpcMethod, UnaryCall } from "@quorate/grpc";
-import type { MemberProposal } from "@quorate/member";
 import {
   checkDeleteRangeRequest,
   checkPut,
@@ -18,10 +17,9 @@ import { DeleteRangeCall, PutCall, TxnCall } from "./kv-call.ts";
 import { checkQuota } from "../maintenance/quota.ts";
 import { rangeMethod } from "./range-service.ts";
 import { rangeStreamMethod } from "./range-stream.ts";
-import { postponeRead } from "./read-turn.ts";
+import { admitRead, postponeRead } from "./read-turn.ts";
 import { headerOf, type ServiceContext } from "../service-context.ts";
 import { responseTooLarge, ServiceError, toStatus } from "../status.ts";
-import { proposeAs } from "../auth/user-proposal.ts";
 import { composeTxnResponse } from "./write-response.ts";
 
 /** The methods of the service. */
@@ -35,13 +33,13 @@ export function kvMethods(context: ServiceContext): readonly RpcMethod[] {
       checkQuota(context, putCostBytes(put));
       checkPut(put);
       checkSize(context, bytes);
-      submit(context, call, new PutCall(context, call, put));
+      new PutCall(context, call, put).submit();
     }),
     rawUnary(context, kv.deleteRange.path, (bytes, call) => {
       const request = kv.deleteRange.decodeRequest(bytes);
       checkDeleteRangeRequest(request);
       checkSize(context, bytes);
-      submit(context, call, new DeleteRangeCall(context, call, request, bytes));
+      new DeleteRangeCall(context, call, request, bytes).submit();
     }),
     rawUnary(context, kv.txn.path, (bytes, call) => {
       const request = decodeBoundedTxn(bytes, context.options.transactionOperationsMax);
@@ -51,15 +49,11 @@ export function kvMethods(context: ServiceContext): readonly RpcMethod[] {
         readTxn(context, request, call);
       } else {
         checkSize(context, bytes);
-        submit(context, call, new TxnCall(context, call, bytes));
+        new TxnCall(context, call, bytes).submit();
       }
     }),
     compactMethod(context),
   ];
-}
-
-function submit(context: ServiceContext, call: UnaryCall, write: MemberProposal): void {
-  proposeAs(context, context.access.identityOf(call), write, call);
 }
 
 function checkSize({ options }: ServiceContext, bytes: Uint8Array): void {
@@ -69,15 +63,16 @@ function checkSize({ options }: ServiceContext, bytes: Uint8Array): void {
 function readTxn(context: ServiceContext, request: TxnRequest, call: UnaryCall): void {
   const { member, headers } = context;
   const read = (): void => {
-    if (postponeRead(context, call, () => whenSerializable(context, fail, read))) return;
+    if (postponeRead(context, call, () => whenSerializable(context, fail, admit))) return;
     context.access.checkTxn(call, request);
     const applied = member.state.readTxn(request);
     if (applied.isCut) call.fail(responseTooLarge);
     else call.respond([composeTxnResponse(headers, applied, member.term)]);
   };
   const fail = (error: unknown): void => call.fail(toStatus(error));
-  if (isSerializableTxn(request)) whenSerializable(context, fail, read);
-  else whenLinearizable(context, fail, read);
+  const admit = (): void => admitRead(context, call, read);
+  if (isSerializableTxn(request)) whenSerializable(context, fail, admit);
+  else whenLinearizable(context, fail, admit);
 }
 
 function compactMethod(context: ServiceContext): RpcMethod {

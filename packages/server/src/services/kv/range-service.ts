@@ -8,7 +8,7 @@ import { checkCall, checkRangePermission } from "../calls.ts";
 import { composePointResponse, composeRangeResponse } from "./range-response.ts";
 import { readPointRequest, type PointRequest } from "./range-request.ts";
 import { readInSlices } from "./range-slices.ts";
-import { postponeRead } from "./read-turn.ts";
+import { admitRead, postponeRead } from "./read-turn.ts";
 import type { ServiceContext } from "../service-context.ts";
 import { recordRange } from "../service-meter.ts";
 import { SharedLists, type ReadList } from "./shared-lists.ts";
@@ -140,7 +140,6 @@ class RangeRead implements QueuedRead {
   readonly #call: UnaryCall;
   readonly #bytes: Uint8Array;
   readonly #request: RangeRequest;
-  readonly isLong = true;
   deadlineMillis = 0;
 
   /** @throws RequestError for invalid arguments. */
@@ -158,13 +157,13 @@ class RangeRead implements QueuedRead {
   }
 
   settle(failure: ReadFailure | undefined): void {
+    if (failure === undefined) admitRead(this.#context, this.#call, () => this.#read());
+    else this.#call.fail(toStatus(failureError(failure)));
+  }
+
+  #read(): void {
     const context = this.#context;
     const call = this.#call;
-    if (call.isCancelled) return;
-    if (failure !== undefined) {
-      call.fail(toStatus(failureError(failure)));
-      return;
-    }
     if (!this.#request.countOnly && postpone(context, call, this)) return;
     const beganMillis = context.clock.monotonicMillis();
     try {

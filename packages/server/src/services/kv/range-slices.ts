@@ -50,6 +50,7 @@ export function readInSlices(
 /** Reads and encodes a range slice by slice. */
 class SlicedRange implements SlicedTask {
   heldBytes = 0;
+  readonly peer: string;
   /** The list, if it needed one slice. */
   read: ReadList | undefined;
   readonly #context: ServiceContext;
@@ -67,6 +68,7 @@ class SlicedRange implements SlicedTask {
     this.#context = context;
     this.#request = request;
     this.#call = call;
+    this.peer = call.peer;
     this.#scannedKeys = scannedKeysPerSliceOf(request);
     this.#keys = isPage ? maxPageKeys : keysPerSlice;
     this.#bytes = context.slices.isFull ? firstBytesWhenFull : bytesPerSlice;

@@ -9,6 +9,7 @@ import type { RangeCursor } from "@quorate/mvcc";
 import { checkRangeRequest } from "@quorate/state-machine";
 import { checkCall, checkRangePermission, whenLinearizable, whenSerializable } from "../calls.ts";
 import { composeRangeResponse } from "./range-response.ts";
+import { admitRead } from "./read-turn.ts";
 import { checkInstalled, hasFilter, scannedKeysPerSliceOf } from "./range-slices.ts";
 import type { ServiceContext } from "../service-context.ts";
 import type { SlicedTask } from "../slice-scheduler.ts";
@@ -40,8 +41,9 @@ export function rangeStreamMethod(context: ServiceContext): RpcMethod {
           checkRangePermission(context, stream, request);
           context.slices.begin(new ChunkWriter(context, request, stream));
         };
-        if (request.serializable) whenSerializable(context, fail, begin);
-        else whenLinearizable(context, fail, begin);
+        const admit = (): void => admitRead(context, stream, begin);
+        if (request.serializable) whenSerializable(context, fail, admit);
+        else whenLinearizable(context, fail, admit);
       } catch (error) {
         fail(error);
       }
@@ -61,6 +63,7 @@ function hasStreamOrder({ sortOrder, sortTarget }: RangeRequest): boolean {
 class ChunkWriter implements SlicedTask {
   /** Written chunks belong to the stream, which limits its own buffer. */
   readonly heldBytes = undefined;
+  readonly peer: string;
   readonly #context: ServiceContext;
   readonly #stream: RpcStream;
   readonly #cursor: RangeCursor;
@@ -72,6 +75,7 @@ class ChunkWriter implements SlicedTask {
   constructor(context: ServiceContext, request: RangeRequest, stream: RpcStream) {
     this.#context = context;
     this.#stream = stream;
+    this.peer = stream.peer;
     this.#cursor = context.member.state.openRange(request);
     this.#scannedKeys = scannedKeysPerSliceOf(request);
     this.#isCountOnly = request.countOnly;

@@ -1,5 +1,20 @@
-import type { UnaryCall } from "@quorate/grpc";
+import type { RpcCall, UnaryCall } from "@quorate/grpc";
 import type { ServiceContext } from "../service-context.ts";
+import { toStatus } from "../status.ts";
+import { checkInstalled } from "./range-slices.ts";
+
+/** Runs a read that may be long when its connection has its turn. What `read` throws ends the call. */
+export function admitRead(context: ServiceContext, call: RpcCall, read: () => void): void {
+  const begin = (): void => {
+    try {
+      checkInstalled(context);
+      if (!call.isCancelled) read();
+    } catch (error) {
+      call.fail(toStatus(error));
+    }
+  };
+  context.slices.clients.admit(call, { weight: 0, begin });
+}
 
 /**
  * Postpones a read whose response may be large while its connection has too much to send. The read has

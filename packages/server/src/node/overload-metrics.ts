@@ -1,0 +1,32 @@
+import type { RpcCall } from "@quorate/grpc";
+import type { MemberMetrics } from "@quorate/telemetry";
+import type { ServiceContext } from "../services/service-context.ts";
+
+const maxNamedClients = 10;
+
+/** Shows at each scrape whether the member is saturated, and which clients ask more than it can do. */
+export function reportOverload(
+  { registry, instruments }: MemberMetrics,
+  { member, slices, access }: ServiceContext,
+): void {
+  const userOf = (call: RpcCall): string => {
+    try {
+      return access.identityOf(call)?.user ?? call.peerCommonName ?? "";
+    } catch {
+      // Its token has expired.
+      return "";
+    }
+  };
+  const refused = instruments.quorate_requests_shed_total.with({ bound: "client-queue" });
+  let counted = 0;
+  registry.onCollect(() => {
+    instruments.quorate_saturated_seconds.set(member.saturation.lastingMillis / 1_000);
+    refused.add(slices.clients.refusedCount - counted);
+    counted = slices.clients.refusedCount;
+    const gauge = instruments.quorate_greedy_client_requests;
+    const greedy = slices.clients.greedyClients().toSorted((a, b) => b.requests - a.requests);
+    gauge.clear();
+    for (const { call, requests } of greedy.slice(0, maxNamedClients))
+      gauge.with({ address: call.peer.replace(/:\d+$/, ""), user: userOf(call) }).shift(requests);
+  });
+}

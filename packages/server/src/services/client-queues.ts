@@ -1,0 +1,235 @@
+/**
+ * Keeps a connection that asks for much from delaying the others.
+ *
+ * A write or a long read begins at once if the member has room for it. Otherwise it waits in the queue of its
+ * connection, where it costs nothing, and the queues take turns. So a client with 20,000 open requests gets the
+ * same share as one with a single request:
+ *
+ * ```
+ * a: 1 2 3 4 5 6 7 8 …        the member works on:  a1 b1 a2 c1 a3 a4 a5 …
+ * b: 1     c: 1
+ * ```
+ *
+ * A request is dropped when its caller has gone, and refused when most of its time is over or its queue is full.
+ */
+import { wireErrors } from "@quorate/api";
+import type { RpcCall } from "@quorate/grpc";
+import type { Clock, Timers } from "@quorate/platform";
+
+/** A request that may have to wait. */
+export interface QueuedRequest {
+  /** The share of the log that a write takes until it is released, from {@link weightOf}; 0 for a read. */
+  readonly weight: number;
+  /** Does the work, or its first slice. Must not throw. */
+  begin(): void;
+}
+
+/** A connection whose requests have lately had to wait behind its own. */
+export interface GreedyClient {
+  /** One of its calls. */
+  readonly call: RpcCall;
+  /** The most requests that it has had waiting. */
+  readonly requests: number;
+}
+
+interface Waiting {
+  readonly call: RpcCall;
+  readonly request: QueuedRequest;
+  readonly sinceMillis: number;
+  /** When a quarter of the caller's time is left. */
+  readonly untilMillis: number;
+}
+
+/** The time in one turn for long reads that have not waited. */
+const directMillis = 10;
+/** The time of a queue's turn. */
+const turnMillis = 1;
+/** The long reads of a connection that are in progress at a time. */
+const maxTasks = 4;
+/** The weight of all writes in progress. It halves while the member is busy, as a window of TCP does. */
+const writeWindow = { least: 256, most: 16_384 } as const;
+/** A connection gets at most one such part of the window. */
+const windowParts = 16;
+/** A member whose own delay exceeds this is busy. */
+const busyMillis = 100;
+/** A queue is full when its weight and that of all queues add up to this, so a newcomer always finds room. */
+const maxWaitingWeight = 100_000;
+/** A connection is greedy if so many requests wait, and the oldest for so long. It is reported for `keptMillis`. */
+const greed = { requests: 16, waitMillis: 1_000, keptMillis: 30_000 } as const;
+
+/** The weight of a write: 1, and one more for every 8 KiB. */
+export function weightOf(bytes: Uint8Array): number {
+  return 1 + (bytes.length >>> 13);
+}
+
+/** The requests of one connection. It takes turns as a `SlicedTask`. */
+class ClientQueue {
+  readonly heldBytes = undefined;
+  readonly isCancelled = false;
+  readonly runSlice: () => boolean;
+  /** The requests in order of arrival. Those before `first` have left. */
+  readonly waiting: (Waiting | undefined)[] = [];
+  first = 0;
+  waitingWeight = 0;
+  /** The weight of its writes in progress. */
+  writingWeight = 0;
+  tasks = 0;
+  greed: (GreedyClient & { readonly untilMillis: number }) | undefined;
+
+  constructor(run: (queue: ClientQueue) => boolean) {
+    this.runSlice = () => run(this);
+  }
+}
+
+/** The queues of all connections. */
+export class ClientQueues {
+  /** The number of requests that were refused. */
+  refusedCount = 0;
+  readonly #clock: Clock;
+  readonly #timers: Timers;
+  readonly #schedule: (queue: ClientQueue) => void;
+  readonly #queues = new Map<string, ClientQueue>();
+  /** The number of queues at which the idle ones are dropped. */
+  #sweepSize = 1_024;
+  #waitingWeight = 0;
+  #writingWeight = 0;
+  #window: number = writeWindow.most;
+  #spentMillis = 0;
+
+  /** @param schedule - Gives a queue turns beside the other long work. */
+  constructor(clock: Clock, timers: Timers, schedule: (queue: ClientQueue) => void) {
+    this.#clock = clock;
+    this.#timers = timers;
+    this.#schedule = schedule;
+  }
+
+  /** Begins a request, now or later, or ends its call. */
+  // Hot: once for each write.
+  admit(call: RpcCall, request: QueuedRequest): void {
+    const queue = this.#queueOf(call.peer);
+    const hasTime = request.weight > 0 || this.#spentMillis < directMillis;
+    if (queue.waitingWeight > 0 || !hasTime || !this.#hasRoom(queue, request))
+      this.#enqueue(queue, call, request);
+    else if (request.weight > 0) this.#begin(queue, request);
+    else this.#readDirectly(request);
+  }
+
+  /**
+   * A write that has begun has ended.
+   *
+   * @param delayMillis - How far the member is behind with its work.
+   */
+  release(peer: string, weight: number, delayMillis: number): void {
+    const queue = this.#queueOf(peer);
+    queue.writingWeight -= weight;
+    this.#writingWeight -= weight;
+    const window = this.#window + (delayMillis > busyMillis ? -windowParts / 2 : 1) * weight;
+    this.#window = Math.min(Math.max(window, writeWindow.least), writeWindow.most);
+    if (queue.waitingWeight > 0) this.#schedule(queue);
+  }
+
+  /** A long read of a connection has joined the rotation of slices, or has left it. */
+  countTask(peer: string, change: 1 | -1): void {
+    const queue = this.#queueOf(peer);
+    queue.tasks += change;
+    if (queue.waitingWeight > 0) this.#schedule(queue);
+  }
+
+  /** The connections that have been greedy in the last half minute. O(connections). */
+  greedyClients(): readonly GreedyClient[] {
+    const nowMillis = this.#clock.monotonicMillis();
+    return [...this.#queues.values()].flatMap((queue) => {
+      this.#noteGreed(queue, nowMillis);
+      return queue.greed ?? [];
+    });
+  }
+
+  #hasRoom({ tasks, writingWeight }: ClientQueue, { weight }: QueuedRequest): boolean {
+    if (weight === 0) return tasks < maxTasks;
+    const claimed = this.#writingWeight + (windowParts - 1) * writingWeight;
+    return writingWeight === 0 || claimed < this.#window;
+  }
+
+  #begin(queue: ClientQueue, request: QueuedRequest): void {
+    queue.writingWeight += request.weight;
+    this.#writingWeight += request.weight;
+    request.begin();
+  }
+
+  #readDirectly(request: QueuedRequest): void {
+    const beginMillis = this.#clock.monotonicMillis();
+    request.begin();
+    this.#spentMillis += this.#clock.monotonicMillis() - beginMillis;
+    if (this.#spentMillis >= directMillis) this.#timers.setImmediate(() => (this.#spentMillis = 0));
+  }
+
+  #enqueue(queue: ClientQueue, call: RpcCall, request: QueuedRequest): void {
+    if (queue.waitingWeight + this.#waitingWeight >= maxWaitingWeight && queue.waitingWeight > 0)
+      return this.#refuse(call);
+    const sinceMillis = this.#clock.monotonicMillis();
+    const untilMillis = sinceMillis + 0.75 * (call.remainingMillis() ?? Infinity);
+    queue.waiting.push({ call, request, sinceMillis, untilMillis });
+    this.#countWaiting(queue, Math.max(request.weight, 1));
+    this.#schedule(queue);
+  }
+
+  /** Begins the requests of a queue for one turn. @returns False if it is empty, or waits for room. */
+  readonly #run = (queue: ClientQueue): boolean => {
+    let nowMillis = this.#clock.monotonicMillis();
+    const endMillis = nowMillis + turnMillis;
+    this.#noteGreed(queue, nowMillis);
+    for (let next; (next = queue.waiting[queue.first]) !== undefined;) {
+      const { call, request, untilMillis } = next;
+      const isWanted = !call.isCancelled && nowMillis < untilMillis;
+      if (nowMillis >= endMillis || (isWanted && !this.#hasRoom(queue, request))) break;
+      queue.waiting[queue.first++] = undefined;
+      this.#countWaiting(queue, -Math.max(request.weight, 1));
+      if (isWanted) this.#begin(queue, request);
+      else if (!call.isCancelled) this.#refuse(call);
+      nowMillis = this.#clock.monotonicMillis();
+    }
+    // In large steps: removing them one by one would move all others each time.
+    if (2 * queue.first >= queue.waiting.length) {
+      queue.waiting.splice(0, queue.first);
+      queue.first = 0;
+    }
+    return nowMillis >= endMillis && queue.waitingWeight > 0;
+  };
+
+  #countWaiting(queue: ClientQueue, weight: number): void {
+    queue.waitingWeight += weight;
+    this.#waitingWeight += weight;
+  }
+
+  #refuse(call: RpcCall): void {
+    this.refusedCount += 1;
+    call.fail(wireErrors["too-many-requests"]);
+  }
+
+  #noteGreed(queue: ClientQueue, nowMillis: number): void {
+    if (nowMillis >= (queue.greed?.untilMillis ?? Infinity)) queue.greed = undefined;
+    const oldest = queue.waiting[queue.first];
+    const waiting = queue.waiting.length - queue.first;
+    if (oldest === undefined || waiting < greed.requests) return;
+    if (nowMillis < Math.min(oldest.sinceMillis + greed.waitMillis, oldest.untilMillis)) return;
+    const requests = Math.max(waiting, queue.greed?.requests ?? 0);
+    queue.greed = { call: oldest.call, requests, untilMillis: nowMillis + greed.keptMillis };
+  }
+
+  #queueOf(peer: string): ClientQueue {
+    let queue = this.#queues.get(peer);
+    if (queue !== undefined) return queue;
+    if (this.#queues.size >= this.#sweepSize) this.#sweep();
+    this.#queues.set(peer, (queue = new ClientQueue(this.#run)));
+    return queue;
+  }
+
+  #sweep(): void {
+    const nowMillis = this.#clock.monotonicMillis();
+    for (const [peer, queue] of this.#queues) {
+      const isInUse = queue.waitingWeight + queue.writingWeight + queue.tasks > 0;
+      if (!isInUse && nowMillis >= (queue.greed?.untilMillis ?? 0)) this.#queues.delete(peer);
+    }
+    this.#sweepSize = Math.max(1_024, 2 * this.#queues.size);
+  }
+}
