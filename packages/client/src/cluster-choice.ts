@@ -18,6 +18,7 @@ import { isOtherCluster, isRecoveryOf, KnownStore, type StoreState } from "./kno
 import { Probe } from "./probe.ts";
 import type { ResolvedOptions } from "./resolved-options.ts";
 import type { ResponseTimes } from "./response-times.ts";
+import type { RetryBudget } from "./retry-budget.ts";
 import type { Runtime } from "./runtime.ts";
 import { statusCode } from "./status-code.ts";
 
@@ -27,6 +28,7 @@ interface Owner {
   readonly options: ResolvedOptions;
   readonly runtime: Runtime;
   readonly responseTimes: ResponseTimes;
+  readonly budget: RetryBudget;
   readonly token: string | undefined;
   readonly closedSignal: AbortSignal;
 }
@@ -155,11 +157,12 @@ export class ClusterChoice {
       if (isOtherCluster(found, known) && isRecoveryOf(found, known))
         await this.#decide(probe, found);
     };
-    const { endpoints } = this.#owner;
+    const { endpoints, budget } = this.#owner;
     const look = async (name: string): Promise<void> => {
       const own = isAnew ? undefined : endpoints.find(name)?.channel;
       await this.#visit(name, visit, own).catch(async () => {
-        if (own !== undefined && own.isShakingHands !== true) await this.#visit(name, visit);
+        if (own !== undefined && own.isShakingHands !== true && budget.spendOnConnection())
+          await this.#visit(name, visit);
       });
     };
     await Promise.allSettled(endpoints.names.map(look));

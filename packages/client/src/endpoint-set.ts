@@ -2,6 +2,7 @@ import { deferred, LinkedSignal } from "@quorate/platform";
 
 import { Endpoint } from "./endpoint.ts";
 import type { ResolvedOptions } from "./resolved-options.ts";
+import { RetryBudget } from "./retry-budget.ts";
 import type { Runtime } from "./runtime.ts";
 
 /**
@@ -21,7 +22,7 @@ import type { Runtime } from "./runtime.ts";
  * @internal
  */
 export class EndpointSet {
-  readonly #options: ResolvedOptions;
+  readonly #create: (name: string) => Endpoint;
   readonly #runtime: Runtime;
   #endpoints: Endpoint[];
   #current: number;
@@ -29,11 +30,15 @@ export class EndpointSet {
   /** Endpoints the client was given that are not in the current list. */
   #reserve: readonly string[] = [];
 
-  constructor(options: ResolvedOptions, runtime: Runtime) {
-    this.#options = options;
+  constructor(
+    options: ResolvedOptions,
+    runtime: Runtime,
+    budget: RetryBudget = new RetryBudget(runtime),
+  ) {
+    this.#create = (name) => new Endpoint(name, options, runtime, budget);
     this.#runtime = runtime;
     this.#given = options.endpoints;
-    this.#endpoints = options.endpoints.map((name) => new Endpoint(name, options, runtime));
+    this.#endpoints = options.endpoints.map(this.#create);
     this.#current = runtime.random.nextInt(this.#endpoints.length);
   }
 
@@ -123,7 +128,7 @@ export class EndpointSet {
     const currentName = this.#at(this.#current).name;
     const known = new Map(this.#endpoints.map((endpoint) => [endpoint.name, endpoint]));
     this.#endpoints = names.map((name) => {
-      const endpoint = known.get(name) ?? new Endpoint(name, this.#options, this.#runtime);
+      const endpoint = known.get(name) ?? this.#create(name);
       known.delete(name);
       return endpoint;
     });
@@ -146,7 +151,7 @@ export class EndpointSet {
   #takeReserve(): Endpoint {
     const index = this.#endpoints.length;
     for (const name of this.#reserve) {
-      this.#endpoints.push(new Endpoint(name, this.#options, this.#runtime));
+      this.#endpoints.push(this.#create(name));
     }
     this.#runtime.logger?.debug("Endpoints from the start are used again", {
       endpoints: this.#reserve.join(),

@@ -3,6 +3,7 @@ import { backoffMillis, deferred, type Deferred, LinkedSignal, within } from "@q
 
 import { CallError, type Channel, type ChannelCall } from "./channel.ts";
 import type { ResolvedOptions } from "./resolved-options.ts";
+import type { RetryBudget } from "./retry-budget.ts";
 import type { Runtime } from "./runtime.ts";
 import { statusCode } from "./status-code.ts";
 
@@ -32,7 +33,8 @@ export const maxDialMillis = 20_000;
  * It tracks two kinds of trouble. After a failed call the endpoint is penalised: other endpoints
  * are preferred until the penalty ends or a call succeeds. And a connection may be silent: it does
  * not come about, or a request gets no response while the server sends nothing else either. It may
- * be dead or just slow. So a spare one is opened beside it, and the first that is heard from is kept.
+ * be dead or just slow. So a spare one is opened beside it if the budget allows, and the first that is
+ * heard from is kept.
  * @internal
  */
 export class Endpoint {
@@ -40,6 +42,7 @@ export class Endpoint {
   readonly name: string;
   readonly #options: ResolvedOptions;
   readonly #runtime: Runtime;
+  readonly #budget: RetryBudget;
   #channel: Channel;
   /** When `#channel` began to connect; undefined once it is established or refused. */
   #dialedMillis: number | undefined;
@@ -65,8 +68,9 @@ export class Endpoint {
       }
     | undefined;
 
-  constructor(name: string, options: ResolvedOptions, runtime: Runtime) {
+  constructor(name: string, options: ResolvedOptions, runtime: Runtime, budget: RetryBudget) {
     this.name = name;
+    this.#budget = budget;
     this.#options = options;
     this.#runtime = runtime;
     this.#channel = runtime.createChannel(name, options, runtime);
@@ -90,6 +94,11 @@ export class Endpoint {
   /** Whether the last wait for a connection ran out of time, so that it may still come about. */
   get isSlowToConnect(): boolean {
     return this.#isSlowToConnect;
+  }
+
+  /** Whether the last attempt to connect has failed without a wait. */
+  get isRefusing(): boolean {
+    return !this.#isEstablished && !this.#isSlowToConnect;
   }
 
   /** Whether the endpoint failed recently. */
@@ -158,8 +167,8 @@ export class Endpoint {
    */
   noteSilence(askedMillis: number): void {
     if (this.#isClosed || !this.#isEstablished || this.#heardMillis > askedMillis) return;
-    this.#doubt ??= deferred();
-    if (this.#spare === undefined) this.#dialSpare();
+    if (this.#spare === undefined && this.#budget.spendOnConnection()) this.#dialSpare();
+    if (this.#spare !== undefined) this.#doubt ??= deferred();
   }
 
   /**
@@ -252,6 +261,7 @@ export class Endpoint {
   /**
    * Begins a new attempt to connect and keeps the oldest. The oldest is the first to reach a distant
    * server. The new one is the first after an outage, since TCP repeats its handshake ever more rarely.
+   * The budget pays for it, unless the last attempt is known to have reached no server, or a lease is about to be lost.
    * A server that has accepted a connection is there but busy, and each further handshake would slow it more. A sole
    * endpoint still gets one spare, since it may be a load balancer with a frozen member behind it.
    */
@@ -260,6 +270,9 @@ export class Endpoint {
     if (newest !== false && newest.isShakingHands === true) return;
     const nowMillis = this.#now();
     if (nowMillis - (this.#spare?.dialedMillis ?? -Infinity) < redialMillis) return;
+    const isUnaccepted = (this.#spare?.channel ?? this.#channel).isShakingHands === false;
+    const isFree = isUnaccepted || this.#budget.maxPauseMillis() < redialMillis;
+    if (!isFree && !this.#budget.spendOnConnection()) return;
     const isStale = nowMillis - (this.#dialedMillis ?? nowMillis) > maxDialMillis;
     if (this.#doubt !== undefined || isStale) this.#promoteSpare();
     else this.#dropSpare();

@@ -15,10 +15,9 @@
  *
  * The less time a lease has left, the shorter are all waits and pauses.
  */
-import { sleep, type Timer } from "@quorate/platform";
+import type { Timer } from "@quorate/platform";
 import { services } from "@quorate/api";
 
-import { RoundBackoff } from "./round-backoff.ts";
 import type { CallError } from "./channel.ts";
 import { restMillis } from "./connect-failure.ts";
 import { RenewalStream } from "./renewal-stream.ts";
@@ -50,7 +49,6 @@ interface Entry {
 }
 
 const { path } = services.lease.leaseKeepAlive;
-const reconnectBounds = { firstMillis: 20, lastMillis: 1_000 } as const;
 /** etcd handles the renewals of a stream one after the other, so more would only wait longer. */
 const maxOpenRenewals = 2;
 const maxStreams = 4;
@@ -59,12 +57,11 @@ const maxStreams = 4;
 export class LeaseKeeper {
   readonly #transport: Transport;
   readonly #entries = new Map<bigint, Entry>();
-  readonly #backoff: RoundBackoff;
   /** The streams that are listened to, oldest first. */
   readonly #streams = new Set<RenewalStream>();
   /** The stream from which a response is expected. Without one, a new stream is opened. */
   #current: RenewalStream | undefined;
-  /** Whether the last stream failed, so that the next one is opened after a pause. */
+  /** Whether the last stream failed, so that the next one is a retry. */
   #hasFailed = false;
   /** A token that one member has refused, for the next stream. */
   #oldToken: string | undefined;
@@ -73,8 +70,7 @@ export class LeaseKeeper {
 
   constructor(transport: Transport) {
     this.#transport = transport;
-    this.#backoff = new RoundBackoff(reconnectBounds, transport.runtime.random);
-    transport.maxPauseMillis = () => this.#shareOfRest(1 / 8);
+    transport.budget.maxPauseMillis = () => this.#shareOfRest(1 / 8);
     transport.clusterChoice.listen((isReplaced) => {
       // Another cluster may have a lease with the same id, but not what its holder has done since.
       for (const { lease } of isReplaced ? [...this.#entries.values()] : []) lease.expired();
@@ -109,14 +105,14 @@ export class LeaseKeeper {
     while (this.#current === undefined && this.#entries.size > 0 && !transport.isClosed) {
       this.#reopening = new AbortController();
       const { signal } = this.#reopening;
-      const pauseMillis = this.#hasFailed ? this.#backoff.next(transport.endpoints.size) : 0;
+      const isRetry = this.#hasFailed;
       this.#hasFailed = false;
-      if (pauseMillis > 0)
-        await sleep(
-          transport.runtime.timers,
-          Math.min(pauseMillis, transport.maxPauseMillis()),
+      // A lease that is about to be lost does not wait for the budget.
+      if (isRetry)
+        await transport.budget.spendOnRetry(transport.budget.maxPauseMillis(), {
           signal,
-        );
+          isUrgent: true,
+        });
       if (signal.aborted) continue;
       try {
         const waitMillis = Math.min(transport.options.connectMillis, this.#shareOfRest(1 / 4));
@@ -150,7 +146,7 @@ export class LeaseKeeper {
   #onResponse(stream: RenewalStream, id: bigint, sentMillis: number, ttlSeconds: number): void {
     if (!this.#streams.has(stream)) return;
     const entry = this.#entries.get(id);
-    this.#backoff.reset();
+    this.#transport.budget.noteSuccess("call");
     if (entry !== undefined && ttlSeconds > 0) {
       const tookMillis = this.#now() - sentMillis;
       entry.usualMillis = Math.min(entry.tookMillis, tookMillis);

@@ -46,8 +46,14 @@ export class Probe {
       <Response>(next: () => Promise<Response>) =>
       (error: unknown): Promise<Response> =>
         error instanceof EtcdError && error.isTransient ? Promise.reject(error) : next();
+    const status = () => this.#send(auth.authStatus, {}, undefined);
     const { header } = await this.#send(kv.txn, {}, this.#token)
-      .catch(orElse(() => this.#send(auth.authStatus, {}, undefined)))
+      // A member that has restarted without a quorum serves no keys, but the catalog.
+      .catch((error: unknown) =>
+        codeOf(error) === "no-leader" && !this.#options.requireLeader
+          ? status()
+          : orElse(status)(error),
+      )
       .catch(orElse(() => this.ask(kv.txn, {})));
     return header;
   }

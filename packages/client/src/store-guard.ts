@@ -71,15 +71,16 @@ export class StoreGuard implements StoreJudge {
   /** Follows the store's users, and compares the endpoints, until it is closed. */
   start(): void {
     const { runtime, closed } = this.#client;
+    const { budget } = this.#client.wire.transport;
     const { signal } = this.#closed;
     void (async () => {
       // Programs that have started together do not survey together.
       for (let polls = runtime.random.nextInt(pollsPerSurvey); !closed.aborted; polls += 1) {
-        if (runtime.clock.monotonicMillis() - this.#askedMillis >= pollMillis)
+        if (runtime.clock.monotonicMillis() - this.#askedMillis >= pollMillis && !budget.isLow)
           await askAuthRevision(this.#client, signal).catch(() => undefined);
         if (!(await sleep(runtime.timers, pollMillis, signal))) return;
         if (this.#choice.isSplit) await this.#choice.survey();
-        else if (polls % pollsPerSurvey === 0)
+        else if (polls % pollsPerSurvey === 0 && !budget.isLow)
           await this.#choice.survey(runtime.random.nextInt(surveysPerHandshake) === 0);
       }
     })();

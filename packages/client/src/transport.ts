@@ -3,7 +3,7 @@ import { services } from "@quorate/api";
 import { endSpan, injectSpan, startCallSpan } from "@quorate/platform/tracing";
 import { parseEndpoint } from "./endpoint-address.ts";
 import { setMaxListeners } from "node:events";
-import { onAbort, Backoff, deferred, sleep, within } from "@quorate/platform";
+import { onAbort, deferred, LinkedSignal, within } from "@quorate/platform";
 
 import { CallError, type CallSettings, type Channel, type ChannelCall } from "./channel.ts";
 import { ClusterChoice } from "./cluster-choice.ts";
@@ -16,14 +16,13 @@ import { LateAttempts } from "./late-attempts.ts";
 import { checkDeadline, type CallOptions } from "./options.ts";
 import type { ResolvedOptions } from "./resolved-options.ts";
 import { ResponseTimes } from "./response-times.ts";
+import { RetryBudget } from "./retry-budget.ts";
 import { safetyOf, type CallableMethod, type MethodSafety } from "./method-safety.ts";
 import { type Runtime } from "./runtime.ts";
 import { statusCode } from "./status-code.ts";
 import { TokenSource, type Login } from "./token-source.ts";
 import { classifyError, toError, type FailedCall, type CallErrorClass } from "./classify-error.ts";
 
-/** Bounds of the pause between two rounds over all endpoints. */
-const retryBounds = { firstMillis: 25, lastMillis: 1_000 } as const;
 /** After this many new tokens in one call, the token is not the problem. */
 const maxTokenRefreshes = 2;
 /** A connection takes a round trip each for TCP, TLS and HTTP/2. Each may take `connectMillis`. */
@@ -38,6 +37,8 @@ export interface TransportCallOptions extends CallOptions {
   readonly withoutToken?: boolean;
   /** Makes a member without a leader refuse at once, instead of letting the call wait. */
   readonly requireLeader?: boolean;
+  /** Whether a lease depends on the call, as in {@link Outgoing.isUrgent}. */
+  readonly isUrgent?: boolean;
   /** Overrides the method's safety: a transaction that only reads is a read. */
   readonly safety?: MethodSafety;
   /** Gets the time at which the attempt that succeeded was sent, on the monotonic clock. */
@@ -56,7 +57,7 @@ export interface OpenStream {
 export interface Outgoing<Result> {
   readonly path: string;
   readonly safety: MethodSafety;
-  /** Whether a lease depends on it, so that waits and pauses are a share of its time. */
+  /** Whether a lease depends on it, so that its retries come first, and wait a share of its time. */
   readonly isUrgent?: boolean;
   /** Sends it once. `onOutcome` runs once, never before this has returned. */
   send(
@@ -76,6 +77,7 @@ interface Call<Result> {
   untilMillis: number;
   /** How long a read waits for a response before it is sent again. */
   patienceMillis: number;
+  isRetried: boolean;
   late: LateAttempts<Outcome<Result>> | undefined;
 }
 
@@ -115,9 +117,8 @@ export class Transport {
   /** What the responses reveal about the store. */
   readonly store: KnownStore = new KnownStore();
   readonly clusterChoice: ClusterChoice;
+  readonly budget: RetryBudget;
   readonly responseTimes: ResponseTimes = new ResponseTimes();
-  /** The longest pause that the held leases allow. A login obeys it, because renewals wait for that. */
-  maxPauseMillis: () => number = () => Infinity;
   readonly #tokens: TokenSource | undefined;
   readonly #calls = new Set<{ cancel(): void }>();
   readonly #closed = new AbortController();
@@ -136,7 +137,8 @@ export class Transport {
   ) {
     this.options = options;
     this.runtime = runtime;
-    this.endpoints = new EndpointSet(options, runtime);
+    this.budget = new RetryBudget(runtime);
+    this.endpoints = new EndpointSet(options, runtime, this.budget);
     // Every lease and background loop of the client listens to this signal. That is no leak.
     setMaxListeners(0, this.#closed.signal);
     this.#tokens =
@@ -182,6 +184,7 @@ export class Transport {
     const outgoing: Outgoing<Uint8Array> = {
       path,
       safety,
+      isUrgent: options.isUrgent === true,
       send: (channel, settings, onOutcome) => channel.unary(path, bytes, settings, onOutcome),
     };
     return await this.call(outgoing, options, (result, endpoint) =>
@@ -219,6 +222,7 @@ export class Transport {
       beginMillis,
       untilMillis: beginMillis + budgetMillis,
       patienceMillis: this.responseTimes.patienceMillis(Math.min(readAttemptMillis, shareMillis)),
+      isRetried: false,
       late: undefined,
     };
     try {
@@ -238,7 +242,7 @@ export class Transport {
    *
    * @param options - `waitMillis` is how long connecting may take; `connectMillis` by default. `isBlind`
    *   says that the responses do not name their cluster. `oldToken` is used without waiting for a new one.
-   * @throws {@link TransportError} if the endpoint cannot be reached. Back off, then try again.
+   * @throws {@link TransportError} if the endpoint cannot be reached. Pay for a retry, then try again.
    */
   async prepareStream(
     path: string,
@@ -250,14 +254,13 @@ export class Transport {
   ): Promise<OpenStream> {
     this.#assertOpen();
     const { signal, waitMillis = this.options.connectMillis } = options;
-    const picked = this.#endpointFor(options.endpoint);
-    const endpoint = await this.#connect(picked, options, signal, (each, ended) =>
+    const { endpoint, isUp } = await this.#connect(options, signal, (each, ended) =>
       each.connect(waitMillis, ended),
     );
     this.#assertOpen();
-    if (endpoint === undefined) {
-      if (signal?.aborted !== true) this.endpoints.fail(picked);
-      throw notConnected(path, "read", picked);
+    if (!isUp) {
+      if (signal?.aborted !== true) this.endpoints.fail(endpoint);
+      throw notConnected(path, "read", endpoint);
     }
     const login = this.#tokens?.current();
     const token = options.oldToken ?? (await login);
@@ -368,8 +371,6 @@ export class Transport {
     call: Call<Result>,
     toResponse: (result: Result, endpoint: string) => Response,
   ): Promise<Response> {
-    const { clock, timers, random } = this.runtime;
-    const backoff = new Backoff(retryBounds, random);
     let refreshes = 0;
     let next: Outcome<Result> | undefined;
     for (let attempt = 1; ; attempt += 1) {
@@ -406,22 +407,36 @@ export class Transport {
         this.#tokens.invalidate(outcome.token);
         continue;
       }
-      const isRoundOver =
-        attempt % this.endpoints.size === 0 || call.options.endpoint !== undefined;
-      const pauseMillis = isRoundOver ? this.#pauseMillis(call, backoff) : 0;
-      const nowMillis = clock.monotonicMillis();
-      const signal = call.late?.signal ?? call.options.signal;
-      if (nowMillis + pauseMillis >= call.untilMillis) {
-        if (call.late)
-          await within(timers, call.untilMillis - nowMillis, call.late.allEnded, signal);
-        next = call.late?.take();
-        if (next === undefined) throw error;
-      } else if (isRoundOver) {
-        if (this.#isHopeless(call, nowMillis + pauseMillis)) throw error;
-        if (call.late !== undefined) call.patienceMillis *= 2;
-        await sleep(timers, pauseMillis, signal);
-      }
+      if (attempt % this.endpoints.size === 0 && call.late !== undefined) call.patienceMillis *= 2;
+      if (await this.#mayRetry(call, attempt >= this.endpoints.size || !endpoint.isSlowToConnect))
+        continue;
+      next = call.late?.take();
+      if (next === undefined && !isAborted(call.options.signal)) throw error;
     }
+  }
+
+  /**
+   * Waits until the budget pays for another attempt.
+   *
+   * @param hasTriedAll - Whether every endpoint has had its chance to accept a connection.
+   * @returns False if the call's time is up first, its signal aborts, or a late response comes.
+   */
+  async #mayRetry(call: Call<unknown>, hasTriedAll: boolean): Promise<boolean> {
+    const { outgoing, options, untilMillis } = call;
+    const endMillis = hasTriedAll ? Math.min(untilMillis, this.#hopelessMillis(call)) : untilMillis;
+    const leftMillis = endMillis - this.runtime.clock.monotonicMillis();
+    if (leftMillis <= 0) return false;
+    const leasesMillis = options.withoutToken === true ? this.budget.maxPauseMillis() : Infinity;
+    using linked = new LinkedSignal(call.late?.signal ?? options.signal, this.closedSignal);
+    const { signal } = linked;
+    const isUrgent = outgoing.isUrgent === true || leasesMillis < Infinity;
+    const isPaid = await this.budget.spendOnRetry(Math.min(leftMillis, leasesMillis), {
+      signal,
+      isUrgent,
+    });
+    this.#assertOpen();
+    call.isRetried = true;
+    return isPaid || (leasesMillis < leftMillis && !signal.aborted);
   }
 
   /** Waits for the decision between two clusters. @returns Undefined if the response is of the one chosen. */
@@ -458,23 +473,16 @@ export class Transport {
     return refusal ?? `No response from ${endpoint.name} about its cluster`;
   }
 
-  #pauseMillis({ outgoing, options, untilMillis }: Call<unknown>, backoff: Backoff): number {
-    const leftMillis = untilMillis - this.runtime.clock.monotonicMillis();
-    const ownMillis = outgoing.isUrgent === true ? leftMillis / 4 : Infinity;
-    const leasesMillis = options.withoutToken === true ? this.maxPauseMillis() : Infinity;
-    return Math.min(backoff.next(), Math.max(Math.min(ownMillis, leasesMillis), restMillis));
-  }
-
   /**
    * If no endpoint was ever reached, a wrong address is more likely than an outage. One that has not
    * refused may be far away, and gets the time for all its handshakes.
    */
-  #isHopeless({ options, beginMillis }: Call<unknown>, atMillis: number): boolean {
-    if (this.#hasConnected) return false;
+  #hopelessMillis({ options, beginMillis }: Call<unknown>): number {
+    if (this.#hasConnected) return Infinity;
     const { firstContactMillis, connectMillis } = this.options;
     const silenceMillis = this.endpoints.isSlowToConnect ? handshakes * connectMillis : 0;
     const limitMillis = options.deadlineMillis ?? Math.max(firstContactMillis, silenceMillis);
-    return atMillis >= beginMillis + limitMillis;
+    return beginMillis + limitMillis;
   }
 
   async #attempt<Result>(call: Call<Result>): Promise<Outcome<Result>> {
@@ -489,19 +497,18 @@ export class Transport {
       if ("kind" in login) return login;
       token = login.token;
     }
-    const picked = this.#endpointFor(options.endpoint);
-    call.used.endpoint = picked.name;
     const leftMillis = call.untilMillis - clock.monotonicMillis();
     const waitMillis = Math.min(this.options.connectMillis, leftMillis);
-    const endpoint = await this.#connect(picked, options, signal, (each, ended) =>
+    const { endpoint, isUp } = await this.#connect(options, signal, (each, ended) =>
       outgoing.safety === "write"
         ? each.connectTested(waitMillis, ended)
         : each.connect(waitMillis, ended),
     );
+    call.used.endpoint = endpoint.name;
     if (this.isClosed) return { kind: "ended-here", error: new ClientClosedError() };
-    if (isAborted(signal)) return endedByCaller(outgoing, picked.name, signal, false);
-    if (endpoint === undefined)
-      return failedAt(picked, notConnected(outgoing.path, outgoing.safety, picked), true);
+    if (isAborted(signal)) return endedByCaller(outgoing, endpoint.name, signal, false);
+    if (!isUp)
+      return failedAt(endpoint, notConnected(outgoing.path, outgoing.safety, endpoint), true);
     if (
       options.endpoint === undefined &&
       this.clusterChoice.mustCheck(endpoint, outgoing.safety === "write")
@@ -549,19 +556,26 @@ export class Transport {
     return failedAt(endpoint, error, false);
   }
 
-  /** Connects to the picked endpoint or, unless the call names one, to any that is sooner. */
+  /**
+   * Connects to the endpoint that the call names, or else to any. One that refuses has had no work, so the next one is
+   * tried at once, as part of the same attempt.
+   */
   async #connect(
-    picked: Endpoint,
-    options: Pick<TransportCallOptions, "endpoint">,
+    { endpoint: name }: Pick<TransportCallOptions, "endpoint">,
     signal: AbortSignal | undefined,
     connect: (endpoint: Endpoint, signal: AbortSignal | undefined) => Promise<boolean>,
-  ): Promise<Endpoint | undefined> {
-    let endpoint: Endpoint | undefined;
-    if (options.endpoint === undefined && !picked.isReady)
-      endpoint = await this.endpoints.connectAny(picked, signal, connect);
-    else if (await connect(picked, signal)) endpoint = picked;
-    if (endpoint !== undefined) this.#hasConnected = true;
-    return endpoint;
+  ): Promise<{ readonly endpoint: Endpoint; readonly isUp: boolean }> {
+    for (let tries = 1; ; tries += 1) {
+      const picked = this.#endpointFor(name);
+      let endpoint: Endpoint | undefined;
+      if (name === undefined && !picked.isReady)
+        endpoint = await this.endpoints.connectAny(picked, signal, connect);
+      else if (await connect(picked, signal)) endpoint = picked;
+      if (endpoint !== undefined) return { endpoint, isUp: (this.#hasConnected = true) };
+      const isLast = name !== undefined || tries >= this.endpoints.size || !picked.isRefusing;
+      if (isLast || isAborted(signal) || this.isClosed) return { endpoint: picked, isUp: false };
+      this.endpoints.fail(picked);
+    }
   }
 
   /** Sends one attempt. Only a read can be sent again, so only a read runs out of patience. */
@@ -592,10 +606,11 @@ export class Transport {
       patience?.cancel();
       if (channel === endpoint.channel) endpoint.noteOutcome(sentMillis, result);
       if (result instanceof CallError) {
-        settle(this.#failed(outgoing, endpoint, token, signal, result));
+        settle(this.#failed(call, endpoint, token, signal, result));
         return;
       }
       endpoint.noteSuccess();
+      this.budget.noteSuccess(call.isRetried ? "retry" : "call");
       if (outgoing.safety === "read") this.responseTimes.note(clock.monotonicMillis() - sentMillis);
       settle({ kind: "response", result, endpoint, sentMillis });
     });
@@ -616,7 +631,7 @@ export class Transport {
   }
 
   #failed(
-    outgoing: Outgoing<unknown>,
+    { outgoing, isRetried }: Call<unknown>,
     endpoint: Endpoint,
     token: string | undefined,
     signal: AbortSignal | undefined,
@@ -634,7 +649,10 @@ export class Transport {
       safety,
       endpoint: endpoint.name,
     });
-    if (!errorClass.isEndpointAtFault) endpoint.noteSuccess();
+    if (!errorClass.isEndpointAtFault) {
+      endpoint.noteSuccess();
+      this.budget.noteSuccess(isRetried && errorClass.retry === "no" ? "retry" : "call");
+    }
     return { kind: "failed", errorClass, endpoint, token };
   }
 

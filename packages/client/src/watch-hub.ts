@@ -22,9 +22,8 @@ import {
   type WatchCreateRequestInit,
   type WatchResponse,
 } from "@quorate/api";
-import { sleep, type Timer } from "@quorate/platform";
+import { LinkedSignal, type Timer } from "@quorate/platform";
 
-import { RoundBackoff } from "./round-backoff.ts";
 import { CallError } from "./channel.ts";
 import {
   ClientClosedError,
@@ -67,7 +66,6 @@ interface Registration {
   hasNewToken: boolean;
 }
 
-const reconnectBounds = { firstMillis: 25, lastMillis: 2_000 } as const;
 /** How often the wait for the first response of a stream is doubled. */
 const maxDoublings = 4;
 /** How long a stream that is behind may stay silent. */
@@ -93,7 +91,6 @@ export class WatchHub {
   readonly #registrations = new Map<WatchSubscriber, Registration>();
   readonly #parked = new Set<WatchSubscriber>();
   readonly #byId = new Map<bigint, Registration>();
-  readonly #backoff: RoundBackoff;
   #awaitingCreated: Registration[] = [];
   #stream: WatchStream | undefined;
   #isRunning = false;
@@ -110,7 +107,6 @@ export class WatchHub {
 
   constructor(transport: Transport) {
     this.#transport = transport;
-    this.#backoff = new RoundBackoff(reconnectBounds, transport.runtime.random);
     transport.clusterChoice.listen((isReplaced) => {
       this.#stream?.giveUp("The store has to be checked again");
       const { revision } = transport.store.state;
@@ -172,15 +168,14 @@ export class WatchHub {
   }
 
   async #run(): Promise<void> {
-    const { clock, timers } = this.#transport.runtime;
+    const { budget, closedSignal } = this.#transport;
     let isFirstTry = true;
     while (this.#registrations.size > 0 && !this.#transport.isClosed) {
-      const pauseMillis = isFirstTry ? 0 : this.#backoff.next(this.#transport.endpoints.size);
-      if (pauseMillis > 0) await sleep(timers, pauseMillis, this.#idle.signal);
-      const startMillis = clock.monotonicMillis();
+      if (!isFirstTry) {
+        using ended = new LinkedSignal(this.#idle.signal, closedSignal);
+        await budget.spendOnRetry(Infinity, { signal: ended.signal });
+      }
       const error = await this.#runStream();
-      const hasLasted = clock.monotonicMillis() - startMillis >= reconnectBounds.lastMillis;
-      if (hasLasted && this.#stream?.hasResponded === true) this.#backoff.reset();
       // If we closed the stream ourselves, nothing failed: watchers added since need not wait.
       isFirstTry = this.#stream?.isClosing === true;
       this.#dropStream();
@@ -341,6 +336,7 @@ export class WatchHub {
   #compareStore({ header }: WatchResponse, stream: WatchStream): void {
     const { known } = stream;
     stream.known = undefined;
+    if (known !== undefined) this.#transport.budget.noteSuccess("stream");
     if (known === undefined || header === undefined || header.revision >= known.revision) return;
     const dependent = this.#dependent();
     if (dependent.length > 0) void this.#checkStore(stream, known, dependent);

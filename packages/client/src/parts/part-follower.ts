@@ -3,6 +3,9 @@
  *
  * A new stream names each part with the digest of its rows, so only parts that have changed are sent again. Until
  * those are complete nothing is applied, and then all at once: the rows are always at one revision.
+ * They wait for a quorum to confirm them, too, unless none can be found. No member sends older rows than are held.
+ *
+ * A *probe* asks for that confirmation, and renews leases on its way. So an idle agent sends one message in two seconds.
  */
 import {
   decodeKeyValue,
@@ -10,7 +13,8 @@ import {
   type FollowResponse,
   type PartChange,
 } from "@quorate/api";
-import { LinkedSignal, onAbort, sleep, type Timer } from "@quorate/platform";
+import { maxProbeLeases } from "@quorate/api/internal";
+import { LinkedSignal, onAbort, type Timer } from "@quorate/platform";
 import { concatBytes, toBytes } from "../bytes.ts";
 import type { Client } from "../client.ts";
 import { KeyValue } from "../key-value.ts";
@@ -31,11 +35,12 @@ export interface PartListener {
   onError(error: unknown): void;
 }
 
-/** Leases that are renewed by the routine probes, so that an idle agent needs no other message. @internal */
+/** Supplies the leases that probes renew. @internal */
 export interface CarriedLeases {
-  leases(): readonly bigint[];
-  /** @param ttlSeconds - Counts from `sentMillis` or later; 0 if the lease was not renewed. */
-  onRenewed(lease: bigint, sentMillis: number, ttlSeconds: number): void;
+  /** The leases to renew with the next probe. */
+  take(): readonly bigint[];
+  /** @param ttlSeconds - 0 if the lease has ended; undefined if the probe has failed, so that it is due again. */
+  onRenewed(lease: bigint, ttlSeconds: number | undefined): void;
 }
 
 type Table = Pick<PartTable<never>, "prefix" | "put" | "release" | "commit">;
@@ -48,6 +53,8 @@ interface Part {
 
 /** A response, with the parts that its changes were meant for. */
 type Received = Pick<FollowResponse, "header" | "probe"> & {
+  /** When its probe was sent, on the monotonic clock; undefined if it has none. */
+  readonly askedMillis: number | undefined;
   readonly changes: readonly (readonly [Part, PartChange])[];
 };
 
@@ -55,6 +62,10 @@ type Received = Pick<FollowResponse, "header" | "probe"> & {
 const verifyMillis = 2_000;
 /** How long a wait for a revision counts on a change before it asks how far the stream is. */
 const progressMillis = 50;
+/** While so many probes are open, the next one waits. It then does the work of all that were due. */
+const maxOpenProbes = 2;
+/** The parts of a new stream are named in requests of about this size. */
+const requestBytes = 64 * 1024;
 
 /** @internal */
 export class PartFollower {
@@ -73,13 +84,20 @@ export class PartFollower {
   readonly #adding = new Map<string, number>();
   readonly #waiters = new Set<() => void>();
   /** The parts that a new stream has yet to complete, and its responses so far; undefined once it has caught up. */
-  #resuming: { readonly awaited: Set<string>; readonly responses: Received[] } | undefined;
+  #resuming:
+    | { readonly awaited: Set<string>; readonly responses: Received[]; isTrusted: boolean }
+    | undefined;
   /** The unconfirmed probes by their numbers, each with the monotonic time at which it was sent. */
   readonly #probes = new Map<number, { sentMillis: number; lease: readonly bigint[] }>();
   #lastProbe = 0;
   #confirmedProbe = 0;
   #asOfMillis = -Infinity;
-  #urgent: Timer | undefined;
+  /** The probe that is due; a routine one may wait a moment at the member. */
+  #due: "routine" | "urgent" | undefined;
+  #soon: Timer | undefined;
+  #routine: Timer | undefined;
+  /** The shortest TTL that a probe has renewed. Short leases need more probes, and an earlier move to another member. */
+  #ttlMillis = Infinity;
 
   /** @param prefix - That of `catalog/` and `registry/`, for each of which there is a table. */
   constructor(client: Client, prefix: string, tables: readonly Table[], listener: PartListener) {
@@ -87,10 +105,12 @@ export class PartFollower {
     [this.#client, this.#tables, this.#listener] = [client, tables, listener];
     this.#prefix = concatBytes(namespace, toBytes(prefix));
     this.#closed = new LinkedSignal(this.#closer.signal, client.closed);
-    this.#stream = new PartStream(transport, {
+    this.#stream = new PartStream(transport, concatBytes(this.#prefix, toBytes("catalog/")), {
       onOpen: () => this.#resume(),
       onResponse: (response) => this.#receive(response),
       isWaiting: () => this.#probes.size > 0 || this.#resuming !== undefined,
+      maxPatienceMillis: () => Math.max(this.#ttlMillis / 4, 1_000),
+      onStale: () => this.#catchUp(true),
       onError: (error) => listener.onError(error),
     });
   }
@@ -98,6 +118,16 @@ export class PartFollower {
   /** How long ago the rows were known to be current; `Infinity` before the first response. */
   get ageMillis(): number {
     return this.#now() - this.#asOfMillis;
+  }
+
+  /** Whether a member serves it, but no quorum can be found. */
+  get isStale(): boolean {
+    return this.#stream.isStale;
+  }
+
+  /** How long ago a member last sent anything. */
+  get silenceMillis(): number {
+    return this.#now() - this.#stream.heardMillis;
   }
 
   /** Follows the parts in the background until it is closed, whatever fails meanwhile. */
@@ -108,9 +138,7 @@ export class PartFollower {
       this.close();
       this.#listener.onUnsupported();
     });
-    void (async () => {
-      while (await sleep(this.#client.runtime.timers, verifyMillis, signal)) this.#probe(true);
-    })();
+    onAbort(signal, () => this.#routine?.cancel());
   }
 
   isEmpty(name: string): boolean {
@@ -138,7 +166,7 @@ export class PartFollower {
   /** Waits until the rows hold all changes up to a revision. @returns False if the signal aborted first. */
   async waitFor(revision: number, signal?: AbortSignal): Promise<boolean> {
     if (this.revision >= revision) return true;
-    const timer = this.#client.runtime.timers.setTimer(progressMillis, () => this.#probeSoon());
+    const timer = this.#client.runtime.timers.setTimer(progressMillis, () => this.probe("urgent"));
     const isThere = await this.#until(() => this.revision >= revision, signal);
     timer.cancel();
     return isThere;
@@ -147,48 +175,91 @@ export class PartFollower {
   /** Waits until the rows hold all changes that were made before this call. @returns As {@link waitFor}. */
   sync({ signal }: { readonly signal?: AbortSignal | undefined }): Promise<boolean> {
     const earlier = this.#lastProbe;
-    this.#probeSoon();
+    this.probe("urgent");
     return this.#until(() => this.#confirmedProbe > earlier, signal);
+  }
+
+  /** Sends a probe soon, or as soon as a member takes it. */
+  probe(kind: "routine" | "urgent"): void {
+    if (this.#due !== "urgent") this.#due = kind;
+    this.#soon ??= this.#client.runtime.timers.setImmediate(() => {
+      this.#soon = undefined;
+      this.#probeIfDue();
+    });
   }
 
   /** Stops following. The rows stay as they are. Idempotent. */
   close(): void {
     this.#closer.abort();
-    this.#urgent?.cancel();
+    this.#soon?.cancel();
   }
 
-  #resume(): FollowRequestInit {
-    const add = Array.from(this.#parts, ([name, { digest }]) => ({ name, digest }));
+  #resume(): void {
+    const all = Array.from(this.#parts, ([name, { digest }]) => ({ name, digest }));
     // At the start, the rows of all parts appear together, too.
-    const awaited = add.filter(({ digest }) => digest !== 0 || this.revision === 0);
-    this.#resuming = { awaited: new Set(awaited.map(({ name }) => name)), responses: [] };
+    const awaited = all.filter(({ digest }) => digest !== 0 || this.revision === 0);
+    const names = new Set(awaited.map(({ name }) => name));
+    this.#resuming = { awaited: names, responses: [], isTrusted: false };
     this.#adding.clear();
-    for (const { name } of add) this.#adding.set(name, 1);
-    this.#probes.clear();
-    return { prefix: this.#prefix, add, ...this.#nextProbe(true) };
-  }
-
-  #probeSoon(): void {
-    this.#urgent ??= this.#client.runtime.timers.setImmediate(() => {
-      this.#urgent = undefined;
-      this.#probe(false);
+    for (const { name } of all) this.#adding.set(name, 1);
+    for (const probe of this.#probes.keys()) this.#endProbe(probe, undefined);
+    const requests: (typeof all)[] = [[]];
+    let bytes = 0;
+    for (const part of all) {
+      bytes += Buffer.byteLength(part.name) + 16;
+      (requests[Math.floor(bytes / requestBytes)] ??= []).push(part);
+    }
+    const [add = [], ...others] = requests.filter(({ length }) => length > 0);
+    this.#sendProbe({
+      prefix: this.#prefix,
+      acceptsStale: true,
+      knownRevision: this.revision,
+      add,
     });
+    for (const add of others) this.#stream.write({ add });
   }
 
-  #probe(isRoutine: boolean): void {
-    if (this.#stream.isOpen) this.#stream.write({ ...this.#nextProbe(isRoutine), isRoutine });
+  #probeIfDue(): void {
+    if (this.#due !== undefined && this.#stream.isOpen && this.#probes.size < maxOpenProbes)
+      this.#sendProbe({ isRoutine: this.#due === "routine" });
   }
 
-  #nextProbe(isRenewing: boolean): FollowRequestInit {
-    const lease = (isRenewing && this.carried?.leases()) || [];
-    this.#probes.set(++this.#lastProbe, { sentMillis: this.#now(), lease });
-    return { probe: this.#lastProbe, lease };
+  /** Sends a probe with these fields, and further ones if there are too many leases for one. */
+  #sendProbe(fields: FollowRequestInit): void {
+    const [leases, sentMillis] = [this.carried?.take() ?? [], this.#now()];
+    this.#due = undefined;
+    this.#routine?.cancel();
+    this.#routine = this.#client.runtime.timers.setTimer(
+      Math.min(verifyMillis, Math.ceil(this.#ttlMillis / 3)),
+      () => {
+        this.#due ??= "routine";
+        this.#probeIfDue();
+      },
+    );
+    for (let at = 0; at === 0 || at < leases.length; at += maxProbeLeases) {
+      const [probe, lease] = [++this.#lastProbe, leases.slice(at, at + maxProbeLeases)];
+      this.#probes.set(probe, { sentMillis, lease });
+      this.#stream.write(
+        Object.assign(at === 0 ? fields : { isRoutine: fields.isRoutine }, { probe, lease }),
+      );
+    }
   }
 
-  #receive({ header, probe, changes: all, ttls, hasUsers }: FollowResponse): void {
+  /** @param ttls - Undefined if it has failed. @returns When it was sent; undefined if it is not open. */
+  #endProbe(probe: number, ttls: readonly number[] | undefined): number | undefined {
+    const { lease = [], sentMillis } = this.#probes.get(probe) ?? {};
+    this.#probes.delete(probe);
+    for (const ttl of ttls ?? [])
+      if (ttl > 0) this.#ttlMillis = Math.min(this.#ttlMillis, 1_000 * ttl);
+    lease.forEach((id, index) => this.carried?.onRenewed(id, ttls && (ttls[index] ?? 0)));
+    return sentMillis;
+  }
+
+  #receive({ header, probe, failedProbe, changes: all, ttls, hasUsers }: FollowResponse): void {
     if (hasUsers) noteUsers(this.#client);
-    const { lease = [], sentMillis = 0 } = this.#probes.get(probe) ?? {};
-    lease.forEach((id, index) => this.carried?.onRenewed(id, sentMillis, ttls[index] ?? 0));
+    if (this.#endProbe(failedProbe, undefined) !== undefined) this.#due ??= "routine";
+    const askedMillis = this.#endProbe(probe, ttls);
+    this.#probeIfDue();
     const changes = all.flatMap((change) => {
       const left = (this.#adding.get(change.name) ?? 0) - Number(change.isFirst);
       if (left > 0) this.#adding.set(change.name, left);
@@ -196,15 +267,24 @@ export class PartFollower {
       const part = left > 0 ? undefined : this.#parts.get(change.name);
       return part === undefined ? [] : [[part, change] as const];
     });
-    if (this.#resuming === undefined) return this.#apply([{ header, probe, changes }], false);
+    const received = { header, probe, askedMillis, changes };
+    if (this.#resuming === undefined) return this.#apply([received], false);
+    this.#resuming.responses.push(received);
+    for (const [, { name, isComplete }] of changes)
+      if (isComplete) this.#resuming.awaited.delete(name);
+    this.#catchUp(probe > 0);
+  }
+
+  /** Applies the responses of a new stream once they are complete, and are confirmed or cannot be. */
+  #catchUp(isTrusted: boolean): void {
+    if (this.#resuming === undefined) return;
     const { awaited, responses } = this.#resuming;
-    responses.push({ header, probe, changes });
-    for (const [, { name, isComplete }] of changes) if (isComplete) awaited.delete(name);
-    if (awaited.size > 0 || responses.every((each) => each.probe === 0)) return;
+    this.#resuming.isTrusted ||= isTrusted;
+    if (awaited.size > 0 || !this.#resuming.isTrusted || responses.length === 0) return;
     this.#resuming = undefined;
     const isReset = responses.some((each) => each.changes.some(([, change]) => change.isReset));
     // A restore may have left these parts as they are, but its revisions will come again.
-    const hasGoneBack = (header?.revision ?? this.revision) < this.revision;
+    const hasGoneBack = (responses.at(-1)?.header?.revision ?? this.revision) < this.revision;
     this.#apply(responses, isReset || hasGoneBack);
     this.#listener.onResumed();
   }
@@ -212,7 +292,7 @@ export class PartFollower {
   #apply(responses: readonly Received[], isReload: boolean): void {
     const completed: string[] = [];
     this.revision = responses.at(-1)?.header?.revision ?? this.revision;
-    for (const { changes, probe } of responses) {
+    for (const { changes } of responses) {
       for (const [part, { name, isReset, puts, removals, isComplete, digest }] of changes) {
         if (part !== this.#parts.get(name)) continue;
         if (isReset) this.#empty(part);
@@ -221,9 +301,12 @@ export class PartFollower {
         if (isComplete && part.digest === 0) completed.push(name);
         if (isComplete || part.digest !== 0) part.digest = digest;
       }
-      this.#confirm(probe);
     }
+    // Listeners see by the age whether the changes come late.
     for (const table of this.#tables) table.commit(this.revision, isReload);
+    for (const { probe, askedMillis } of responses)
+      if (askedMillis !== undefined && probe > this.#confirmedProbe)
+        [this.#asOfMillis, this.#confirmedProbe] = [askedMillis, probe];
     if (completed.length > 0) this.#listener.onComplete(completed);
     for (const check of this.#waiters) check();
   }
@@ -243,13 +326,6 @@ export class PartFollower {
 
   #tableOf(key: string): Table | undefined {
     return this.#tables.find(({ prefix }) => key.startsWith(prefix));
-  }
-
-  #confirm(probe: number): void {
-    const askedMillis = this.#probes.get(probe)?.sentMillis;
-    if (askedMillis === undefined) return;
-    [this.#asOfMillis, this.#confirmedProbe] = [askedMillis, probe];
-    for (const earlier of this.#probes.keys()) if (earlier <= probe) this.#probes.delete(earlier);
   }
 
   async #until(isSo: () => boolean, outer: AbortSignal | undefined): Promise<boolean> {

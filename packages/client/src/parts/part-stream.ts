@@ -1,40 +1,71 @@
+/**
+ * Keeps one stream of `Catalog.Follow` open, at any member.
+ *
+ * A stream whose probes are not confirmed may be at a member that is frozen or cut off. But the whole store may be slow,
+ * or lack a leader, and a new stream would then only add work. So the stream stays while one read asks the other members
+ * for a quorum, and moves only when that read has succeeded.
+ */
 import { type FollowRequestInit, type FollowResponse, services } from "@quorate/api";
-import { deferred, sleep, type Timer } from "@quorate/platform";
+import { deferred, LinkedSignal, type Timer } from "@quorate/platform";
 import { type BidiCall, CallError } from "../channel.ts";
 import { classifyError } from "../classify-error.ts";
-import { RoundBackoff } from "../round-backoff.ts";
+import type { Endpoint } from "../endpoint.ts";
+import { EtcdError } from "../errors.ts";
 import { statusCode } from "../status-code.ts";
 import type { Transport } from "../transport.ts";
 
 /** What a {@link PartStream} calls. */
 export interface PartStreamListener {
-  /** A stream has opened. @returns Its first request. */
-  onOpen(): FollowRequestInit;
+  /** A stream has opened, and waits for its first request. */
+  onOpen(): void;
   onResponse(response: FollowResponse): void;
   /** Whether the member owes a response. */
   isWaiting(): boolean;
+  /** The longest usual wait for that response. */
+  maxPatienceMillis(): number;
+  /** No member has confirmed anything in time, so what this one sends is the best that can be had. */
+  onStale(): void;
   onError(error: unknown): void;
 }
 
+interface OpenPartStream {
+  readonly call: BidiCall;
+  readonly endpoint: Endpoint;
+  readonly giveUp: (why: string) => void;
+  /** Whether its last probe was confirmed. Only then does a change show that the member has a quorum. */
+  isConfirmed: boolean;
+}
+
 const { follow } = services.catalog;
-const reconnectBounds = { firstMillis: 25, lastMillis: 2_000 } as const;
 /** How often the wait for a response is doubled: a member may first have to read a large catalog. */
 const maxDoublings = 3;
+/** How long the other members have to confirm a read before stale rows are used. */
+const staleMillis = 1_000;
+/** The deadline of that read. Within it, the wait for each response doubles. */
+const searchMillis = 30_000;
 const silence = "The member does not respond";
 
-/** Keeps one stream of `Catalog.Follow` open, at any member. @internal */
+/** The stream of one follower. @internal */
 export class PartStream {
+  /** When a member last sent anything, on the monotonic clock. */
+  heardMillis: number = -Infinity;
+  /** Whether the open stream is the best that can be had, although no quorum confirms it. */
+  isStale = false;
   readonly #transport: Transport;
   readonly #listener: PartStreamListener;
-  #open: { readonly call: BidiCall; readonly giveUp: (why: string) => void } | undefined;
+  /** A key that the client may read. */
+  readonly #key: Uint8Array;
+  #open: OpenPartStream | undefined;
   #patience: Timer | undefined;
-  /** When the last wait for a response began. */
+  /** When the present wait for a response began. */
   #waitingMillis = 0;
-  /** Streams in a row that were given up before they had caught up. Each such stream has to begin anew. */
-  #silentStreams = 0;
+  /** Ends the search for a better member; undefined while there is none. */
+  #search: AbortController | undefined;
+  /** The streams that were given up since a response last came in the usual time. */
+  #moves = 0;
 
-  constructor(transport: Transport, listener: PartStreamListener) {
-    [this.#transport, this.#listener] = [transport, listener];
+  constructor(transport: Transport, key: Uint8Array, listener: PartStreamListener) {
+    [this.#transport, this.#key, this.#listener] = [transport, key, listener];
   }
 
   get isOpen(): boolean {
@@ -49,21 +80,16 @@ export class PartStream {
 
   /** Runs until the signal aborts. @returns False if the store does not serve parts. */
   async run(signal: AbortSignal): Promise<boolean> {
-    const { runtime, endpoints, clusterChoice } = this.#transport;
-    const backoff = new RoundBackoff(reconnectBounds, runtime.random);
+    const { budget, clusterChoice } = this.#transport;
     clusterChoice.listen(() => this.#open?.giveUp("The store has to be checked again"), signal);
     signal.addEventListener("abort", () => this.#open?.giveUp("closed"));
     while (!signal.aborted) {
-      const beganMillis = runtime.clock.monotonicMillis();
       try {
         if (!(await this.#runStream(signal))) return false;
       } catch (error) {
         if (!signal.aborted) this.#listener.onError(error);
       }
-      if (runtime.clock.monotonicMillis() - beganMillis > reconnectBounds.lastMillis)
-        backoff.reset();
-      const pauseMillis = backoff.next(endpoints.size);
-      if (pauseMillis > 0) await sleep(runtime.timers, pauseMillis, signal);
+      await budget.spendOnRetry(Infinity, { signal, isUrgent: true });
     }
     return true;
   }
@@ -74,8 +100,6 @@ export class PartStream {
     const open = await transport.prepareStream(follow.path, { signal });
     if (signal.aborted) return true;
     const { endpoint, token } = open;
-    // With this header, a member that has lost its leader ends the stream.
-    open.headers.set("hasleader", "true");
     const ended = deferred<CallError | undefined>();
     const giveUp = (why: string): void => {
       if (this.#open === own) this.#open = undefined;
@@ -89,10 +113,11 @@ export class PartStream {
       if (!transport.clusterChoice.accepts(response.header, endpoint))
         return giveUp("The response is of another cluster");
       transport.store.note(response.header);
+      this.heardMillis = transport.runtime.clock.monotonicMillis();
+      if (response.probe > 0) transport.budget.noteSuccess(own.isConfirmed ? "call" : "stream");
+      own.isConfirmed = response.probe > 0 || (own.isConfirmed && response.failedProbe === 0);
+      if (own.isConfirmed) this.#noteProgress(own);
       this.#listener.onResponse(response);
-      if (!this.#listener.isWaiting()) this.#silentStreams = 0;
-      // A member that is cut off from the quorum has no changes to send either.
-      this.#stopWaiting();
       this.#awaitResponse();
     };
     const call = endpoint.channel.bidiStream(follow.path, open, {
@@ -105,43 +130,78 @@ export class PartStream {
       },
       onEnd: ended.resolve,
     });
-    const own = { call, giveUp };
+    const own: OpenPartStream = { call, endpoint, giveUp, isConfirmed: false };
     this.#open = own;
     transport.track(call);
-    this.write(this.#listener.onOpen());
+    this.#listener.onOpen();
     const end = await ended.promise;
     transport.untrack(call);
     this.#open = undefined;
     this.#stopWaiting();
     const { grpcCode = statusCode.unavailable, details = "The server has ended it" } = end ?? {};
     if (grpcCode === statusCode.unimplemented) return false;
-    // One silent stream is usual in an election, and must not make a whole fleet open new connections.
-    const isSuspect = this.#silentStreams >= Math.min(2, transport.endpoints.size);
-    if (details === silence && isSuspect) endpoint.noteSilence(this.#waitingMillis);
     const failure = { grpcCode, details, method: follow.path, endpoint: endpoint.name };
     const { error, retry } = classifyError({ ...failure, safety: "read" });
     if (retry === "refresh-token" && transport.refuseToken(token)) return true;
-    if (retry !== "no" && !signal.aborted) transport.endpoints.fail(endpoint);
+    if (retry !== "no" && details !== silence && !signal.aborted)
+      transport.endpoints.fail(endpoint);
     throw error;
   }
 
+  #noteProgress({ endpoint }: OpenPartStream): void {
+    const { endpoints, options } = this.#transport;
+    if (this.#search !== undefined) endpoints.prefer(endpoint);
+    else if (this.heardMillis - this.#waitingMillis < options.readAttemptMillis) this.#moves = 0;
+    this.#stopWaiting();
+  }
+
   #awaitResponse(): void {
-    if (this.#patience !== undefined || !this.#open || !this.#listener.isWaiting()) return;
-    const { responseTimes, options, endpoints, runtime } = this.#transport;
-    const rounds = Math.min(Math.floor(this.#silentStreams / endpoints.size), maxDoublings);
-    const millis = responseTimes.patienceMillis(options.readAttemptMillis) * 2 ** rounds;
+    const open = this.#open;
+    if (this.#patience !== undefined || open === undefined || !this.#listener.isWaiting()) return;
+    const { responseTimes, options, runtime } = this.#transport;
+    const usualMillis = responseTimes.patienceMillis(
+      Math.min(options.readAttemptMillis, this.#listener.maxPatienceMillis()),
+    );
+    const millis = Math.ceil(usualMillis * 2 ** Math.min(this.#moves, maxDoublings));
     this.#waitingMillis = runtime.clock.monotonicMillis();
-    this.#patience = runtime.timers.setTimer(Math.ceil(millis), () => {
+    this.#patience = runtime.timers.setTimer(millis, () => {
       // If this process has stood still, the response may be waiting to be read.
-      this.#patience = runtime.timers.setImmediate(() => {
-        this.#silentStreams += 1;
-        this.#open?.giveUp(silence);
-      });
+      this.#patience = runtime.timers.setImmediate(() => void this.#lookElsewhere(open));
     });
+  }
+
+  /** Gives the stream up as soon as any member confirms a read. */
+  async #lookElsewhere(open: OpenPartStream): Promise<void> {
+    const transport = this.#transport;
+    this.#search = new AbortController();
+    using linked = new LinkedSignal(this.#search.signal, transport.closedSignal);
+    const { signal } = linked;
+    this.#patience = transport.runtime.timers.setTimer(staleMillis, () => {
+      this.isStale = true;
+      this.#listener.onStale();
+    });
+    // With several endpoints, a whole fleet must not open new connections because of one slow member.
+    if (transport.endpoints.size === 1) open.endpoint.noteSilence(this.#waitingMillis);
+    transport.endpoints.fail(open.endpoint);
+    const request = { key: this.#key, countOnly: true };
+    const options = { requireLeader: true, isUrgent: true, deadlineMillis: searchMillis, signal };
+    do {
+      const isFound = await transport.unary(services.kv.range, request, options).then(
+        () => true,
+        (error: unknown) => !(error instanceof EtcdError && error.isTransient),
+      );
+      if (!isFound || signal.aborted) continue;
+      this.#moves += 1;
+      return open.giveUp(silence);
+    } while (
+      !signal.aborted &&
+      (await transport.budget.spendOnRetry(Infinity, { signal, isUrgent: true }))
+    );
   }
 
   #stopWaiting(): void {
     this.#patience?.cancel();
-    this.#patience = undefined;
+    this.#search?.abort();
+    [this.#patience, this.#search, this.isStale] = [undefined, undefined, false];
   }
 }
