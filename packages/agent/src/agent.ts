@@ -22,7 +22,7 @@ import {
   LocalNode,
   type NodeDirectory,
 } from "@quorate/registry";
-import { catalogParts, followHistory, withParts } from "@quorate/registry/internal";
+import { catalogParts, followHistory } from "@quorate/registry/internal";
 import {
   collectProcessMetrics,
   createMetricsHandler,
@@ -75,6 +75,8 @@ export class Agent {
   readonly #descriptors = shareDescriptors();
   readonly #closed = new AbortController();
   #ports: Ports = { httpPort: 0, dnsPort: 0 };
+  #hasStarted = false;
+  /** Why the catalog cannot be served yet. */
   #problem: string | undefined = "This agent has not read the catalog yet.";
 
   /** @param client - The agent does not close it. @throws For files that cannot be read. */
@@ -107,6 +109,7 @@ export class Agent {
       ttlSeconds: Math.ceil(options.nodeTtlMillis / 1_000),
       removeDeadAfterMillis: options.removeDeadAfterMillis,
       directory,
+      isAlone: () => this.#reporter.isAlone(),
     });
     this.#files =
       configDir === undefined ? undefined : new FileRegistrations(this.#local, configDir, options);
@@ -131,7 +134,7 @@ export class Agent {
       prefix,
       local: this.#local,
       api: this.#api,
-      isStarting: () => this.#problem !== undefined,
+      isStarting: () => !this.#hasStarted,
       areFilesApplied: () => this.#files?.problem === undefined,
     });
     this.#reporter = new Reporter(options, client, this.#examination);
@@ -176,10 +179,17 @@ export class Agent {
     const { isOwner } = this.#local;
     if (isOwner) void this.#files?.follow(this.#closed.signal);
     await this.#catalog.start();
+    const serve = (): void => {
+      this.#catalog.standIn(ownInstanceOf(this.#options, this.#ports));
+      this.#problem = undefined;
+    };
+    // Without a quorum the node cannot be registered, but what a member has sent can be served.
+    if (this.#catalog.isStale) void this.#api.startReading().then(serve);
     await this.#local.start();
     this.#catalog.standIn(ownInstanceOf(this.#options, this.#ports));
     await this.#api.start();
-    this.#problem = undefined;
+    serve();
+    this.#hasStarted = true;
     // A new directory has adopted the catalog's rows by now, and some may be of deleted files.
     if (isOwner) await this.#files?.reload().catch(() => undefined);
     else void this.#files?.follow(this.#closed.signal);
@@ -188,16 +198,12 @@ export class Agent {
 
   /** Applies the service files at once, as `consul reload` does. @throws If one is invalid. */
   async reload(): Promise<void> {
-    if (this.#local.isOwner || this.#problem === undefined) await this.#files?.reload();
+    if (this.#local.isOwner || this.#hasStarted) await this.#files?.reload();
   }
 
   /** Stops. Unless it is to leave, its instances stay in the catalog, for an agent that starts in time. */
   async close(): Promise<void> {
-    if (
-      this.#options.leaveOnTerminate === true &&
-      this.#problem === undefined &&
-      !this.#local.isClosed
-    )
+    if (this.#options.leaveOnTerminate === true && this.#hasStarted && !this.#local.isClosed)
       await this.#local.leave().catch((error: unknown) => {
         this.#logger.warn("cannot leave the catalog", { error: messageOf(error) });
       });
@@ -292,7 +298,7 @@ export class Agent {
         access: this.#api.access,
         handle: (call, caller) => {
           if (this.#problem !== undefined) throw new HttpError(503, this.#problem);
-          return withParts(() => serveScrapeTargets(this.#catalog, call, caller));
+          return serveScrapeTargets(this.#catalog, call, caller);
         },
       }),
       route({
@@ -301,11 +307,16 @@ export class Agent {
         access: this.#api.access,
         handle: (call, caller) => {
           if (this.#problem !== undefined) throw new HttpError(503, this.#problem);
-          return withParts(() => serveInstanceSeries(this.#catalog, call, caller));
+          return serveInstanceSeries(this.#catalog, call, caller);
         },
       }),
       ...healthRoutes(
-        () => this.#guard.problem ?? this.#api.problem ?? this.#problem ?? this.#local.problem,
+        () =>
+          this.#guard.problem ??
+          this.#api.problem ??
+          this.#problem ??
+          this.#catalog.problem ??
+          this.#local.problem,
       ),
     ];
   }

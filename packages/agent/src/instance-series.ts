@@ -27,17 +27,17 @@ const instancesPerStep = 200;
 const known = new WeakMap<Instance, Samples>();
 
 /** Serves the series of the instances that the caller may read. It takes `service` and `tag`, as `/sd`. */
-export function serveInstanceSeries(
+export async function serveInstanceSeries(
   catalog: Catalog,
   { request, response, query }: Call,
   caller: Caller,
-): void {
+): Promise<void> {
   const parameters = new URLSearchParams(query);
   parameters.delete("token");
   const parsed = parseTargetQuery(parameters);
   if (parsed.kind === "invalid") throw new HttpError(400, parsed.problem);
   const { services, tags } = parsed.query;
-  const instances = servicesFor(catalog, services, caller)
+  const instances = (await servicesFor(catalog, services, caller))
     .flatMap((service) => service.instances)
     .filter(
       (each) => tags.every((tag) => each.definition.tags.includes(tag)) && finds(caller, each),
@@ -45,7 +45,7 @@ export function serveInstanceSeries(
   if (catalog.ageMillis > maxAgeMillis)
     throw new HttpError(
       503,
-      `The store last confirmed this agent's catalog ${Math.round(catalog.ageMillis / 1_000)} s ago.`,
+      `The store has not confirmed this agent's catalog for over ${maxAgeMillis / 1_000} s.`,
     );
   createMetricsHandler({ collect: (pause) => collect(instances, pause) })(request, response);
 }

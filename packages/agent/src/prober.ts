@@ -7,7 +7,7 @@ import {
   type ProbeResult,
   runProbe,
 } from "@quorate/registry/probes";
-import { nodeItself, runScript, withParts } from "@quorate/registry/internal";
+import { catalogParts, nodeItself, runScript } from "@quorate/registry/internal";
 
 /** A script check as a service file declares it. Its command is never stored. */
 export interface Script {
@@ -70,7 +70,9 @@ export class Prober {
     if (probe.kind === "script") return this.#runScript(checkId, deadline);
     if (probe.kind === "alias")
       try {
-        return await withParts(() => this.#followAlias(checkId, probe));
+        const { catalog, name } = this.#local;
+        const parts = [probe.node || name].filter((node) => node !== name).map(catalogParts.node);
+        return await catalog.read(parts, () => this.#followAlias(checkId, probe));
       } catch (error) {
         return { status: "critical", output: messageOf(error), isOwnTrouble: true };
       }

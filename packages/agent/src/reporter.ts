@@ -1,4 +1,4 @@
-import type { Client, Lease } from "@quorate/client";
+import { type Client, LeaseLostError } from "@quorate/client";
 import { programReporter, RefusalAnnouncer } from "@quorate/client/internal";
 import { messageOf, sleep, within } from "@quorate/platform";
 import { versionText } from "@quorate/program";
@@ -8,6 +8,7 @@ import type { SelfExamination } from "./self-examination.ts";
 
 const ttlSeconds = 60;
 const tickMillis = 5_000;
+const renewalMillis = 20_000;
 /** An unchanged report is written this often, in case its row was deleted or restored. */
 const rewriteMillis = 3_600_000;
 /** An agent that ends waits no longer than this for the store. */
@@ -22,7 +23,7 @@ export class Reporter {
   readonly #announcer: RefusalAnnouncer;
   readonly #closed = new AbortController();
   #loop: Promise<void> | undefined;
-  #lease: Lease | undefined;
+  #lease: { readonly id: bigint; renewedMillis: number } | undefined;
   #written = { value: "", atMillis: 0 };
 
   constructor(options: AgentOptions, client: Client, examination: SelfExamination) {
@@ -50,7 +51,6 @@ export class Reporter {
     const late = new AbortController();
     await within(this.#client.runtime.timers, endMillis, this.#update(late.signal));
     late.abort();
-    this.#lease?.release();
     this.#lease = undefined;
   }
 
@@ -58,7 +58,17 @@ export class Reporter {
   async close(): Promise<void> {
     this.#closed.abort();
     await this.#loop;
-    await this.#lease?.revoke({ deadlineMillis: endMillis }).catch(() => undefined);
+    if (this.#lease === undefined) return;
+    await this.#client.lease
+      .revoke(this.#lease.id, { deadlineMillis: endMillis })
+      .catch(() => undefined);
+  }
+
+  /** Whether no other agent reports for this node. @throws Errors of the store. */
+  async isAlone(): Promise<boolean> {
+    const prefix = `${agentReportPrefix(this.#options.prefix)}${this.#options.node}/`;
+    const { kvs } = await this.#client.range({ prefix }, { keysOnly: true, limit: 2 });
+    return kvs.length === 1 && kvs[0]?.lease === this.#lease?.id;
   }
 
   async #update(signal: AbortSignal): Promise<void> {
@@ -88,13 +98,28 @@ export class Reporter {
       JSON.stringify(report),
       this.#client.runtime.clock.monotonicMillis(),
     ];
-    if (this.#lease?.isAlive() !== true)
-      this.#lease = await this.#client.lease.hold(ttlSeconds, { signal });
-    else if (value === this.#written.value && atMillis < this.#written.atMillis + rewriteMillis)
-      return;
-    const { id: lease } = this.#lease;
+    const lease = await this.#keepLease(signal);
+    if (value === this.#written.value && atMillis < this.#written.atMillis + rewriteMillis) return;
     const key = `${agentReportPrefix(prefix)}${node}/${lease.toString(16)}`;
     await this.#client.put(key, value, { lease, signal });
     this.#written = { value, atMillis };
+  }
+
+  /** Renews the lease in this loop, so that a slow store gets no stream of its own, and no repeated renewals. */
+  async #keepLease(signal: AbortSignal): Promise<bigint> {
+    const { lease: leases, runtime } = this.#client;
+    const [held, renewedMillis] = [this.#lease, runtime.clock.monotonicMillis()];
+    try {
+      if (held !== undefined && renewedMillis >= held.renewedMillis + renewalMillis) {
+        await leases.keepAliveOnce(held.id, { signal });
+        held.renewedMillis = renewedMillis;
+      }
+      if (held !== undefined) return held.id;
+    } catch (error) {
+      if (!(error instanceof LeaseLostError)) throw error;
+    }
+    this.#lease = { id: (await leases.grant(ttlSeconds, { signal })).id, renewedMillis };
+    this.#written = { value: "", atMillis: 0 };
+    return this.#lease.id;
   }
 }

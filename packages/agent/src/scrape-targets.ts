@@ -10,6 +10,7 @@ import {
   type Service,
   targetGroups,
 } from "@quorate/registry";
+import { catalogParts } from "@quorate/registry/internal";
 
 /** The health of an instance, with maintenance as a state of its own. */
 export function stateOf(instance: Instance): Instance["status"] | "maintenance" {
@@ -21,27 +22,30 @@ export function stateOf(instance: Instance): Instance["status"] | "maintenance" 
  *
  * @throws HttpError 403. Prometheus would take an empty response for the truth, but not an error.
  */
-export function servicesFor(
+export async function servicesFor(
   catalog: Catalog,
   names: readonly string[],
   caller: Caller,
-): readonly Service[] {
+): Promise<readonly Service[]> {
   const denied = names.find((name) => !caller.can("read", "service", name));
   if (denied !== undefined || (caller.user === "" && !caller.may("read", catalog.keys.root)))
     throw new HttpError(
       403,
       "Permission denied: send the name and password of a user who may read these services",
     );
+  await catalog.acquire(
+    ...(names.length === 0 ? [catalogParts.whole] : names.map(catalogParts.service)),
+  );
   if (names.length === 0) return catalog.services();
   return [...new Set(names.map((name) => catalog.service(name)))];
 }
 
 /** Serves `http_sd`: the available instances that the caller may read, or all with `health=any`. */
-export function serveScrapeTargets(
+export async function serveScrapeTargets(
   catalog: Catalog,
   { response, query: given }: Call,
   caller: Caller,
-): void {
+): Promise<void> {
   const parameters = new URLSearchParams(given);
   const health = parameters.get("health") ?? "available";
   for (const name of ["health", "token"]) parameters.delete(name);
@@ -50,7 +54,7 @@ export function serveScrapeTargets(
   if (health !== "available" && health !== "any")
     throw new HttpError(400, "health: expected available or any");
   const { services: names, tags } = parsed.query;
-  const records = servicesFor(catalog, names, caller)
+  const records = (await servicesFor(catalog, names, caller))
     .flatMap((service) => (health === "any" ? service.instances : service.available))
     .filter((instance) => finds(caller, instance))
     .map((instance) => {

@@ -51,13 +51,20 @@ export class ConsulApi {
   readonly #closed = new AbortController();
   readonly #beginMillis: number;
   #isReady = false;
+  #isReadable = false;
+  #reading: Promise<void> | undefined;
 
   constructor(local: LocalNode, options: ConsulApiOptions = {}) {
     const { datacenter = "dc1", root = defaultKvRoot, refusalOf = () => undefined } = options;
     const { catalog } = local;
     const { aclRoot = defaultAclRoot } = options;
     this.#beginMillis = catalog.client.runtime.clock.monotonicMillis();
-    const tokens = new Tokens(catalog.client, { catalog: catalog.keys, root, aclRoot }, options);
+    const tokens = new Tokens(
+      catalog.client,
+      { catalog: catalog.keys, root, aclRoot },
+      options,
+      () => catalog.isStale,
+    );
     this.#room = new WaitingRoom(catalog.client.runtime.random);
     const queries = new Queries(tokens, catalog.client.runtime.timers, this.#room);
     const keySpace = new KeySpace(local, root, () => queries.clear());
@@ -79,6 +86,7 @@ export class ConsulApi {
       debugConfig: options.debugConfig ?? (() => ({})),
       leave: () => local.leave().finally(() => local.isClosed && options.onLeft?.()),
       isReady,
+      isReadable: () => this.#isReadable,
     };
     this.#context = context;
     this.table = {
@@ -126,10 +134,14 @@ export class ConsulApi {
 
   /** Call it when the catalog and the node have started. Until it resolves, requests fail. */
   async start(): Promise<void> {
-    const { tokens, keySpace } = this.#context;
-    const { signal } = this.#closed;
-    await Promise.all([tokens.start(signal), keySpace.start()]);
-    this.#isReady = true;
+    await Promise.all([this.#readTokens(), this.#context.keySpace.start()]);
+    this.#isReady = this.#isReadable = true;
+  }
+
+  /** Serves reads of a catalog that has started without a quorum, before the node can start. @internal */
+  async startReading(): Promise<void> {
+    await this.#readTokens();
+    this.#isReadable = true;
   }
 
   /** Responds to the queries that wait, and stops following the store. */
@@ -138,6 +150,10 @@ export class ConsulApi {
     this.#context.queries.close();
     this.#context.storeQueries.close();
     this.#context.keySpace.close();
+  }
+
+  #readTokens(): Promise<void> {
+    return (this.#reading ??= this.#context.tokens.start(this.#closed.signal));
   }
 
   /**

@@ -71,6 +71,7 @@ export class Tokens {
   readonly #client: Client;
   readonly #layout: Layout;
   readonly #options: TokenOptions;
+  readonly #isStale: () => boolean;
   readonly #everybody: Caller;
   readonly #nobody: Caller;
   readonly #stores: CallerStores;
@@ -94,7 +95,13 @@ export class Tokens {
   #dueMillis = 0;
   #comparisons = 0;
 
-  constructor(client: Client, layout: Layout, options: TokenOptions = {}) {
+  /** @param isStale - Whether no quorum can be found. What the agent lacks is then read from any member. */
+  constructor(
+    client: Client,
+    layout: Layout,
+    options: TokenOptions = {},
+    isStale = (): boolean => false,
+  ) {
     const unnamed = { user: "", token: "", store: client };
     const noGrants = { read: [], write: [] };
     this.#everybody = {
@@ -108,10 +115,12 @@ export class Tokens {
     this.#client = client;
     this.#layout = layout;
     this.#options = options;
+    this.#isStale = isStale;
     this.#stores = new CallerStores(client);
     this.#isOpen = options.mayHaveUsers === false && options.defaultPolicy === undefined;
     this.rows = new AclRows(client, layout.aclRoot, options.datacenter ?? "dc1", {
       isPartial: true,
+      isStale,
     });
     this.access = {
       name: "token",
@@ -172,18 +181,18 @@ export class Tokens {
   }
 
   /** Asks the store now, for a request that must not act on older knowledge. @throws Errors of the store. */
-  async refresh(signal?: AbortSignal): Promise<void> {
+  async refresh(signal?: AbortSignal, isStale = false): Promise<void> {
     const revision = await askAuthRevision(this.#client, signal);
     if (revision !== this.#revision) this.#users.clear();
     this.#revision = revision;
     // Whatever else fails, users close the agent.
     if (this.hasUsers) this.#isOpen = false;
-    if (!this.#isFollowing || !this.#isOpen || this.#isDue) await this.#sync();
+    if (!this.#isFollowing || !this.#isOpen || this.#isDue) await this.#sync(isStale);
   }
 
-  async #sync(): Promise<void> {
+  async #sync(isStale: boolean): Promise<void> {
     try {
-      await this.rows.sync();
+      await (isStale ? this.rows.mirror.loadOnce() : this.rows.sync());
       this.#isFollowing = true;
     } catch (error) {
       const isNeeded = this.#isFollowing || this.#options.defaultPolicy !== undefined;
@@ -242,9 +251,10 @@ export class Tokens {
     const needsUsers = this.hasUsers ? this.#users.size > 0 : this.defaultPolicy !== "deny";
     try {
       const asksUsers = isDue && (this.#dueMillis === 0 || ++this.#comparisons % 2 === 0);
-      if (asksUsers || needsUsers) await this.refresh(signal);
-      else if (isDue) await this.#sync();
-      await this.#shareDefaultPolicy();
+      const isStale = this.#isStale();
+      if (asksUsers || needsUsers) await this.refresh(signal, isStale);
+      else if (isDue) await this.#sync(isStale);
+      if (!isStale) await this.#shareDefaultPolicy();
       if (isDue) {
         this.#dueMillis = clock.monotonicMillis() + restMillis;
         this.rows.mirror.forgetUnused();

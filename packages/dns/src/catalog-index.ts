@@ -10,7 +10,10 @@ import { addressTags, cached, parentsOf } from "./catalog-records.ts";
 import { toHost, unmapped } from "./records.ts";
 
 /** What DNS reads of a `Catalog`. */
-export type CatalogReader = Pick<Catalog, "keys" | "service" | "node" | "need" | "loaded">;
+export type CatalogReader = Pick<
+  Catalog,
+  "keys" | "service" | "node" | "acquire" | "need" | "loaded"
+>;
 
 /** The names of the nodes and services that have an address. */
 export type Holders = Readonly<Record<"node" | "service", Set<string>>>;

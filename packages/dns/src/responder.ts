@@ -1,6 +1,5 @@
 import type { Logger } from "@quorate/platform";
 import { CatalogError } from "@quorate/registry";
-import { withParts } from "@quorate/registry/internal";
 import type { CatalogReader } from "./catalog-index.ts";
 import { addOutsideRecords } from "./outside-records.ts";
 import { readQuery, types, type Query, type Question } from "./query.ts";
@@ -99,11 +98,14 @@ export function createResponder(
     if (query === undefined) return undefined;
     let result: Result | Promise<Result>;
     try {
-      result = defer ? withParts(() => resolve(zone, query)) : resolve(zone, query);
+      result = resolve(zone, query);
     } catch (error) {
       result = failed(error, query);
     }
-    if (!(result instanceof Promise) && !defer) return write(query, result, transport);
+    if (!defer) {
+      if (result instanceof Promise) result.catch(() => undefined);
+      return write(query, result instanceof Promise ? { rcode: "SERVFAIL" } : result, transport);
+    }
     const response =
       result instanceof Promise
         ? result
@@ -111,12 +113,12 @@ export function createResponder(
             .then((each) => finish(query, each, transport))
         : finish(query, result, transport);
     if (!(response instanceof Promise)) return response;
-    defer?.(response);
+    defer(response);
     return undefined;
   };
 }
 
-function resolve(zone: Zone, { opcode, question, edns }: Query): Result {
+function resolve(zone: Zone, { opcode, question, edns }: Query): Result | Promise<Result> {
   if (opcode !== 0) return { rcode: "NOTIMP" };
   if (edns !== undefined && edns.version !== 0) return { rcode: "BADVERS" };
   if (question === undefined || question.type === types.OPT) return { rcode: "FORMERR" };

@@ -1,4 +1,10 @@
-/** Which names exist, and which of their records answer a question (RFC 1034 §4.3.2). */
+/**
+ * Which names exist, and which of their records answer a question (RFC 1034 §4.3.2).
+ *
+ * Which parts of the catalog a name needs depends on what is found, as with an alias. So look-ups are generators: they
+ * yield the name of a part before they read it, and go on when it is in memory.
+ */
+import { catalogParts } from "@quorate/registry/internal";
 import { CatalogIndex, type CatalogReader } from "./catalog-index.ts";
 import {
   type NodeFilter,
@@ -44,6 +50,8 @@ export interface ZoneOptions {
 }
 
 type Lookup = Owner | "NXDOMAIN" | "REFUSED";
+/** A look-up, which yields each part of the catalog that it is about to read. */
+type Reading<Found> = Generator<string, Found, undefined>;
 
 const kinds = new Set(["service", "node", "addr"]);
 const outside: Result = { rcode: "REFUSED", isOutside: true };
@@ -101,18 +109,32 @@ export class Zone {
       );
   }
 
-  /** @param labels - In lower case. */
-  resolve(labels: readonly string[], type: number): Result {
+  /** @param labels - In lower case. @returns A promise only if a part of the catalog has to be read first. */
+  resolve(labels: readonly string[], type: number): Result | Promise<Result> {
     const isInZone = this.#contains(labels);
     const address = isInZone ? undefined : addressOfReverseName(labels);
     if (!isInZone && address === undefined) return outside;
     if (this.#options.problem?.() !== undefined) return { rcode: "SERVFAIL" };
-    return address === undefined ? this.#follow(labels, type, []) : this.#reverse(address, type);
+    if (address === undefined) return this.#run(this.#follow(labels, type, []));
+    return this.#run(this.#reverse(address, type));
+  }
+
+  #run(reading: Reading<Result>): Result | Promise<Result> {
+    for (;;) {
+      const step = reading.next();
+      if (step.done === true) return step.value;
+      const loading = this.#catalog.acquire(step.value);
+      if (loading !== undefined) return loading.then(() => this.#run(reading));
+    }
   }
 
   /** Resolves a name of the zone. Stub resolvers rely on the server to follow aliases in it. */
-  #follow(labels: readonly string[], type: number, aliases: readonly WireRecord[]): Result {
-    const owner = this.#lookUp(labels.slice(0, -this.#labels.length));
+  *#follow(
+    labels: readonly string[],
+    type: number,
+    aliases: readonly WireRecord[],
+  ): Reading<Result> {
+    const owner = yield* this.#lookUp(labels.slice(0, -this.#labels.length));
     if (owner === "REFUSED") return { rcode: owner, isDenied: true };
     if (owner === "NXDOMAIN") return { rcode: owner, aliases, authority: this.#authority };
     const answers = select(owner, type);
@@ -124,7 +146,8 @@ export class Zone {
     const alias = drawRecord(hosts, 0);
     const next = alias.target?.name.toLowerCase().split(".") ?? [];
     const isFollowed = type === types.A || type === types.AAAA;
-    if (isFollowed && this.#contains(next)) return this.#follow(next, type, [...aliases, alias]);
+    if (isFollowed && this.#contains(next))
+      return yield* this.#follow(next, type, [...aliases, alias]);
     return { rcode: "NOERROR", aliases: [...aliases, alias], isOutside: isFollowed };
   }
 
@@ -134,48 +157,56 @@ export class Zone {
   }
 
   /** @param labels - Those before the zone; they are consumed. */
-  #lookUp(labels: string[]): Lookup {
+  *#lookUp(labels: string[]): Reading<Lookup> {
     if (labels.length === 0) return this.#apex();
     if (labels.at(-1) === this.#datacenter) labels.pop();
     const port = labels.at(-1) === "port" ? labels.splice(-2)[0] : undefined;
     const kind = kinds.has(labels.at(-1) ?? "") ? labels.pop() : undefined;
     if (labels.length === 0) return emptyOwner;
     if (port !== undefined && (kind === "node" || kind === "addr")) return "NXDOMAIN";
-    if (kind === "node") return this.#node(labels.join("."));
+    if (kind === "node") return yield* this.#node(labels.join("."));
     if (kind === "addr") return this.#address(labels.join("."));
     if (labels.length <= 2 && labels.every((label) => label.startsWith("_")))
-      return this.#underscored(labels, kind === "service", port);
-    return kind === "service" ? this.#service(labels, port) : "NXDOMAIN";
+      return yield* this.#underscored(labels, kind === "service", port);
+    return kind === "service" ? yield* this.#service(labels, port) : "NXDOMAIN";
   }
 
   /** `_name._tag` as in RFC 2782, or its parent `_tag`. */
-  #underscored(labels: readonly string[], canBeService: boolean, port?: string): Lookup {
+  *#underscored(labels: readonly string[], canBeService: boolean, port?: string): Reading<Lookup> {
     const whole = labels.join(".");
-    if (canBeService && this.#exists(whole)) return this.#tagged(whole, "", port);
+    if (canBeService && (yield* this.#exists(whole))) return this.#tagged(whole, "", port);
     const [name = "", tag] = labels.map((label) => label.slice(1));
-    return tag === undefined ? emptyOwner : this.#tagged(name, tag === "tcp" ? "" : tag, port);
+    if (tag === undefined) return emptyOwner;
+    yield catalogParts.service(name);
+    return this.#tagged(name, tag === "tcp" ? "" : tag, port);
   }
 
   /** Names and tags can both hold dots. The longest name that is registered wins. */
-  #service(labels: readonly string[], port?: string): Lookup {
+  *#service(labels: readonly string[], port?: string): Reading<Lookup> {
     let begin = 0;
-    while (begin < labels.length - 1 && !this.#exists(labels.slice(begin).join("."))) begin++;
+    while (!(yield* this.#exists(labels.slice(begin).join("."))) && begin < labels.length - 1)
+      begin++;
     const [name, before] = [labels.slice(begin).join("."), labels.slice(0, begin)];
     let found = this.#tagged(name, before.join("."), port);
     // `<port>.port` may also stand first, unless a tag has that form.
     if (found === "NXDOMAIN" && port === undefined && before[1] === "port")
       found = this.#tagged(name, before.slice(2).join("."), before[0]);
     if (found === "NXDOMAIN" && before[0] === "port" && this.#hasPorts(name)) found = emptyOwner;
-    return found === "NXDOMAIN" && this.#index.isParent("service", labels.join("."))
-      ? emptyOwner
-      : found;
+    return found === "NXDOMAIN" ? yield* this.#parent("service", labels.join(".")) : found;
+  }
+
+  /** A name that is not registered exists if there are names below it. */
+  *#parent(kind: "node" | "service", name: string): Reading<Lookup> {
+    yield catalogParts.below(kind, name);
+    return this.#index.isParent(kind, name) ? emptyOwner : "NXDOMAIN";
   }
 
   #hasPorts(service: string): boolean {
     return this.#records.portsOf(this.#catalog.service(service)).size > 0;
   }
 
-  #exists(service: string): boolean {
+  *#exists(service: string): Reading<boolean> {
+    yield catalogParts.service(service);
     return this.#catalog.service(service).instances.length > 0;
   }
 
@@ -190,11 +221,12 @@ export class Zone {
     return owners === undefined ? "REFUSED" : (owners.get(tag) ?? "NXDOMAIN");
   }
 
-  #node(name: string): Lookup {
+  *#node(name: string): Reading<Lookup> {
+    yield catalogParts.node(name);
     const node = this.#index.node(name);
     if (!this.#mayRead("node", node?.name ?? name)) return "REFUSED";
     if (node !== undefined) return this.#records.ofNode(node);
-    return this.#index.isParent("node", name) ? emptyOwner : "NXDOMAIN";
+    return yield* this.#parent("node", name);
   }
 
   #address(hex: string): Lookup {
@@ -203,7 +235,8 @@ export class Zone {
   }
 
   /** The reverse zones are somebody else's, so an unknown address is refused, not denied. */
-  #reverse(address: string, type: number): Result {
+  *#reverse(address: string, type: number): Reading<Result> {
+    yield catalogParts.address(address);
     const holders = this.#index.holdersOf(address);
     for (const kind of ["node", "service"] as const) {
       const names = [...(holders?.[kind] ?? [])]

@@ -101,6 +101,8 @@ export class FixedCatalog implements CatalogReader {
     return this.#nodes;
   }
 
+  acquire(): undefined {}
+
   need(): void {}
 
   readonly loaded = {

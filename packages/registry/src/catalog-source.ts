@@ -3,15 +3,10 @@
  * of everything. The mirrors serve whole catalogs, and stores that serve no parts, such as etcd.
  */
 import { type Client, EtcdError, type KeyValue, Mirror, type MirrorUpdate } from "@quorate/client";
-import {
-  type CarriedLeases,
-  catalogParts,
-  PartFollower,
-  PartTable,
-} from "@quorate/client/internal";
+import { catalogParts, PartFollower, PartTable } from "@quorate/client/internal";
 import { deferred, LinkedSignal, messageOf, onAbort, sleep, within } from "@quorate/platform";
 import { FailureLog } from "@quorate/platform/internal";
-import { CatalogError, MissingPartError } from "./errors.ts";
+import { CatalogError } from "./errors.ts";
 import type { ForeignRow } from "./foreign-rows.ts";
 import type { Row } from "./rows.ts";
 
@@ -40,6 +35,8 @@ interface Wanted {
   pins: number;
   /** Minutes since somebody last asked for it. */
   idleMinutes: number;
+  /** The number of the last question about it. */
+  asked: number;
   isLoaded: boolean;
   loading: { readonly done: Promise<void>; readonly end: () => void } | undefined;
 }
@@ -49,8 +46,11 @@ const limits = {
   part: { idleMinutes: 60, loadMillis: 5_000 },
   whole: { idleMinutes: 10, loadMillis: 60_000 },
 } as const;
+/** Questions may add this many parts. A member allows more, so those that the agent needs itself find room. */
 const maxParts = 20_000;
-/** A catalog that is older than this has lost the store. It then neither waits for parts nor drops any. */
+/** Anybody can ask for names that do not exist. After so many new parts, only as many empty ones are kept. */
+const maxEmptyParts = 1_000;
+/** A catalog that is older than this drops no parts. If no member has been heard for so long, it waits for none. */
 const awayMillis = 8_000;
 
 /** The rows of a `Catalog`. */
@@ -59,12 +59,16 @@ export class CatalogSource {
   registryRows: ReadonlyMap<string, ForeignRow> = new Map();
   /** Whether it has all rows. */
   isWhole = false;
+  /** Why the store refuses to send the rows; undefined if it sends them, or is only away. */
+  problem: string | undefined;
   readonly #client: Client;
   readonly #options: SourceOptions;
   readonly #wanted = new Map<string, Wanted>();
   readonly #closed = new AbortController();
   readonly #started = deferred();
   #follower: PartFollower | undefined;
+  #questions = 0;
+  #newParts = 0;
   /** The follower, or the mirrors of the two ranges. */
   #feeds: readonly [Feed, ...Feed[]];
   readonly #start: () => void;
@@ -86,7 +90,10 @@ export class CatalogSource {
     const failures = new FailureLog((reason) => this.#warn(own.prefix, reason));
     const follower = new PartFollower(client, prefix, tables, {
       onComplete: (parts) => this.#complete(parts),
-      onResumed: () => failures.succeeded(),
+      onResumed: () => {
+        this.problem = undefined;
+        failures.succeeded();
+      },
       onUnsupported: () => {
         client.runtime.logger?.info(
           "the store serves no parts of the catalog; following all of it",
@@ -95,6 +102,8 @@ export class CatalogSource {
       },
       onError: (error) => {
         const isTransient = error instanceof EtcdError && error.isTransient;
+        if (!isTransient)
+          this.problem = `This agent cannot follow the catalog: ${messageOf(error)}`;
         // Each member would give another reason every few seconds, and the loss of one member is no news.
         if (!isTransient || (failures.reason === undefined && this.#isAway)) failures.failed(error);
       },
@@ -114,6 +123,16 @@ export class CatalogSource {
     return this.#feeds.reduce((age, { ageMillis }) => Math.max(age, ageMillis), 0);
   }
 
+  /** Whether a member sends the rows, but no quorum confirms them. */
+  get isStale(): boolean {
+    return this.#follower?.isStale === true;
+  }
+
+  /** The follower of parts; undefined if the rows are mirrored. */
+  get follower(): Pick<PartFollower, "carried" | "probe"> | undefined {
+    return this.#follower;
+  }
+
   /** Resolves when the parts that are kept, or all rows, have been read once, or it is closed. */
   start(): Promise<void> {
     this.#start();
@@ -131,17 +150,20 @@ export class CatalogSource {
     return this.#wanted.get(part)?.isLoaded === true;
   }
 
-  /** Notes a question about a part. @throws MissingPartError unless it is there. */
+  /**
+   * Notes a question about a part, and reads the part if it is not there.
+   *
+   * @returns Undefined if it is there. The promise rejects with a `CatalogError` if no member sends it in time.
+   */
   // Hot: once for every query.
-  need(part: string): void {
-    if (this.#follower === undefined) return;
-    const known = this.#wanted.get(part);
-    if (known !== undefined) known.idleMinutes = 0;
-    if (known?.isLoaded === true) return;
-    // A service gets its own part even then, so that it stays when the whole is dropped.
-    if (this.isWhole && !part.startsWith("service:")) return;
-    const wanted = known ?? this.#want(part, 0);
-    if (!this.isWhole) throw new MissingPartError(part, () => this.#load(part, wanted));
+  acquire(part: string): Promise<void> | undefined {
+    if (this.#follower === undefined) return undefined;
+    let wanted = this.#wanted.get(part);
+    // A service gets its own part even so, so that it stays when the whole is dropped.
+    if (wanted === undefined && this.isWhole && !part.startsWith("service:")) return undefined;
+    if (wanted === undefined && this.#makeRoom()) wanted = this.#want(part, 0);
+    if (wanted !== undefined) [wanted.idleMinutes, wanted.asked] = [0, ++this.#questions];
+    return this.isWhole || wanted?.isLoaded === true ? undefined : this.#load(part, wanted);
   }
 
   /** Follows a part until the returned function is called. @param isAsked - It stays as after a question then. */
@@ -154,11 +176,6 @@ export class CatalogSource {
       if (isAsked) wanted.idleMinutes = 0;
       if (wanted.pins === 0 && wanted.idleMinutes === Infinity) this.#drop([part]);
     };
-  }
-
-  /** Has the follower's probes renew leases. Mirrors cannot. */
-  carry(leases: CarriedLeases): void {
-    if (this.#follower !== undefined) this.#follower.carried = leases;
   }
 
   async waitFor(revision: number, signal: AbortSignal): Promise<void> {
@@ -205,24 +222,29 @@ export class CatalogSource {
     return { mirrors, start };
   }
 
+  /** Drops the empty parts that have not been asked for longest. @returns Whether a question may add a part. */
+  #makeRoom(): boolean {
+    if (++this.#newParts >= maxEmptyParts) {
+      this.#newParts = 0;
+      const empty = [...this.#wanted]
+        .filter(([name, { pins }]) => pins === 0 && this.#follower?.isEmpty(name))
+        .sort(([, one], [, other]) => other.asked - one.asked);
+      this.#drop(empty.slice(maxEmptyParts).map(([name]) => name));
+    }
+    return this.#wanted.size < maxParts;
+  }
+
   #want(part: string, idleMinutes: number): Wanted {
-    if (this.#wanted.size >= maxParts)
-      // Questions about names that do not exist must not displace services.
-      this.#drop(
-        [...this.#wanted].flatMap(([name, { pins, isLoaded }]) =>
-          pins === 0 && (isLoaded || this.#isAway) && this.#follower?.isEmpty(name) ? name : [],
-        ),
-      );
-    if (this.#wanted.size >= maxParts)
-      throw new CatalogError("outdated", `Cannot follow more than ${maxParts} services and nodes`);
-    const wanted = { pins: 0, idleMinutes, isLoaded: false, loading: undefined };
+    const wanted = { pins: 0, idleMinutes, asked: 0, isLoaded: false, loading: undefined };
     this.#wanted.set(part, wanted);
     this.#follower?.add(part);
     return wanted;
   }
 
-  async #load(part: string, wanted: Wanted): Promise<void> {
-    if (!this.has(part) && !this.#isAway) {
+  async #load(part: string, wanted: Wanted | undefined): Promise<void> {
+    if (wanted === undefined)
+      throw new CatalogError("outdated", `Cannot follow more than ${maxParts} services and nodes`);
+    if (!this.#isUnserved) {
       if (wanted.loading === undefined) {
         const { promise, resolve } = deferred<true>();
         const done = this.#awaitPart(part, promise).finally(() => (wanted.loading = undefined));
@@ -241,7 +263,7 @@ export class CatalogSource {
   async #awaitPart(part: string, loaded: Promise<true>): Promise<void> {
     const { runtime, closed, responseMillis } = this.#client;
     const seconds = (limitsOf(part).loadMillis + 2 * responseMillis) / 1_000;
-    for (let second = 0; second < Math.round(seconds) && !this.#isAway; second += 1)
+    for (let second = 0; second < Math.round(seconds) && !this.#isUnserved; second += 1)
       if ((await within(runtime.timers, 1_000, loaded, closed)) === true || closed.aborted) return;
   }
 
@@ -271,13 +293,20 @@ export class CatalogSource {
 
   #drop(parts: readonly string[]): void {
     if (this.#follower === undefined || parts.length === 0) return;
-    for (const part of parts) this.#wanted.delete(part);
+    for (const part of parts) {
+      this.#wanted.get(part)?.loading?.end();
+      this.#wanted.delete(part);
+    }
     if (parts.includes(catalogParts.whole)) this.isWhole = false;
     this.#follower.remove(parts);
   }
 
   get #isAway(): boolean {
     return this.ageMillis > awayMillis + 2 * this.#client.responseMillis;
+  }
+
+  get #isUnserved(): boolean {
+    return this.#isAway && (this.#follower?.silenceMillis ?? Infinity) > awayMillis;
   }
 
   #warn(prefix: string, error: unknown): void {

@@ -7,6 +7,7 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import { compare, op, type Comparison, type Operation } from "@quorate/client";
+import { catalogParts } from "@quorate/client/internal";
 import type { Catalog } from "./catalog.ts";
 import type {
   CheckDefinition,
@@ -15,7 +16,7 @@ import type {
   NodeDefinition,
   ServiceDefinition,
 } from "./definitions.ts";
-import { CatalogError, isNoSpace, MissingPartError, withParts } from "./errors.ts";
+import { CatalogError, isNoSpace } from "./errors.ts";
 import { RegistrationGroups, type Registration } from "./registration-groups.ts";
 import { findProblem, type Writes } from "./rows.ts";
 import { nodeItself, type OwnerId, ownerIdOf } from "./states.ts";
@@ -87,7 +88,7 @@ export class CatalogWriter {
     this.#prepare = prepare;
     this.#catalog = catalog;
     this.#registrations = new RegistrationGroups(catalog.client.runtime.timers, (node, group) =>
-      this.commit(() =>
+      this.#commitOn(node, () =>
         this.#counted(
           node,
           group.map((each) => this.#planRegistration(each)),
@@ -107,7 +108,7 @@ export class CatalogWriter {
 
   /** Removes an instance and its checks. */
   async deregister(node: string, id: string): Promise<void> {
-    await this.commit(() => this.planRemoval(node, id));
+    await this.#commitOn(node, () => this.planRemoval(node, id));
   }
 
   /** The plan of {@link CatalogWriter.deregister}, for a caller that has conditions of its own. */
@@ -117,7 +118,7 @@ export class CatalogWriter {
 
   /** Adds a node, or replaces its addresses and metadata. Its checks and its maintenance stay. */
   async registerNode(node: string, given: Omit<NodeDefinition, keyof Owner>): Promise<void> {
-    await this.commit(() => {
+    await this.#commitOn(node, () => {
       const { checks = [], maintenance } = this.#catalog.node(node)?.definition ?? {};
       return this.#replace(node, nodeItself, this.#catalog.keys.node(node), {
         ...given,
@@ -130,7 +131,7 @@ export class CatalogWriter {
   /** Changes a node, instances and states in one transaction. `plan` is called again after a conflict. */
   async changeNode(name: string, plan: () => NodeChange): Promise<void> {
     const { keys } = this.#catalog;
-    await this.commit(() => {
+    await this.#commitOn(name, () => {
       const { node, instances, states } = plan();
       const ids = [node, ...instances].flatMap(({ checks }) => checks.map(({ id }) => id));
       if (new Set(ids).size < ids.length)
@@ -155,7 +156,7 @@ export class CatalogWriter {
     states: RegisterOptions["states"],
   ): Promise<void> {
     const key = this.#catalog.keys.node(node);
-    await this.commit(() =>
+    await this.#commitOn(node, () =>
       this.#counted(node, [
         this.#planRow(node, nodeItself, key, definition, { states, isWhole: true }),
       ]),
@@ -164,7 +165,8 @@ export class CatalogWriter {
 
   /** Removes a node with all its instances. An agent with a data directory puts them back. */
   async deregisterNode(node: string): Promise<void> {
-    const instances = [...(await withParts(() => this.#catalog.instancesOf(node)))];
+    await this.#catalog.acquire(catalogParts.node(node));
+    const instances = [...this.#catalog.instancesOf(node)];
     const remove = ([id, { key }]: (typeof instances)[number]): Promise<void> =>
       this.commit(() => {
         const { key: present = key } = this.#look(node, id) ?? {};
@@ -237,7 +239,7 @@ export class CatalogWriter {
 
   async setState(node: string, checkId: string, { state, lease }: LeasedState): Promise<void> {
     const { keys } = this.#catalog;
-    await this.commit(() => {
+    await this.#commitOn(node, () => {
       const { instance } = this.#findCheck(node, checkId);
       const owner = this.#find(node, ownerIdOf(instance));
       const key = keys.state(node, checkId);
@@ -261,10 +263,6 @@ export class CatalogWriter {
       try {
         planned = plan();
       } catch (error) {
-        if (error instanceof MissingPartError) {
-          await error.load();
-          continue;
-        }
         // Another agent may have registered the missing instance or check a moment ago.
         if (error instanceof CatalogError && attempt === 1) continue;
         throw error;
@@ -294,13 +292,17 @@ export class CatalogWriter {
     );
   }
 
+  async #commitOn(node: string, plan: () => Plan): Promise<void> {
+    await this.#catalog.read([catalogParts.node(node)], () => this.commit(plan));
+  }
+
   async #edit(
     node: string,
     findId: () => OwnerId,
     change: (owner: Owner) => Partial<Owner & Pick<ServiceDefinition, "weights">>,
     states?: RegisterOptions["states"],
   ): Promise<void> {
-    await this.commit(() => {
+    await this.#commitOn(node, () => {
       const id = findId();
       const { key, definition } = this.#find(node, id);
       return this.#replace(node, id, key, { ...definition, ...change(definition) }, states);

@@ -11,7 +11,7 @@ import {
 } from "./foreign-rows.ts";
 import { NodeRows, type OwnedCheck } from "./node-rows.ts";
 import { programInstance } from "./programs.ts";
-import { type Change, RestoreGrace } from "./restore-grace.ts";
+import { type Change, Grace } from "./grace.ts";
 import { CatalogKeys, parseRow, type Row, type Writes } from "./rows.ts";
 import { ServiceGroup } from "./service-group.ts";
 import { Topics } from "./topics.ts";
@@ -32,7 +32,7 @@ export interface CatalogOptions {
    */
   readonly protectionThreshold?: number;
   /**
-   * Holds only the parts that are kept or have been asked for. A read of another one then throws: see `withParts`.
+   * Holds only the parts that are kept or have been asked for. A read of another one then throws: see `acquire`.
    * @default false
    * @internal
    */
@@ -82,7 +82,7 @@ export function serviceTopic(name: string): Topic {
 }
 
 /** The part that a topic needs. The topics of services and nodes have the names of their parts. */
-function partOf(topic: Topic): string {
+export function partOf(topic: Topic): string {
   return topic === "services" || topic === "checks" ? catalogParts.whole : topic.toLowerCase();
 }
 
@@ -130,7 +130,7 @@ export class Catalog implements Disposable {
   readonly #programs = new Map<string, Instance>();
   readonly #topics = new Topics();
   readonly #listeners = new Set<CatalogListener>();
-  readonly #grace: RestoreGrace;
+  readonly #grace: Grace;
 
   constructor(client: Client, options: CatalogOptions = {}) {
     const { registryRoot = foreignFormats.registry, sources = [] } = options;
@@ -139,7 +139,7 @@ export class Catalog implements Disposable {
     this.keys = keys;
     this.registryRoot = registryRoot;
     this.#threshold = options.protectionThreshold ?? 0;
-    this.#grace = new RestoreGrace(client.runtime.timers, (changes) => {
+    this.#grace = new Grace(client.runtime.timers, (changes) => {
       const topics = new Set<Topic>();
       this.#group(changes, topics);
       this.#publish(topics, this.#source.revision);
@@ -176,6 +176,26 @@ export class Catalog implements Disposable {
     return this.#source.isWhole;
   }
 
+  /** Whether a member sends the rows, but no quorum confirms them. @internal */
+  get isStale(): boolean {
+    return this.#source.isStale;
+  }
+
+  /** Why the store refuses to send the rows; undefined if it does not. @internal */
+  get problem(): string | undefined {
+    return this.#source.problem;
+  }
+
+  /** Whether probes of a stream renew the leases of {@link Catalog.keepOwnNode}. @internal */
+  get hasProbes(): boolean {
+    return this.#source.follower !== undefined;
+  }
+
+  /** Sends such a probe soon. @internal */
+  probe(): void {
+    this.#source.follower?.probe("urgent");
+  }
+
   /** Begins to follow the store. Resolves when everything has been read once, or it is closed. */
   async start(): Promise<void> {
     const { logger } = this.client.runtime;
@@ -198,7 +218,7 @@ export class Catalog implements Disposable {
 
   /** Follows an agent's own node, and renews its leases on the way. Call it before the start. @internal */
   keepOwnNode(name: string, leases: CarriedLeases): void {
-    this.#source.carry(leases);
+    if (this.#source.follower !== undefined) this.#source.follower.carried = leases;
     this.#ownNode = name;
     this.keep(catalogParts.node(name));
   }
@@ -208,9 +228,31 @@ export class Catalog implements Disposable {
     return this.#source.has(part);
   }
 
-  /** Notes a question about a part. @throws MissingPartError unless it is in memory. @internal */
+  /**
+   * Gets parts into memory, where they stay while they are asked for. Call it before reading them.
+   *
+   * @returns Undefined if all are there. The promise rejects with a `CatalogError` if no member sends them in time.
+   * @internal
+   */
+  acquire(...parts: readonly string[]): Promise<unknown> | undefined {
+    const loads = parts.flatMap((part) => this.#source.acquire(part) ?? []);
+    return loads.length === 0 ? undefined : Promise.all(loads);
+  }
+
+  /** Acquires parts, and then reads: at once if they are there. @internal */
+  read<Result>(
+    parts: readonly string[],
+    read: () => Result | Promise<Result>,
+  ): Result | Promise<Result> {
+    const loading = this.acquire(...parts);
+    return loading === undefined ? read() : loading.then(read);
+  }
+
+  /** No reader may take a part that is missing for an empty one. @throws CatalogError @internal */
   need(part: string): void {
-    this.#source.need(part);
+    if (this.has(part)) return;
+    const problem = `This agent has not read the part ${JSON.stringify(part)} of the catalog`;
+    throw new CatalogError("outdated", problem);
   }
 
   /** The instances of a service; none for an unknown name. */
@@ -424,9 +466,10 @@ export class Catalog implements Disposable {
       return changed;
     });
     const { clusterId } = this.client.clusterChoice.known.state;
-    const shown = this.#grace.filter(update, clusterId, changes);
+    const lateMillis = this.#source.ageMillis - 2 * this.client.responseMillis;
+    const shown = this.#grace.filter(update, { clusterId, lateMillis }, changes);
     this.#group(shown, topics);
-    // The grace period after a restore delays only the views of services, so nodes' topics have changed.
+    // The grace period delays only the views of services, so nodes' topics have changed.
     if (shown !== changes) for (const { name } of touched) topics.add("checks").add(`node:${name}`);
     for (const { onRows, onNode, onInstance } of this.#listeners) {
       this.#tell(() => onRows?.(update));

@@ -71,6 +71,7 @@ export class CheckReports {
   readonly #renewer: LeaseRenewer;
   readonly #node: string;
   readonly #isSole: boolean;
+  readonly #isAlone: (() => Promise<boolean>) | undefined;
   readonly #reports = new Map<string, Report>();
   /** Checks whose last result the store may lack. */
   readonly #unsaved = new Set<string>();
@@ -85,9 +86,16 @@ export class CheckReports {
   /** Leases that may be unused, each with its check and the monotonic time at which to revoke it. */
   readonly #spare = new Map<bigint, { readonly checkId: string; readonly dueMillis: number }>();
 
-  /** @param own - `isSole`: no other agent reports for this node, so any other status is wrong. */
+  /**
+   * @param own - `isSole`: no other agent reports for this node, so any other status is wrong.
+   * `isAlone` finds out whether there is another just now.
+   */
   constructor(
-    own: { readonly name: string; readonly isSole: boolean },
+    own: {
+      readonly name: string;
+      readonly isSole: boolean;
+      readonly isAlone?: (() => Promise<boolean>) | undefined;
+    },
     parts: {
       readonly catalog: Catalog;
       readonly writer: CatalogWriter;
@@ -96,6 +104,7 @@ export class CheckReports {
   ) {
     this.#node = own.name;
     this.#isSole = own.isSole;
+    this.#isAlone = own.isAlone;
     this.#catalog = parts.catalog;
     this.#writer = parts.writer;
     this.#renewer = parts.renewer;
@@ -274,7 +283,7 @@ export class CheckReports {
 
   /** Revokes leases that no check uses any more, or whose TTL has run out. @throws Errors of the store. */
   async revokeUnused(): Promise<void> {
-    if (this.#isSole) await this.#revokeExpired();
+    if (this.#isSole || this.#isAlone !== undefined) await this.#revokeExpired();
     const isDue = ([, { dueMillis }]: [bigint, { dueMillis: number }]): boolean =>
       dueMillis <= this.#now();
     const due = [...this.#spare].filter(isDue);
@@ -292,15 +301,20 @@ export class CheckReports {
   }
 
   /**
-   * Revokes the leases of expired TTL checks. A new leader gives every lease its full TTL again, but the
-   * only agent of a node knows which have run out.
+   * Revokes the leases of expired TTL checks. A new leader gives every lease its full TTL again, and a
+   * saturated one lets it wait. But the only agent of a node knows which have run out.
    */
   async #revokeExpired(): Promise<void> {
     for (const [id, report] of this.#reports) {
       if (report.untilMillis + lateMillis > this.#now()) continue;
       const { lease = noLease, definition } = this.#catalog.check(this.#node, id)?.check ?? {};
-      if (lease !== noLease && definition?.probe.kind === "ttl" && !this.#probeLeases.has(lease))
-        await this.#catalog.client.lease.revoke(lease);
+      if (lease === noLease || definition?.probe.kind !== "ttl" || this.#probeLeases.has(lease))
+        continue;
+      const isAlone = this.#isSole || (await this.#isAlone?.());
+      if (this.lastOf(id) !== undefined) continue;
+      // Otherwise the heartbeats may go to the other agent.
+      if (isAlone === true) await this.#catalog.client.lease.revoke(lease);
+      else this.#reports.delete(id);
     }
   }
 

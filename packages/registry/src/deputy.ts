@@ -1,16 +1,24 @@
 import { catalogParts, deputyCount } from "@quorate/client/internal";
+import type { Timer } from "@quorate/platform";
 import type { Catalog } from "./catalog.ts";
+
+const standInMillis = 30_000;
 
 /**
  * Whether an agent looks after what has no agent: dead nodes, external ones, and programs. The agents of the first two
  * living nodes, by name, are *deputies* and hold the whole catalog. The first *owns* that work, and the second is ready
  * to. Every agent knows the first two names, so there is no election, and nothing is written.
+ *
+ * A node stays alive while its agent restarts, and that agent may end again before it has done any work. So the first
+ * deputy writes its `alive` row anew after a restart, and the second then does the work too, for half a minute.
  */
 export class Deputy {
   readonly #catalog: Catalog;
   readonly #ownKey: Buffer;
   /** The known `alive` keys that come before this agent's. */
   readonly #ahead = new Set<string>();
+  /** The keys among those whose agents have just restarted, each with the timer that removes it. */
+  readonly #restarted = new Map<string, Timer>();
   readonly #listeners: (() => void)[] = [];
   #release: (() => void) | undefined;
   #office = "";
@@ -23,12 +31,17 @@ export class Deputy {
     catalog.listen({
       onRows: ({ changes }) => {
         for (const { key, row, previous } of changes)
-          if (row?.kind === "alive" && this.#ownKey.compare(Buffer.from(key)) > 0)
+          if (row?.kind === "alive" && this.#ownKey.compare(Buffer.from(key)) > 0) {
             this.#ahead.add(key);
-          else if (previous?.kind === "alive") this.#ahead.delete(key);
-        this.#decide(catalog.revisionOf(ownKey) > 0);
+            if (
+              row.createRevision === previous?.createRevision &&
+              row.modRevision > previous.modRevision
+            )
+              this.#noteRestart(key);
+          } else if (previous?.kind === "alive") this.#ahead.delete(key);
+        this.#decide();
       },
-      onWhole: () => this.#decide(catalog.revisionOf(ownKey) > 0),
+      onWhole: () => this.#decide(),
     });
   }
 
@@ -38,7 +51,16 @@ export class Deputy {
   }
 
   get isOwner(): boolean {
-    return this.isReady && this.#ahead.size === 0;
+    return this.isReady && [...this.#ahead].every((key) => this.#restarted.has(key));
+  }
+
+  /** Whether no living node comes before this agent's. */
+  get isFirst(): boolean {
+    return this.#ahead.size === 0;
+  }
+
+  close(): void {
+    for (const timer of this.#restarted.values()) timer.cancel();
   }
 
   /** Calls back when {@link Deputy.isReady} or {@link Deputy.isOwner} has changed. */
@@ -46,7 +68,17 @@ export class Deputy {
     this.#listeners.push(listener);
   }
 
-  #decide(isAlive: boolean): void {
+  #noteRestart(key: string): void {
+    const end = (): void => {
+      this.#restarted.delete(key);
+      this.#decide();
+    };
+    this.#restarted.get(key)?.cancel();
+    this.#restarted.set(key, this.#catalog.client.runtime.timers.setTimer(standInMillis, end));
+  }
+
+  #decide(): void {
+    const isAlive = this.#catalog.revisionOf(this.#ownKey.toString()) > 0;
     const release = this.#release;
     if (this.#ahead.size >= deputyCount) this.#release = undefined;
     else if (isAlive) this.#release ??= this.#catalog.keep(catalogParts.whole);

@@ -21,35 +21,7 @@ export function isDenied(error: unknown): error is EtcdError {
   return error instanceof EtcdError && error.code === "permission-denied";
 }
 
-/** A catalog that holds only parts was asked about another one, which it has begun to read. */
-export class MissingPartError extends CatalogError {
-  /** Resolves when the part is there. @throws CatalogError if the store does not send it in time. */
-  readonly load: () => Promise<void>;
-
-  constructor(part: string, load: () => Promise<void>) {
-    super(
-      "outdated",
-      `This agent has not read the part ${JSON.stringify(part)} of the catalog yet`,
-    );
-    this.load = load;
-  }
-}
-
-/** A name in DNS leads to several parts, one after the other. */
-const maxLoads = 32;
-
-/** Runs a read of a catalog, and again whenever it has met a missing part and that has been read. */
-export function withParts<Result>(
-  read: () => Result,
-  loadsLeft: number = maxLoads,
-): Result | Promise<Awaited<Result>> {
-  try {
-    return read();
-  } catch (error) {
-    if (!(error instanceof MissingPartError) || loadsLeft === 0) throw error;
-    return (async (): Promise<Awaited<Result>> => {
-      await error.load();
-      return await withParts(read, loadsLeft - 1);
-    })();
-  }
+/** Whether the store was away or slow, so that the same call may succeed later. */
+export function isOutage(error: unknown): boolean {
+  return error instanceof EtcdError && (error.isTransient || error.isOutcomeUnknown);
 }

@@ -2,8 +2,9 @@
 export type { LoadedViews, StandIn } from "./catalog.ts";
 export { maxCheckMillis } from "./definitions.ts";
 export { catalogParts } from "@quorate/client/internal";
+export { partOf } from "./catalog.ts";
 export { Deputy } from "./deputy.ts";
-export { isDenied, MissingPartError, withParts } from "./errors.ts";
+export { isDenied } from "./errors.ts";
 export { followHistory } from "./history/follow-history.ts";
 export { defaultHistoryRoot } from "./history/history-rows.ts";
 export {

@@ -2,19 +2,26 @@ import type { CallOptions, Client } from "@quorate/client";
 import type { CarriedLeases } from "@quorate/client/internal";
 import { type Timer, within } from "@quorate/platform";
 
+/** The probes of a catalog's stream, which renew the leases that {@link LeaseRenewer.take} returns. */
+export interface Probes {
+  /** False if the store has no such stream, as etcd. */
+  readonly hasProbes: boolean;
+  /** Asks for one soon. */
+  probe(): void;
+  /** Resolves when one is confirmed. @throws If the time is up first. */
+  sync(timeoutMillis: number): Promise<void>;
+}
+
 /** Renewals that are requested within this time are sent in one batch. */
 const gatherMillis = 25;
 /** The longest that a requested renewal is put off. */
 const maxSpacingMillis = 2_000;
 const batchLeases = 2_000;
-/**
- * The next batch waits at most this long for the previous response, so batches to a distant store
- * overlap.
- */
+/** On etcd, the next batch waits at most this long for the previous response, so batches to a distant store overlap. */
 const overlapMillis = 1_000;
-/** The deadline of a batch. After a quarter of it, the client also sends the batch to another member. */
+/** On etcd, the deadline of a batch. After a quarter of it, the client also sends the batch to another member. */
 const deadlineMillis = 6_000;
-/** A kept lease is renewed after a quarter of its TTL, and after this time at the latest. */
+/** On etcd, a kept lease is renewed after a quarter of its TTL, and after this time at the latest. */
 const maxKeptSeconds = 3;
 
 interface Renewal {
@@ -31,23 +38,25 @@ interface Renewal {
  * One lease is renewed at most once in a tenth of its TTL, or in two seconds. A request that comes
  * sooner is carried out when that time is over, so a lease may end a little late, but never early.
  *
- * Kept leases are renewed by the probes of the catalog's stream, so they come due here only if that falls behind, if
- * their TTL is a few seconds, or on etcd.
+ * All renewals travel with the probes of the catalog's stream, so a slow store gets no further calls. Only on a store
+ * without that stream are they calls of their own.
  */
 export class LeaseRenewer implements CarriedLeases {
   readonly #client: Client;
+  readonly #probes: Probes;
   readonly #signal: AbortSignal;
   /** The leases that are due for a renewal, or are waiting out their spacing after the last one. */
   readonly #renewals = new Map<bigint, Renewal>();
   readonly #due: Renewal[] = [];
   /** Batches of leases that were just renewed, each with the monotonic time at which its spacing ends. */
   readonly #rests = new Set<{ readonly untilMillis: number; readonly renewals: Renewal[] }>();
-  /** The leases that are kept alive, each with the monotonic time at which it is due. */
+  /** The leases that are kept alive, each with the monotonic time at which it is due unless probes renew it. */
   #kept = new Map<bigint, number>();
   #timer: Timer | undefined;
   #isRenewing = false;
 
-  constructor(client: Client, signal: AbortSignal) {
+  constructor(client: Client, probes: Probes, signal: AbortSignal) {
+    this.#probes = probes;
     this.#client = client;
     this.#signal = signal;
   }
@@ -58,32 +67,44 @@ export class LeaseRenewer implements CarriedLeases {
   }
 
   /**
-   * Keeps leases alive, and must be called every second. When one is due, all are renewed, by one call to the store.
-   * A new lease is due at once: it may be a predecessor's, and about to end.
+   * Keeps leases alive, and must be called every second. A new lease is due at once: it may be a predecessor's, and
+   * about to end.
    */
   keep(leases: readonly bigint[]): void {
+    this.#kept = new Map(leases.map((lease) => [lease, this.#kept.get(lease) ?? -Infinity]));
+    if (this.#isKeptDue()) this.#schedule(gatherMillis);
+  }
+
+  /** The kept leases, and the next batch of the others. O(those). */
+  take(): readonly bigint[] {
     const nowMillis = this.#client.runtime.clock.monotonicMillis();
-    this.#kept = new Map(leases.map((lease) => [lease, this.#kept.get(lease) ?? nowMillis]));
-    if ([...this.#kept.values()].some((dueMillis) => dueMillis <= nowMillis))
-      for (const lease of leases) this.#want(lease, 0);
+    const batch = this.#due.splice(0, batchLeases);
+    const bySpacing = new Map<number, Renewal[]>();
+    for (const renewal of batch) {
+      renewal.isWanted = false;
+      if (bySpacing.get(renewal.spacingMillis)?.push(renewal) === undefined)
+        bySpacing.set(renewal.spacingMillis, [renewal]);
+    }
+    for (const [spacingMillis, renewals] of bySpacing)
+      this.#rests.add({ untilMillis: nowMillis + spacingMillis, renewals });
+    const kept = this.#signal.aborted ? [] : [...this.#kept.keys()];
+    for (const lease of kept) this.#kept.set(lease, nowMillis);
+    return [...kept, ...batch.map(({ lease }) => lease)];
   }
 
-  leases(): readonly bigint[] {
-    return this.#signal.aborted ? [] : [...this.#kept.keys()];
-  }
-
-  onRenewed(lease: bigint, sentMillis: number, ttlSeconds: number): void {
-    const dueMillis = this.#kept.get(lease);
-    // Half of the TTL outlasts an election, during which the calls of a whole fleet would only add load.
-    const untilMillis = sentMillis + 1_000 * Math.floor(ttlSeconds / 2) - 500;
-    if (dueMillis !== undefined) this.#kept.set(lease, Math.max(dueMillis, untilMillis));
+  onRenewed(lease: bigint, ttlSeconds: number | undefined): void {
+    if (ttlSeconds === undefined && !this.#kept.has(lease))
+      this.#want(lease, this.#renewals.get(lease)?.spacingMillis ?? 0);
   }
 
   /** Sends all requested renewals now, and those of `kept`, for a process that is about to end. */
   async flush(kept: readonly bigint[]): Promise<void> {
     for (const lease of kept) this.#want(lease, 0);
-    const wanted = [...this.#renewals.values()].filter(({ isWanted }) => isWanted);
-    await this.#send(wanted, { deadlineMillis: 1_000 });
+    this.#endRests(Infinity);
+    while (this.#due.length > 0)
+      await (this.#probes.hasProbes
+        ? this.#probes.sync(1_000)
+        : this.#call({ deadlineMillis: 1_000 }));
   }
 
   // Hot: once for every heartbeat. A look-up by a bigint is slow, so there is only one.
@@ -107,12 +128,31 @@ export class LeaseRenewer implements CarriedLeases {
     });
   }
 
-  /**
-   * Sends the next batch. O(leases that are due or whose spacing has ended), however many others there
-   * are.
-   */
   async #renewDue(): Promise<void> {
-    const nowMillis = this.#client.runtime.clock.monotonicMillis();
+    const { clock, timers } = this.#client.runtime;
+    this.#endRests(clock.monotonicMillis());
+    const isDue = this.#due.length > 0 || this.#isKeptDue();
+    if (isDue && this.#probes.hasProbes) this.#probes.probe();
+    else if (isDue) {
+      const calling = this.#call({ deadlineMillis, signal: this.#signal }).catch(() => undefined);
+      this.#isRenewing = true;
+      await within(timers, overlapMillis, calling);
+      this.#isRenewing = false;
+    }
+    if (this.#renewals.size > 0)
+      this.#schedule(this.#due.length > batchLeases ? gatherMillis : 4 * gatherMillis);
+  }
+
+  #isKeptDue(): boolean {
+    // The routine probes renew them anyway.
+    const nowMillis = this.#probes.hasProbes
+      ? -Infinity
+      : this.#client.runtime.clock.monotonicMillis();
+    return [...this.#kept.values()].some((dueMillis) => dueMillis <= nowMillis);
+  }
+
+  /** O(leases whose spacing has ended), however many others there are. */
+  #endRests(nowMillis: number): void {
     for (const rest of this.#rests) {
       if (rest.untilMillis > nowMillis) continue;
       this.#rests.delete(rest);
@@ -120,34 +160,22 @@ export class LeaseRenewer implements CarriedLeases {
         if (renewal.isWanted) this.#due.push(renewal);
         else this.#renewals.delete(renewal.lease);
     }
-    const batch = this.#due.splice(0, batchLeases);
-    const bySpacing = new Map<number, Renewal[]>();
-    for (const renewal of batch) {
-      renewal.isWanted = false;
-      if (bySpacing.get(renewal.spacingMillis)?.push(renewal) === undefined)
-        bySpacing.set(renewal.spacingMillis, [renewal]);
-    }
-    for (const [spacingMillis, renewals] of bySpacing)
-      this.#rests.add({ untilMillis: nowMillis + spacingMillis, renewals });
-    const sending = this.#send(batch, { deadlineMillis, signal: this.#signal }).catch(() => {
-      for (const { lease, spacingMillis } of batch) this.#want(lease, spacingMillis);
-    });
-    this.#isRenewing = true;
-    await within(this.#client.runtime.timers, overlapMillis, sending);
-    this.#isRenewing = false;
-    if (this.#renewals.size > 0)
-      this.#schedule(batch.length === batchLeases ? 0 : 4 * gatherMillis);
   }
 
-  async #send(renewals: readonly Renewal[], options: CallOptions): Promise<void> {
-    const leases = renewals.map(({ lease }) => lease);
-    if (leases.length === 0) return;
-    const sentMillis = this.#client.runtime.clock.monotonicMillis();
-    const ttls = await this.#client.lease.keepAliveAll(leases, options);
-    for (const lease of this.#kept.keys()) {
-      const seconds = Math.min(Math.floor((ttls.get(lease) ?? 0) / 4), maxKeptSeconds);
+  /** Renews the next batch on a store without probes. */
+  async #call(options: CallOptions): Promise<void> {
+    const [leases, sentMillis] = [this.take(), this.#client.runtime.clock.monotonicMillis()];
+    const setDue = (lease: bigint, ttlSeconds = 0): void => {
+      const seconds = Math.min(Math.floor(ttlSeconds / 4), maxKeptSeconds);
       // Half a second early, so that it is not missed by a millisecond.
-      if (seconds > 0) this.#kept.set(lease, sentMillis + 1_000 * seconds - 500);
+      if (this.#kept.has(lease)) this.#kept.set(lease, sentMillis + 1_000 * seconds - 500);
+    };
+    try {
+      const ttls = await this.#client.lease.keepAliveAll(leases, options);
+      for (const lease of leases) setDue(lease, ttls.get(lease));
+    } catch (error) {
+      for (const lease of leases) this.onRenewed(lease, undefined);
+      throw error;
     }
   }
 }

@@ -7,7 +7,7 @@ import { CatalogWriter } from "./catalog-writer.ts";
 import { CheckReports, type CheckResult } from "./check-reports.ts";
 import type { CheckDefinition, Locality, Maintenance, ServiceDefinition } from "./definitions.ts";
 import { Deputy } from "./deputy.ts";
-import { CatalogError, isNoSpace, withParts } from "./errors.ts";
+import { CatalogError, isNoSpace } from "./errors.ts";
 import { Expiries } from "./expiries.ts";
 import { LeaseRenewer } from "./lease-renewer.ts";
 import { NodeClaim } from "./node-claim.ts";
@@ -18,7 +18,7 @@ import { Reaper } from "./reaper.ts";
 import type { RegistrationOptions, Registrations } from "./registrations.ts";
 import { RegistryCopies } from "./registry-copies.ts";
 import { Repairs } from "./repairs.ts";
-import { noLease } from "./states.ts";
+import { defaultNodeTtlSeconds, noLease } from "./states.ts";
 import { StoredRegistrations } from "./stored-registrations.ts";
 import type { Check } from "./views.ts";
 
@@ -40,6 +40,11 @@ export interface LocalNodeOptions {
    * has them
    */
   readonly directory?: NodeDirectory | undefined;
+  /**
+   * Without a directory: finds out whether no other agent serves this node. Only then can this one tell that a check
+   * has had no heartbeat. @default there may be others
+   */
+  readonly isAlone?: () => Promise<boolean>;
 }
 
 /** What is registered with an agent, as that agent sees it. */
@@ -49,6 +54,8 @@ export type LocalView = Pick<
 >;
 
 const tickMillis = 1_000;
+/** How often a first deputy that has restarted says that it is still not at work. */
+const restartingMillis = 10_000;
 
 /** An agent's own node. Make it before the catalog is started. */
 export class LocalNode {
@@ -57,8 +64,7 @@ export class LocalNode {
   /** Changes the catalog directly. Agents with a data directory undo that for their nodes. */
   readonly writer: CatalogWriter;
   /**
-   * The node's registrations. With a data directory they are ahead of the catalog, and work without the
-   * store.
+   * The node's registrations. They may be ahead of the catalog, and work without the store.
    */
   readonly own: LocalView;
   /** @internal */
@@ -74,7 +80,14 @@ export class LocalNode {
   #loops: readonly Promise<void>[] = [];
 
   constructor(catalog: Catalog, options: LocalNodeOptions) {
-    const { name, address, meta = {}, locality, ttlSeconds = 15, directory } = options;
+    const {
+      name,
+      address,
+      meta = {},
+      locality,
+      ttlSeconds = defaultNodeTtlSeconds,
+      directory,
+    } = options;
     const { removeDeadAfterMillis = 72 * 3_600_000 } = options;
     const family = address.includes(":") ? "ipv6" : "ipv4";
     const purposes = ["lan", `lan_${family}`, "wan", `wan_${family}`];
@@ -87,14 +100,17 @@ export class LocalNode {
       locality,
       isExternal: false,
     };
-    const renewer = new LeaseRenewer(catalog.client, this.#closed.signal);
+    const renewer = new LeaseRenewer(catalog.client, catalog, this.#closed.signal);
     catalog.keepOwnNode(name, renewer);
     if (directory !== undefined) catalog.keep(catalogParts.id(directory.id));
     const deputy = new Deputy(catalog, name);
     let repairs: Repairs | undefined;
     // Repairs are written before any other change, because they would undo a change that came first.
     const writer = new CatalogWriter(catalog, () => repairs?.write(), { isRequesting: false });
-    const reports = new CheckReports({ name, isSole: !!directory }, { catalog, writer, renewer });
+    const reports = new CheckReports(
+      { name, isSole: !!directory, isAlone: options.isAlone },
+      { catalog, writer, renewer },
+    );
     const claim = new NodeClaim(catalog, { name, address, ttlSeconds, directory });
     const parts = { catalog, writer, reports };
     if (directory !== undefined) {
@@ -125,7 +141,7 @@ export class LocalNode {
     this.#expiries = new Expiries(name, { catalog, writer, deputy });
   }
 
-  /** Whether the agent has a data directory, and so accepts registrations without the store. */
+  /** Whether the agent has a data directory, and so knows its registrations before it has reached the store. */
   get isOwner(): boolean {
     return this.#directory !== undefined;
   }
@@ -140,11 +156,9 @@ export class LocalNode {
     return this.#loops.length > 0 ? this.#claim.problem : undefined;
   }
 
-  /** How many of the node's registrations the catalog does not show as they are on disk. */
+  /** How many of the node's registrations the catalog does not show as this agent has accepted them. */
   get unsyncedCount(): number {
-    return this.#registrations instanceof OwnedRegistrations
-      ? this.#registrations.unsyncedCount
-      : 0;
+    return this.#registrations.unsyncedCount;
   }
 
   /**
@@ -155,7 +169,11 @@ export class LocalNode {
    */
   async start(): Promise<void> {
     let refusal: CatalogError | undefined;
+    let isInherited: boolean | undefined;
     await this.#repeat(async () => {
+      // The rows of a member without a quorum may be too old to act on.
+      if (this.catalog.ageMillis === Infinity) return this.#closed.signal.aborted;
+      isInherited ??= this.#claim.isHeld;
       refusal = await this.#claim.waitForRival(this.#closed.signal);
       if (refusal !== undefined || this.#closed.signal.aborted) return true;
       try {
@@ -176,6 +194,7 @@ export class LocalNode {
       this.#repeat(() => this.#unlessDisplaced(() => this.#reports.revokeUnused())),
       this.#repeat(() => this.#unlessDisplaced(() => this.#reaper.reap())),
       this.#repeat(() => this.#expiries.record()),
+      ...(isInherited === true ? [this.#announceRestart()] : []),
     ];
   }
 
@@ -255,6 +274,7 @@ export class LocalNode {
       // A last renewal gives a restart all the time that the leases allow.
       await this.#renewer.flush(this.#keptLeases()).catch(() => undefined);
     }
+    this.deputy.close();
     await this.#directory?.close();
   }
 
@@ -281,6 +301,17 @@ export class LocalNode {
     } while ((await sleep(timers, tickMillis, signal)) && !this.catalog.client.closed.aborted);
   }
 
+  /** Has the second deputy stand in for the first, until this agent has the whole catalog. */
+  async #announceRestart(): Promise<void> {
+    const { timers } = this.catalog.client.runtime;
+    do if (this.deputy.isFirst) await this.#claim.touch().catch(() => undefined);
+    while (
+      (await sleep(timers, restartingMillis, this.#closed.signal)) &&
+      this.deputy.isFirst &&
+      !this.deputy.isReady
+    );
+  }
+
   #unlessDisplaced(task: () => Promise<void>): Promise<void> | void {
     if (this.#claim.problem === undefined) return task();
   }
@@ -295,7 +326,7 @@ export class LocalNode {
     // A full store rejects the claim, but still accepts removals.
     const refusal: unknown = await this.#claim.renew().catch((error: unknown) => error);
     if (refusal instanceof Error && !isNoSpace(refusal)) throw refusal;
-    for (const former of this.#claim.formerNames) await withParts(() => this.catalog.node(former));
+    await this.catalog.acquire(...Array.from(this.#claim.formerNames, catalogParts.node));
     this.#writableRegistrations();
     if (this.#claim.problem === undefined) await this.#registrations.repair();
     if (refusal instanceof Error) throw refusal;

@@ -126,6 +126,18 @@ export class NodeClaim {
     await this.#catalog.waitFor(revision, 5_000);
   }
 
+  /** Writes the `alive` row anew, which tells the second deputy of a restart. @throws Errors of the store. */
+  async touch(): Promise<void> {
+    const { client, keys } = this.#catalog;
+    const [key, { lease }] = [keys.alive(this.#own.name), this];
+    if (lease === noLease) return;
+    await client
+      .txn()
+      .if(compare.modRevision(key, "==", this.#catalog.revisionOf(key)))
+      .then(op.put(key, this.#holder, { lease }))
+      .commit();
+  }
+
   /**
    * Revokes the lease of this node or of one of its former names, which is then dead. @throws Errors of
    * the store.

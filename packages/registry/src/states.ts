@@ -28,6 +28,9 @@ export function hasResult({ by }: Pick<CheckState, "by">): boolean {
   return by !== noResult.by;
 }
 
+/** How long a node counts as alive after its agent has last renewed it, unless the agent says otherwise. */
+export const defaultNodeTtlSeconds = 15;
+
 /** The lease id of a row that is attached to no lease. */
 export const noLease = 0n;
 

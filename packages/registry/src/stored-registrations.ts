@@ -1,3 +1,4 @@
+import { codeOf } from "@quorate/platform";
 import type { Catalog } from "./catalog.ts";
 import type { CatalogWriter, LeasedState } from "./catalog-writer.ts";
 import type { CheckReports, CheckResult } from "./check-reports.ts";
@@ -7,8 +8,11 @@ import type {
   NodeDefinition,
   ServiceDefinition,
 } from "./definitions.ts";
-import { CatalogError } from "./errors.ts";
+import { CatalogError, isNoSpace, isOutage } from "./errors.ts";
 import type { OwnedCheck } from "./node-rows.ts";
+import { DesiredState } from "./owned/desired-state.ts";
+import { DesiredView, type Edit } from "./owned/desired-view.ts";
+import { isAway, Reconciler } from "./owned/reconciler.ts";
 import type { RegistrationOptions, Registrations } from "./registrations.ts";
 import type { Repairs } from "./repairs.ts";
 import type { OwnerId } from "./states.ts";
@@ -17,6 +21,8 @@ import type { Check, Instance, Node } from "./views.ts";
 /**
  * The registrations of an agent without a data directory. The store is their only record, so several
  * agents can serve one node. What the store loses, they write again from memory: see `repairs.ts`.
+ *
+ * While the store is away or too slow, changes wait in memory. They are written like those of a data directory.
  */
 export class StoredRegistrations implements Registrations {
   readonly #name: string;
@@ -27,6 +33,8 @@ export class StoredRegistrations implements Registrations {
   readonly #repairs: Repairs;
   readonly #listeners: ((checkIds: readonly string[]) => void)[] = [];
   #hasRegistered = false;
+  /** The node with the changes that wait; undefined while there are none. */
+  #waiting: { readonly view: DesiredView; readonly reconciler: Reconciler } | undefined;
 
   constructor(
     { name, definition }: { name: string; definition: Omit<NodeDefinition, "checks"> },
@@ -60,19 +68,25 @@ export class StoredRegistrations implements Registrations {
     });
   }
 
+  get unsyncedCount(): number {
+    return this.#waiting?.reconciler.outOfSync.size ?? 0;
+  }
+
   node(): Node | undefined {
-    return this.#catalog.node(this.#name);
+    return this.#waiting?.view.node() ?? this.#catalog.node(this.#name);
   }
 
   instance(id: string): Instance | undefined {
+    if (this.#waiting !== undefined) return this.#waiting.view.instance(id);
     return this.#catalog.instancesOf(this.#name).get(id);
   }
 
   instances(): readonly Instance[] {
-    return [...this.#catalog.instancesOf(this.#name).values()];
+    return this.#waiting?.view.instances() ?? [...this.#catalog.instancesOf(this.#name).values()];
   }
 
   check(checkId: string): OwnedCheck | undefined {
+    if (this.#waiting !== undefined) return this.#waiting.view.check(checkId);
     return this.#catalog.check(this.#name, checkId);
   }
 
@@ -84,45 +98,74 @@ export class StoredRegistrations implements Registrations {
     this.#listeners.push(listener);
   }
 
-  async register(definition: ServiceDefinition, options: RegistrationOptions): Promise<void> {
-    const states = await this.#firstStates(definition.checks, options);
-    const { isReplacingChecks = false } = options;
-    await this.#writer.register(this.#name, definition, { states, isReplacingChecks });
-    await this.#restartTtls(definition.checks, options.by);
+  register(definition: ServiceDefinition, options: RegistrationOptions): Promise<void> {
+    return this.#change(
+      (view) => view.planRegistration(definition, options),
+      async () => {
+        const states = await this.#firstStates(definition.checks, options);
+        const { isReplacingChecks = false } = options;
+        await this.#writer.register(this.#name, definition, { states, isReplacingChecks });
+        await this.#restartTtls(definition.checks, options.by);
+      },
+    );
   }
 
   deregister(id: string): Promise<void> {
-    return this.#writer.deregister(this.#name, id);
+    return this.#change(
+      (view) => view.planDeregistration(id),
+      () => this.#writer.deregister(this.#name, id),
+    );
   }
 
-  async addCheck(id: OwnerId, check: CheckDefinition, options: RegistrationOptions): Promise<void> {
-    await this.#writer.addCheck(this.#name, id, check, await this.#firstStates([check], options));
-    await this.#restartTtls([check], options.by);
+  addCheck(id: OwnerId, check: CheckDefinition, options: RegistrationOptions): Promise<void> {
+    return this.#change(
+      (view) => view.planCheck(id, check, options),
+      async () => {
+        await this.#writer.addCheck(
+          this.#name,
+          id,
+          check,
+          await this.#firstStates([check], options),
+        );
+        await this.#restartTtls([check], options.by);
+      },
+    );
   }
 
   removeCheck(checkId: string): Promise<void> {
-    return this.#writer.removeCheck(this.#name, checkId);
+    return this.#change(
+      (view) => view.planCheckRemoval(checkId),
+      () => this.#writer.removeCheck(this.#name, checkId),
+    );
   }
 
   setMaintenance(id: OwnerId, maintenance: Maintenance | undefined): Promise<void> {
-    return this.#writer.setMaintenance(this.#name, id, maintenance);
+    return this.#change(
+      (view) => view.planMaintenance(id, maintenance),
+      () => this.#writer.setMaintenance(this.#name, id, maintenance),
+    );
   }
 
   report(checkId: string, result: CheckResult): Promise<void> | undefined {
-    const check = this.check(checkId)?.check;
-    if (check?.definition === undefined)
+    const definition = this.check(checkId)?.check.definition;
+    if (definition === undefined)
       throw new CatalogError("not-found", `Unknown check ID "${checkId}"`);
-    return this.#reports.report(check, check.definition, result);
+    const stored = this.#catalog.check(this.#name, checkId)?.check;
+    if (stored !== undefined && this.#reports.confirm(stored, definition, result)) return undefined;
+    if (stored === undefined || isAway(this.#catalog))
+      return void this.#reports.keep(definition, result);
+    return this.#reports.report(stored, definition, result)?.catch(ignoreDelay);
   }
 
   confirm(checkId: string, result: CheckResult): boolean {
-    const check = this.check(checkId)?.check;
+    const check = this.#waiting === undefined ? this.check(checkId)?.check : undefined;
     if (check?.definition?.probe.kind !== "ttl") return false;
     return this.#reports.confirm(check, check.definition, result);
   }
 
   async repair(): Promise<void> {
     await this.#repairs.write();
+    if (!isAway(this.#catalog)) await this.#writeWaiting();
     if (this.#hasRegistered && this.node()?.definition.isExternal === false) return;
     const { address, isExternal } = this.node()?.definition ?? {};
     if (this.node()?.isAlive === true && !isExternal && address !== this.#definition.address)
@@ -132,6 +175,54 @@ export class StoredRegistrations implements Registrations {
       );
     await this.#writer.registerNode(this.#name, this.#definition);
     this.#hasRegistered = true;
+  }
+
+  /** Writes a change, or lets it wait if the store is away, or if earlier ones wait. */
+  async #change(plan: (view: DesiredView) => Edit, write: () => Promise<void>): Promise<void> {
+    const mayWait = this.#hasRegistered;
+    let hasFailed = false;
+    if (this.#waiting === undefined && !(mayWait && isAway(this.#catalog)))
+      try {
+        return await write();
+      } catch (error) {
+        if (!mayWait) throw error;
+        ignoreDelay(error);
+        hasFailed = true;
+      }
+    const waiting = this.#waiting ?? this.#beginToWait();
+    const edit = plan(waiting.view);
+    const ids = waiting.view.apply(edit);
+    waiting.reconciler.outOfSync.add(edit.id);
+    this.#waiting = waiting;
+    for (const listener of this.#listeners) listener(ids);
+    // The next repair tries again, and logs the error.
+    if (!hasFailed && !isAway(this.#catalog)) await this.#writeWaiting().catch(() => undefined);
+  }
+
+  #beginToWait(): { readonly view: DesiredView; readonly reconciler: Reconciler } {
+    const [name, catalog] = [this.#name, this.#catalog];
+    const desired = new DesiredState(
+      { name, definition: this.#definition },
+      undefined,
+      catalog.keys,
+    );
+    desired.setNode(catalog.node(name)?.definition ?? { checks: [] });
+    for (const { definition } of catalog.instancesOf(name).values())
+      desired.setInstance(definition);
+    const parts = { catalog, writer: this.#writer, reports: this.#reports, desired };
+    return { view: new DesiredView(name, parts), reconciler: new Reconciler(name, parts) };
+  }
+
+  async #writeWaiting(): Promise<void> {
+    const waiting = this.#waiting;
+    await waiting?.reconciler.writeAll();
+    if (waiting !== this.#waiting || waiting?.reconciler.outOfSync.size !== 0) return;
+    // Another agent of the node may have changed any row meanwhile.
+    const checkIds = (): string[] =>
+      [this.node(), ...this.instances()].flatMap((each) => each?.checks.map(({ id }) => id) ?? []);
+    const before = checkIds();
+    this.#waiting = undefined;
+    for (const listener of this.#listeners) listener([...before, ...checkIds()]);
   }
 
   async #firstStates(
@@ -164,4 +255,11 @@ export class StoredRegistrations implements Registrations {
     const ids = [...before, ...after].map(({ id }) => id);
     for (const listener of this.#listeners) listener(ids);
   }
+}
+
+/** @throws The error, unless the store was away, or so slow that a new lease ended before its row was written. */
+function ignoreDelay(error: unknown): void {
+  const isBehind = error instanceof CatalogError && error.code === "outdated";
+  if (isNoSpace(error)) throw error;
+  if (!isOutage(error) && !isBehind && codeOf(error) !== "lease-not-found") throw error;
 }

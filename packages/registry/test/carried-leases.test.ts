@@ -8,12 +8,12 @@ import { SimClock, SimScheduler, SimTimers } from "@quorate/platform/sim";
 import { startMemberInProcess } from "../../../test/support/member-in-process.ts";
 import { LeaseRenewer } from "../src/lease-renewer.ts";
 
-test("a probe renews only leases of the catalog, and only for a user who may write it", async () => {
+test("a probe renews only leases whose keys its user may write", async () => {
   await using cluster = await startMemberInProcess(["--bcrypt-cost=4"]);
   const { endpoints } = cluster;
   await using root = connect({ endpoints });
   const leases: bigint[] = [];
-  for (const keys of [["/q/catalog/a", "/q/registry/a"], ["/q/catalog/b", "/q/lock"], []]) {
+  for (const keys of [["/q/catalog/a", "/q/registry/a"], ["/q/catalog/b", "/lock"], ["/q/lock"]]) {
     const { id: lease } = await root.lease.grant(600);
     for (const key of keys) await root.put(key, "", { lease });
     leases.push(lease);
@@ -35,7 +35,7 @@ test("a probe renews only leases of the catalog, and only for a user who may wri
     const [ttls, ignore] = [[] as number[], () => undefined];
     const listener = { onComplete: ignore, onUnsupported: ignore, onError: reject };
     const follower = new PartFollower(client, "/q/", [], { ...listener, onResumed: resolve });
-    follower.carried = { leases: () => [...leases, 7n], onRenewed: (_, __, ttl) => ttls.push(ttl) };
+    follower.carried = { take: () => [...leases, 7n], onRenewed: (_, ttl = -1) => ttls.push(ttl) };
     follower.add(catalogParts.deputies);
     follower.start();
     await promise;
@@ -45,20 +45,31 @@ test("a probe renews only leases of the catalog, and only for a user who may wri
   assert.deepEqual(await renewedBy("reader"), [0, 0, 0, 0]);
 });
 
-test("a kept lease needs no call of its own while probes renew it", async () => {
-  const [scheduler, closed, calls] = [new SimScheduler(), new AbortController(), [] as number[]];
-  const keepAliveAll = () => {
-    calls.push(Math.floor(scheduler.nowMillis / 1_000));
-    return Promise.resolve(new Map([[1n, 15]]));
+/** A renewer that keeps lease 1 and is asked to renew lease 2 in the fifth second. */
+async function renewing(hasProbes: boolean): Promise<readonly string[]> {
+  const [scheduler, closed, sent] = [new SimScheduler(), new AbortController(), [] as string[]];
+  const note = (how: string, leases: readonly bigint[]) =>
+    sent.push(`${Math.floor(scheduler.nowMillis / 1_000)} s: ${how} ${leases.join()}`);
+  const keepAliveAll = (leases: bigint[]) => {
+    note("call", leases);
+    return Promise.resolve(new Map(leases.map((lease) => [lease, 15])));
   };
   const runtime = { clock: new SimClock(scheduler), timers: new SimTimers(scheduler) };
-  const renewer = new LeaseRenewer({ runtime, lease: { keepAliveAll } } as never, closed.signal);
-  for (let second = 0; second < 30; second += 1) {
+  const probes = { hasProbes, probe: () => note("probe", renewer.take()) } as never;
+  const client = { runtime, lease: { keepAliveAll } } as never;
+  const renewer: LeaseRenewer = new LeaseRenewer(client, probes, closed.signal);
+  for (let second = 0; second < 10; second += 1) {
     renewer.keep([1n]);
-    if (second % 2 === 1) renewer.onRenewed(1n, scheduler.nowMillis, second < 20 ? 15 : 0);
+    if (second === 5) renewer.renew(2n, 10);
     await scheduler.advanceAndDrain(1_000);
   }
-  assert.deepEqual([calls, renewer.leases()], [[0, 26, 29], [1n]]);
   closed.abort();
-  assert.deepEqual(renewer.leases(), []);
+  assert.deepEqual(renewer.take(), []);
+  return sent;
+}
+
+test("renewals travel only with probes, and are calls on a store that has none", async () => {
+  assert.deepEqual(await renewing(true), ["0 s: probe 1", "5 s: probe 1,2"]);
+  const calls = ["0 s: call 1", "3 s: call 1", "5 s: call 1,2", "8 s: call 1"];
+  assert.deepEqual(await renewing(false), calls);
 });

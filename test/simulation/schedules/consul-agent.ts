@@ -2,7 +2,7 @@
 import { EventEmitter } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { Readable } from "node:stream";
-import { ConsulApi } from "@quorate/consul-api";
+import { ConsulApi, type ConsulApiOptions } from "@quorate/consul-api";
 import { createRouter, guardOf } from "@quorate/http";
 import { Catalog, LocalNode, type LocalNodeOptions } from "@quorate/registry";
 import type { ClientMachine } from "../world/client-machine.ts";
@@ -31,17 +31,18 @@ const guard = guardOf({ listenHost: "127.0.0.1" });
 /** Starts an agent that knows these members. */
 export async function startConsulAgent(
   stage: Stage,
-  options: Omit<LocalNodeOptions, "address">,
+  options: Omit<LocalNodeOptions, "address"> & ConsulApiOptions,
   members: readonly Machine[],
 ): Promise<ConsulAgent> {
   const machine = stage.client(...members);
   const catalog = new Catalog(machine.client, { isPartial: true });
   const node = new LocalNode(catalog, { ...options, address: options.name });
-  const api = new ConsulApi(node);
+  const api = new ConsulApi(node, options);
   const router = createRouter([api.table], { guard });
   await catalog.start();
-  await node.start();
-  await api.start();
+  // As the agent does it.
+  const started = node.start().then(() => api.start());
+  await (catalog.isStale ? api.startReading() : started);
   return {
     machine,
     call: (method, path, body = "") =>

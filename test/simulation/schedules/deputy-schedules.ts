@@ -20,15 +20,36 @@ const troubles = {
 };
 
 /** What has no agent is looked after, whatever happens to the deputies. */
-export const deputySchedules: readonly Schedule[] = Object.entries(troubles).flatMap(
-  ([how, trouble]) =>
+export const deputySchedules: readonly Schedule[] = [
+  {
+    name: "the first deputy ends again and again before it has done any work",
+    rows: ["H8"],
+    plan: { workloads: [], probeMillis: 0, timing },
+    script: async (stage) => {
+      const start = (name: string): Promise<ConsulAgent> =>
+        startConsulAgent(stage, { name, ttlSeconds: ttlMillis / 1e3 }, stage.world.present);
+      const [first, , dying] = await Promise.all([start("0"), start("1"), start("dying")]);
+      await lock(stage, dying, "dying", {});
+      for (const { machine } of [first, dying]) machine.kill();
+      for (let millis = 0; millis < ttlMillis + slackMillis; millis += 1_000) {
+        const { machine } = await start("0");
+        await stage.wait(50);
+        machine.kill();
+        await stage.wait(950);
+      }
+      const held = await stage.insist("a read", () => stage.anyone.get(`${defaultKvRoot}kv/dying`));
+      stage.expect(held === undefined, "H8: the lock of a dead host is not freed");
+    },
+  },
+  ...Object.entries(troubles).flatMap(([how, trouble]) =>
     [1, 2].map((count) => ({
       name: `${count === 1 ? "the first deputy is" : "both deputies are"} ${how}`,
       rows: ["H8"],
       plan: { workloads: [], probeMillis: 0, timing },
-      script: (stage) => loseDeputies(stage, count, trouble),
+      script: (stage: Stage) => loseDeputies(stage, count, trouble),
     })),
-);
+  ),
+];
 
 async function loseDeputies(
   stage: Stage,

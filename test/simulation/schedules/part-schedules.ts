@@ -1,8 +1,10 @@
 import { op } from "@quorate/client";
 import { Catalog, type Instance, type Node } from "@quorate/registry";
-import { catalogParts, withParts } from "@quorate/registry/internal";
+import { catalogParts } from "@quorate/registry/internal";
+import { hashOfSecret, managementId } from "../../../packages/consul-api/src/acl/records.ts";
 import { checkOf, serviceOf } from "../../../packages/registry/test/definitions.ts";
 import { plainPlan } from "../plan/plan.ts";
+import { startConsulAgent } from "./consul-agent.ts";
 import type { Schedule } from "./schedule.ts";
 import type { Stage } from "./stage.ts";
 
@@ -74,15 +76,86 @@ export const partSchedules: readonly Schedule[] = [
           .flatMap(({ instances }) => instances.map(({ definition }) => definition.service))
           .join();
       stage.expect(held() === "", `H7: it holds ${held()} without a question`);
-      await withParts(() => catalog.service("web"));
+      await catalog.acquire(catalogParts.service("web"));
       stage.expect(held() === "web", `H7: it holds ${held()} after a question about web`);
-      await withParts(() => catalog.services());
+      await catalog.acquire(catalogParts.whole);
       for (const machine of stage.world.present) stage.kill(machine);
       await stage.wait(12 * 60_000);
       stage.expect(held() === "web,db", `H4: it holds ${held()} after an outage`);
       stage.up(...stage.world.present);
       await stage.wait(12 * 60_000);
       stage.expect(held() === "web", `H7: it holds ${held()} long after the last list`);
+    },
+  },
+  {
+    name: "an agent is asked about more names that do not exist than it can follow",
+    rows: ["H7"],
+    plan,
+    script: async (stage) => {
+      const catalog = new Catalog(stage.client().client, { isPartial: true });
+      catalog.keep(catalogParts.deputies);
+      await catalog.start();
+      const partOf = (number: number) => catalogParts.service(`${"unknown".repeat(20)}-${number}`);
+      for (let at = 0; at < 21_000; at += 500)
+        await catalog.acquire(...Array.from({ length: 500 }, (_, step) => partOf(at + step)));
+      const held = Array.from({ length: 21_000 }, (_, at) => partOf(at)).filter((part) =>
+        catalog.has(part),
+      );
+      stage.expect(held.length <= 2_000, `H7: it holds ${held.length} empty parts`);
+      for (const { address } of stage.world.present) stage.world.clients.reset(address);
+      await stage.insist("a current catalog", () => catalog.sync(5_000));
+    },
+  },
+  ...(["allow", "deny"] as const).map((defaultPolicy): Schedule => ({
+    name: `one member is left, and serves the catalog to agents whose default policy is ${defaultPolicy}`,
+    rows: ["H10"],
+    plan,
+    script: async (stage) => {
+      await putToken(stage, "secret");
+      const start = (name: string) =>
+        startConsulAgent(
+          stage,
+          { name, defaultPolicy, defaultToken: "secret" },
+          stage.world.present,
+        );
+      const first = await start("a");
+      // It is no deputy, so it holds no service.
+      const [, ordinary] = await Promise.all([start("b"), start("c")]);
+      await first.call("PUT", "agent/service/register", { Name: "standby" });
+      await stage.settled();
+      const { leader, helper } = await stage.cast();
+      for (const machine of [leader, helper]) stage.kill(machine);
+      await stage.wait(20_000);
+      first.machine.kill();
+      for (const { call } of [ordinary, await start("a")])
+        for (const path of ["health/service/standby?stale", "catalog/services?stale"]) {
+          const { text } = await call("GET", path);
+          stage.expect(text.includes('"standby"'), `H10: ${path} gets ${text}`);
+        }
+      stage.up(leader, helper);
+    },
+  })),
+  {
+    name: "the only member that is left is behind an agent",
+    rows: ["H10"],
+    plan,
+    script: async (stage) => {
+      const { leader, helper, away } = await stage.cast();
+      const catalog = new Catalog(stage.client().client, { isPartial: true });
+      catalog.keep(catalogParts.service("web"));
+      await catalog.start();
+      stage.isolate(away);
+      const definition = serviceOf("x");
+      const put = () =>
+        stage.anyone.put(catalog.keys.instance("a", definition), JSON.stringify(definition));
+      await stage.insist("a row", put);
+      await stage.insist("a current catalog", () => catalog.sync(5_000));
+      for (const machine of [leader, helper]) stage.kill(machine);
+      await stage.wait(30_000);
+      stage.expect(catalog.service("web").instances.length === 1, "H10: the agent has gone back");
+      stage.expect(catalog.ageMillis >= 29_000, `H4: its rows seem ${catalog.ageMillis} ms old`);
+      stage.up(leader, helper);
+      stage.healLinks();
     },
   },
   {
@@ -96,9 +169,7 @@ export const partSchedules: readonly Schedule[] = [
       await catalog.start();
       for (const each of stage.world.present) stage.kill(each);
       const askedMillis = machine.monotonicMillis();
-      const outcome = await Promise.resolve(withParts(() => catalog.services().length)).catch(
-        String,
-      );
+      const outcome = await catalog.acquire(catalogParts.whole)?.catch(String);
       const waitedMillis = machine.monotonicMillis() - askedMillis;
       const isRight = /No cluster leader/.test(String(outcome)) && waitedMillis < 15_000;
       stage.expect(isRight, `H7: a question got "${String(outcome)}" after ${waitedMillis} ms`);
@@ -191,4 +262,26 @@ function registered(node: Node | undefined): Node | undefined {
 
 function livingOf(catalog: Catalog): readonly string[] {
   return nodes.filter((name) => catalog.revisionOf(catalog.keys.alive(name)) > 0).sort();
+}
+
+/** Stores a token with all rights. The API would draw its id from the real world. */
+async function putToken(stage: Stage, secret: string): Promise<void> {
+  const links = { policies: [managementId], roles: [], services: [], nodes: [] };
+  const secretHash = hashOfSecret(secret);
+  const token = {
+    ...links,
+    id: "t",
+    description: "",
+    isLocal: false,
+    createdMillis: 1,
+    secretHash,
+    salt: "s",
+  };
+  const rows = {
+    "tokens/t": JSON.stringify(token),
+    [`secrets/${secretHash}`]: "t",
+    version: "indexed",
+  };
+  for (const [name, value] of Object.entries(rows))
+    await stage.insist("a row", () => stage.anyone.put(`/quorate/acl/${name}`, value));
 }

@@ -65,12 +65,19 @@ export class AclRows {
     client: Client,
     root: string,
     datacenter: string,
-    { isPartial }: { readonly isPartial: boolean } = { isPartial: false },
+    { isPartial, isStale }: { readonly isPartial: boolean; readonly isStale?: () => boolean } = {
+      isPartial: false,
+    },
   ) {
     this.client = client;
     this.root = root;
     this.datacenter = datacenter;
-    this.mirror = new HeldRows(client, root, isPartial ? ["bootstrapped", "default-policy"] : [""]);
+    this.mirror = new HeldRows(
+      client,
+      root,
+      isPartial ? ["bootstrapped", "default-policy"] : [""],
+      isStale,
+    );
     for (const policy of builtinPolicies) this.#set("policies", policy.id, policy);
     this.#set("tokens", anonymousId, builtinAnonymous);
   }

@@ -9,10 +9,13 @@
  * Rows have names without the prefix. A name that ends at its first slash stands for all rows of
  * that folder, and the empty name for all rows. Every change writes the row `version`, which shows
  * whether the copy is current.
+ *
+ * While no quorum can be found, the copy is read from any member that is not behind it.
  */
 import { type Client, type KeyValue, op } from "@quorate/client";
 import { HttpError } from "@quorate/http";
 import { Backoff, Deadline, deferred, LinkedSignal, onAbort, sleep } from "@quorate/platform";
+import { noQuorum } from "../reads/patience.ts";
 
 /** A row that has been read or written, or is gone. */
 export interface RowChange {
@@ -47,6 +50,7 @@ export class HeldRows implements Disposable {
   readonly #client: Client;
   readonly #root: string;
   readonly #always: readonly string[];
+  readonly #isStale: () => boolean;
   readonly #closer = new AbortController();
   readonly #rows = new Map<string, KeyValue>();
   readonly #fetches = new Map<string, Promise<void>>();
@@ -71,7 +75,13 @@ export class HeldRows implements Disposable {
   #revision = 0;
 
   /** @param always - The names that are held without being asked for, besides `version`. */
-  constructor(client: Client, root: string, always: readonly string[]) {
+  constructor(
+    client: Client,
+    root: string,
+    always: readonly string[],
+    isStale = (): boolean => false,
+  ) {
+    this.#isStale = isStale;
     this.#client = client;
     this.#root = root;
     this.#always = always.includes("") ? [""] : ["version", ...always];
@@ -165,6 +175,14 @@ export class HeldRows implements Disposable {
     throw new HttpError(503, "The copy of the tokens does not follow the store");
   }
 
+  /** Waits until the rows have been read once, with a quorum or without. @throws As {@link HeldRows.sync}. */
+  async loadOnce(): Promise<void> {
+    if (this.#reloads > 0) return;
+    // This throws if the rows may not be read.
+    await this.#client.get(`${this.#root}version`, { serializable: true });
+    await this.#untilRead(() => this.#reloads > 0);
+  }
+
   /** Waits until any row changes, held or not, or until the signal aborts. */
   async waitForChange(signal: AbortSignal): Promise<void> {
     const { version } = this;
@@ -212,6 +230,11 @@ export class HeldRows implements Disposable {
     }).finally(() => this.#waiters.delete(check));
   }
 
+  async #untilRead(isRead: () => boolean): Promise<void> {
+    using deadline = new Deadline(this.#client.runtime.timers, 5_000);
+    if (!(await this.#until(isRead, deadline.signal))) throw noQuorum();
+  }
+
   /** Reads what is held at one revision, and watches from the next. Ends if that must be done again. */
   async #follow(signal: AbortSignal): Promise<void> {
     const client = this.#client;
@@ -219,13 +242,15 @@ export class HeldRows implements Disposable {
     outdated.promise.catch(() => undefined);
     const names = [...new Set([...this.#held, ...this.#fetches.keys()])];
     const revocations = this.#revocations;
-    const { revision } = await client.range(`${this.#root}version`, { signal });
+    const serializable = this.#isStale();
+    const { revision } = await client.range(`${this.#root}version`, { signal, serializable });
+    if (serializable && revision < this.#revision) throw noQuorum();
     const { epoch } = client.clusterChoice;
     const pages: { readonly kvs: readonly KeyValue[] }[] = [];
     for (const name of names.filter(isFolder))
-      pages.push(await this.#load(name, { revision, signal }));
+      pages.push(await this.#load(name, { revision, signal, serializable }));
     const gets = names.flatMap((name) =>
-      isFolder(name) ? [] : [op.get(this.#root + name, { revision })],
+      isFolder(name) ? [] : [op.get(this.#root + name, { revision, serializable })],
     );
     for (let at = 0; at < gets.length; at += 100) {
       const txn = client.txn().then(...gets.slice(at, at + 100));
@@ -301,6 +326,12 @@ export class HeldRows implements Disposable {
         for (const names of [this.#held, this.#used]) names.delete(name);
       this.#holdOnly(this.#held);
     }
+    if (this.#isStale()) {
+      // No watch runs, so all rows are read again, with this one.
+      this.#used.add(wanted);
+      this.#outdated.resolve();
+      return await this.#untilRead(() => this.#holds(wanted));
+    }
     const reloads = this.#reloads;
     const seen: (readonly KeyValue[])[] = [];
     const note = (events: readonly KeyValue[]): unknown => seen.push(events);
@@ -322,7 +353,14 @@ export class HeldRows implements Disposable {
     }
   }
 
-  #load(name: string, options: { readonly revision?: number; readonly signal?: AbortSignal }) {
+  #load(
+    name: string,
+    options: {
+      readonly revision?: number;
+      readonly signal?: AbortSignal;
+      readonly serializable?: boolean;
+    },
+  ) {
     const key = this.#root + name;
     return isFolder(name)
       ? this.#client.getAll({ prefix: key }, options)

@@ -10,7 +10,7 @@ import { type CallOptions, type KeyValue, LeaseLostError, Mirror } from "@quorat
 import { HttpError } from "@quorate/http";
 import type { Random } from "@quorate/platform";
 import type { Catalog } from "@quorate/registry";
-import { withParts } from "@quorate/registry/internal";
+import { catalogParts } from "@quorate/registry/internal";
 import { z } from "zod";
 import { type Span, spanBelow, spanOf } from "../acl/spans.ts";
 import type { Patience } from "../reads/patience.ts";
@@ -166,8 +166,8 @@ export class Sessions {
   /** @param ttlMillis - 0 for none. @returns Its id. */
   async create(session: Session, ttlMillis: number, { call }: Patience): Promise<string> {
     const { client } = this.#catalog;
-    if ((await withParts(() => this.problemOf(session))) !== undefined)
-      await this.#catalog.sync(5_000);
+    await this.#catalog.acquire(catalogParts.node(session.node));
+    if (this.problemOf(session) !== undefined) await this.#catalog.sync(5_000);
     const problem = this.problemOf(session);
     if (problem !== undefined) throw new HttpError(500, problem, { isFailure: false });
     // Twice the TTL as in Consul, on which clients count.

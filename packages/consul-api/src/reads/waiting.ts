@@ -24,6 +24,8 @@ const maxWaiting = 100_000;
 const maxPipelined = 100;
 /** A quorum is asked every two seconds, so a smaller age says nothing. */
 const usualAgeMillis = 3_000;
+/** Stands for the age of rows that no quorum has confirmed since the agent started. Clients need a number. */
+export const unknownAgeMillis: number = 2 ** 31 - 1;
 /** Parameters that do not change a result. */
 const incidental = new Set(["index", "wait", "token", "stale", "consistent", "dc", "pretty"]);
 const connections = new WeakMap<object, Connection>();
@@ -84,7 +86,8 @@ export function clientLeft(call: Pick<Call, "request">): AbortSignal {
 /** Consul's headers for the age of a result. @param responseMillis - How far away the store is. */
 export function ageHeaders(ageMillis: number, responseMillis: number): readonly string[] {
   const hasLeader = ageMillis <= usualAgeMillis + 2 * responseMillis;
-  const lastContact = ageMillis <= usualAgeMillis ? "0" : String(Math.round(ageMillis));
+  const lastContact =
+    ageMillis <= usualAgeMillis ? "0" : String(Math.round(Math.min(ageMillis, unknownAgeMillis)));
   return ["X-Consul-KnownLeader", String(hasLeader), "X-Consul-LastContact", lastContact];
 }
 

@@ -17,7 +17,7 @@ import {
   type Node,
   type Status,
 } from "@quorate/registry";
-import { nodeItself, ownerIdOf, withParts } from "@quorate/registry/internal";
+import { catalogParts, nodeItself, ownerIdOf } from "@quorate/registry/internal";
 import { z } from "zod";
 import { filteredHeader, noteFiltering, requireAccess, requireWrite } from "../acl/caller.ts";
 import { bodyLimits, fields, parseJson, readFields, text } from "../consul-json.ts";
@@ -112,7 +112,7 @@ export function agentWriteRoutes(context: Context): readonly Route[] {
       requireWrite(call.caller, local.name, { definition });
       const replaced = local.own.instance(definition.id);
       if (replaced !== undefined) requireWrite(call.caller, local.name, replaced);
-      await withParts(() => checkAllowed(context, call.caller, definition.checks));
+      await checkAllowed(context, call.caller, definition.checks);
       const isReplacingChecks = isSet(call.query, "replace-existing-checks");
       await local.register(definition, {
         by: authorOf(context, call.caller),
@@ -135,7 +135,7 @@ export function agentWriteRoutes(context: Context): readonly Route[] {
         parseJson(await readBody(call.request, bodyLimits.maxBytes)),
       );
       await permit(context, call, serviceId);
-      await withParts(() => checkAllowed(context, call.caller, [definition]));
+      await checkAllowed(context, call.caller, [definition]);
       await local.addCheck(serviceId, definition, {
         by: authorOf(context, call.caller),
         statuses: new Map([[definition.id, status]]),
@@ -153,7 +153,8 @@ export function agentWriteRoutes(context: Context): readonly Route[] {
     put("/agent/force-leave/*", async ({ caller, rest: name }) => {
       requireAccess(caller, "write", "operator", name);
       await catalog.sync(5_000);
-      const node = await withParts(() => catalog.node(name));
+      await catalog.acquire(catalogParts.node(name));
+      const node = catalog.node(name);
       if (node === undefined)
         throw new HttpError(500, `agent: No node found with name '${name}'`, { isFailure: false });
       // As in Consul, where a living agent rejoins at once.
@@ -165,8 +166,13 @@ export function agentWriteRoutes(context: Context): readonly Route[] {
 /** The routes that read. */
 export function agentReadRoutes(context: Context): readonly Route[] {
   const { local, catalog, shapes } = context;
-  const get = (path: string, read: (call: ApiCall) => unknown): Route =>
-    api(context, "GET", path, (call) => {
+  const get = (
+    path: string,
+    read: (call: ApiCall) => unknown,
+    ...parts: readonly string[]
+  ): Route =>
+    api(context, "GET", path, async (call) => {
+      await catalog.acquire(...parts);
       const { value, isFiltered } = noteFiltering(call.caller, (caller) =>
         read({ ...call, caller }),
       );
@@ -248,11 +254,14 @@ export function agentReadRoutes(context: Context): readonly Route[] {
         Meta: node.definition.meta,
       };
     }),
-    get("/agent/members", ({ caller }) =>
-      catalog
-        .nodes()
-        .filter((node) => !node.definition.isExternal && caller.can("read", "node", node.name))
-        .map((node) => memberOf(context, node)),
+    get(
+      "/agent/members",
+      ({ caller }) =>
+        catalog
+          .nodes()
+          .filter((node) => !node.definition.isExternal && caller.can("read", "node", node.name))
+          .map((node) => memberOf(context, node)),
+      catalogParts.nodes,
     ),
     // Clients only ask whether there is one.
     get("/status/leader", () => (catalog.ageMillis > 10_000 ? "" : hostsOf(context)[0])),
@@ -293,15 +302,16 @@ async function permit(context: Context, { caller }: ApiCall, id: string): Promis
   requireWrite(caller, local.name, instance);
 }
 
-function checkAllowed(
+async function checkAllowed(
   { refusalOf, local }: Context,
   caller: ApiCall["caller"],
   checks: readonly CheckDefinition[],
-): void {
+): Promise<void> {
   for (const { probe } of checks) {
     // An alias shows the status of its target.
     if (probe.kind !== "external" || probe.runs?.kind !== "alias") continue;
     const [node, id] = [probe.runs.node || local.name, probe.runs.serviceId];
+    if (node !== local.name) await local.catalog.acquire(catalogParts.node(node));
     const target =
       node === local.name ? local.own.instance(id) : local.catalog.instancesOf(node).get(id);
     if (target === undefined) requireAccess(caller, "read", "node", node);

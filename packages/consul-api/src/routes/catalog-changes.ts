@@ -9,7 +9,7 @@ import {
   type NodeDefinition,
   type ServiceDefinition,
 } from "@quorate/registry";
-import { catalogParts, hasResult, nodeItself, withParts } from "@quorate/registry/internal";
+import { catalogParts, hasResult, nodeItself } from "@quorate/registry/internal";
 import { z } from "zod";
 import { type Caller, requireAccess, requireWrite } from "../acl/caller.ts";
 import { fields, flag, readFields, text } from "../consul-json.ts";
@@ -74,6 +74,7 @@ async function register(context: Context, { request, caller }: ApiCall): Promise
   const given = [...(body.check === undefined ? [] : [body.check]), ...body.checks];
   const checks = given.map((each) => parseCheck(each, true));
   await context.catalog.sync(5_000);
+  if (body.id !== "") await context.catalog.acquire(catalogParts.id(body.id.toLowerCase()));
   await context.local.writer.changeNode(body.node, () =>
     planChange(context, caller, { body, service, checks }),
   );
@@ -159,7 +160,7 @@ async function deregister(context: Context, { request, caller }: ApiCall): Promi
   const { catalog, local } = context;
   const { node, datacenter, serviceid, checkid } = await readFields(request, deregisterBody);
   checkDatacenter(datacenter, context.datacenter);
-  await withParts(() => catalog.node(node));
+  await catalog.acquire(catalogParts.node(node));
   await catalog.sync(5_000);
   const maintained = maintenanceId.test(checkid) ? checkid.replace(maintenanceId, "") : undefined;
   const instance =

@@ -7,7 +7,7 @@ import { shownTo } from "../acl/shown-instance.ts";
 import { compileFilter } from "../filter.ts";
 import { exampleInstance as example, type Shape } from "../shapes.ts";
 import { catalogChangeRoutes } from "./catalog-changes.ts";
-import { api, isSet, readCatalog, type ApiCall, type Context } from "./context.ts";
+import { api, isSet, nearNodeOf, readCatalog, type ApiCall, type Context } from "./context.ts";
 
 /** The routes. */
 export function catalogRoutes(context: Context): readonly Route[] {
@@ -162,12 +162,12 @@ function select(
 
 /** There are no round-trip times, so `?near` puts that node first, and then its zone. */
 function nearFirst<Each extends Instance | Node>(
-  { catalog, local }: Context,
+  context: Context,
   { query }: ApiCall,
   all: readonly Each[],
 ): readonly Each[] {
   const near = query.get("near");
-  const origin = near ? catalog.node(/^_(agent|ip)$/.test(near) ? local.name : near) : undefined;
+  const origin = near ? context.catalog.node(nearNodeOf(context, near)) : undefined;
   if (origin === undefined) return all;
   const zone = zoneOf(origin);
   const distanceOf = (each: Instance | Node): number => {

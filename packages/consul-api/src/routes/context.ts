@@ -10,7 +10,7 @@ import {
 import { decodePath } from "@quorate/http/internal";
 import { within } from "@quorate/platform";
 import type { Catalog, CheckDefinition, LocalNode, Topic } from "@quorate/registry";
-import { withParts } from "@quorate/registry/internal";
+import { catalogParts, partOf } from "@quorate/registry/internal";
 import type { KeySpace } from "../kv/key-space.ts";
 import type { SessionSweeper } from "../kv/session-sweeper.ts";
 import type { Queries, Query } from "../queries.ts";
@@ -40,8 +40,10 @@ export interface Context {
   readonly debugConfig: () => Shape;
   /** Removes the node from the catalog, and stops the agent. */
   readonly leave: () => Promise<void>;
-  /** Whether the store has been read once. */
+  /** Whether the node is registered, and all routes work. */
   readonly isReady: () => boolean;
+  /** Whether the catalog may be served. Without a quorum that is so before the agent is ready. */
+  readonly isReadable: () => boolean;
 }
 
 /** A request, with what the `*` of its route stands for, decoded. */
@@ -71,8 +73,9 @@ export function api(
   // With a data directory, an agent knows its own registrations without the store.
   const isLocal =
     context.local.isOwner && /^\/agent\/(service|check|health|self|maint|reload)/.test(path);
+  const isRead = method === "GET" && /^\/(agent|catalog|health|status)\//.test(path);
   const checkedRest = (target: Target): string => {
-    if (!isLocal && !context.isReady())
+    if (!isLocal && !(isRead ? context.isReadable() : context.isReady()))
       throw new HttpError(503, "No cluster leader: this agent has not reached the store yet");
     if (target.query.size > 0) checkParameters(target.query, context.datacenter);
     return decodePath(target.path.slice(restBegin));
@@ -86,8 +89,7 @@ export function api(
       const { request, response, query, parameters } = call;
       const rest = checkedRest(call);
       const apiCall = { request, response, query, parameters, path: call.path, caller, rest };
-      // A change reads its body, and so cannot begin again.
-      return method === "GET" ? withParts(() => handle(apiCall)) : handle(apiCall);
+      return handle(apiCall);
     },
     shortcut:
       shortcut &&
@@ -102,7 +104,22 @@ export function readCatalog(
   topic: Topic,
   evaluate: (caller: Caller) => string,
 ): Promise<void> | void {
-  const { catalog, queries, storeQueries } = context;
+  const near = call.query.get("near");
+  const parts = [partOf(topic), ...(near ? [catalogParts.node(nearNodeOf(context, near))] : [])];
+  return context.catalog.read(parts, () => serveCatalog(context, call, topic, evaluate));
+}
+
+/** The node that `?near` names. */
+export function nearNodeOf({ local }: Context, near: string): string {
+  return /^_(agent|ip)$/.test(near) ? local.name : near;
+}
+
+function serveCatalog(
+  { catalog, queries, storeQueries }: Context,
+  call: ApiCall,
+  topic: Topic,
+  evaluate: (caller: Caller) => string,
+): Promise<void> | void {
   const query: Query = {
     index: () => catalog.indexOf(topic),
     subscribe: (listener) => catalog.subscribe(topic, listener),
@@ -113,8 +130,6 @@ export function readCatalog(
     isCached: call.query.has("cached"),
   };
   if (!call.query.has("consistent")) return queries.serve(call, call.caller, query);
-  // Throws now for the parts of the catalog that are missing.
-  queries.viewOf(call, call.caller, query);
   return storeQueries.serve(call, call.caller, {
     isStale: false,
     read: async (caller, { call: { deadlineMillis, signal } }) => {

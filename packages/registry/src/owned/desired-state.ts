@@ -1,5 +1,5 @@
 /**
- * What an agent with a data directory wants the catalog to hold of its node. The journal's keys:
+ * What an agent wants the catalog to hold of its node. The journal's keys:
  *
  * ```text
  * node                 NodeDefinition; its checks and its maintenance count
@@ -34,9 +34,17 @@ const savedResult = z.object({
 const maxRowBytes = 1024 * 1024;
 const stamp = { createRevision: 0, modRevision: 0 };
 
-/** The definitions of a node, in memory and in its journal. Their views have no check states. */
+type DesiredJournal = Pick<Journal, "damagedLines" | "set" | "flush">;
+
+const noJournal: DesiredJournal = {
+  damagedLines: 0,
+  set: () => undefined,
+  flush: () => Promise.resolve(),
+};
+
+/** The definitions of a node, in memory and in its journal if it has one. Their views have no check states. */
 export class DesiredState {
-  readonly journal: Journal;
+  readonly journal: DesiredJournal;
   readonly results: Map<string, SavedResult> = new Map();
   /** Whether the directory has all of this host's registrations. A new or damaged one may lack some. */
   isComplete: boolean;
@@ -49,9 +57,10 @@ export class DesiredState {
 
   constructor(
     own: { readonly name: string; readonly definition: Omit<NodeDefinition, "checks"> },
-    { journal, values }: NodeDirectory,
+    directory: NodeDirectory | undefined,
     keys: CatalogKeys,
   ) {
+    const { journal = noJournal, values = new Map<string, unknown>() } = directory ?? {};
     this.journal = journal;
     this.#keys = keys;
     this.#base = own.definition;

@@ -14,28 +14,19 @@ import { within } from "@quorate/platform";
 import type { Catalog } from "../catalog.ts";
 import { type CatalogWriter, mergeChecks } from "../catalog-writer.ts";
 import type { CheckReports, CheckResult } from "../check-reports.ts";
-import {
-  type CheckDefinition,
-  type Maintenance,
-  type NodeDefinition,
-  type ServiceDefinition,
-  worstOf,
-} from "../definitions.ts";
+import type { CheckDefinition, Maintenance, ServiceDefinition } from "../definitions.ts";
 import { CatalogError, isNoSpace } from "../errors.ts";
 import type { NodeClaim } from "../node-claim.ts";
 import type { OwnedCheck } from "../node-rows.ts";
 import type { RegistrationOptions, Registrations } from "../registrations.ts";
-import { hasResult, nodeItself, noResult, type OwnerId, ownerIdOf } from "../states.ts";
+import { hasResult, nodeItself, type OwnerId } from "../states.ts";
 import type { Check, Instance, Node } from "../views.ts";
 import type { DesiredState } from "./desired-state.ts";
-import { Reconciler, type ReconcilerParts } from "./reconciler.ts";
-
-type Owner = NodeDefinition | ServiceDefinition;
+import { DesiredView, type Edit, type Owner } from "./desired-view.ts";
+import { isAway, Reconciler, type ReconcilerParts } from "./reconciler.ts";
 
 /** How long a change waits until the catalog shows it. */
 const patienceMillis = 2_000;
-/** A quorum confirms the catalog every two seconds; after this time the store counts as unreachable. */
-const awayMillis = 4_000;
 
 /** Keeps a node's registrations on disk, and writes them to the catalog. */
 export class OwnedRegistrations implements Registrations {
@@ -44,6 +35,7 @@ export class OwnedRegistrations implements Registrations {
   readonly #writer: CatalogWriter;
   readonly #reports: CheckReports;
   readonly #desired: DesiredState;
+  readonly #view: DesiredView;
   readonly #claim: NodeClaim;
   readonly #reconciler: Reconciler;
   readonly #listeners: ((checkIds: readonly string[]) => void)[] = [];
@@ -64,6 +56,7 @@ export class OwnedRegistrations implements Registrations {
     this.#writer = parts.writer;
     this.#reports = reports;
     this.#desired = desired;
+    this.#view = new DesiredView(name, parts);
     this.#claim = parts.claim;
     this.#reconciler = new Reconciler(name, parts);
     for (const id of [nodeItself, ...desired.instances.keys()]) this.#reconciler.outOfSync.add(id);
@@ -99,29 +92,19 @@ export class OwnedRegistrations implements Registrations {
   }
 
   node(): Node | undefined {
-    const { node } = this.#desired;
-    return node && { ...node, checks: node.checks.map((check) => this.#withState(check)) };
+    return this.#view.node();
   }
 
   instance(id: string): Instance | undefined {
-    const [instance, node] = [this.#desired.instances.get(id), this.node()];
-    if (instance === undefined || node === undefined) return undefined;
-    const checks = instance.checks.map((check) => this.#withState(check));
-    const { createRevision, modRevision } =
-      this.#catalog.instancesOf(this.#name).get(id) ?? instance;
-    const status = worstOf([...node.checks, ...checks]);
-    return { ...instance, node, checks, status, createRevision, modRevision };
+    return this.#view.instance(id);
   }
 
   instances(): readonly Instance[] {
-    return [...this.#desired.instances.keys()].flatMap((id) => this.instance(id) ?? []);
+    return this.#view.instances();
   }
 
   check(checkId: string): OwnedCheck | undefined {
-    const found = this.#desired.check(checkId);
-    if (found === undefined) return undefined;
-    const instance = found.instance && this.instance(found.instance.definition.id);
-    return { check: this.#withState(found.check), instance };
+    return this.#view.check(checkId);
   }
 
   /**
@@ -141,15 +124,11 @@ export class OwnedRegistrations implements Registrations {
   }
 
   async register(given: ServiceDefinition, options: RegistrationOptions): Promise<void> {
-    const kept = options.isReplacingChecks === true ? undefined : this.#rowOf(given.id);
-    const checks = mergeChecks(kept?.checks ?? [], given.checks);
-    const row = { ...given, checks, maintenance: kept?.maintenance };
-    await this.#change(given.id, row, { ...options, checks: given.checks });
+    await this.#change(this.#view.planRegistration(given, options));
   }
 
   async deregister(id: string): Promise<void> {
-    this.#find(id);
-    await this.#change(id, undefined);
+    await this.#change(this.#view.planDeregistration(id));
   }
 
   /**
@@ -161,30 +140,21 @@ export class OwnedRegistrations implements Registrations {
   }
 
   async addCheck(id: OwnerId, check: CheckDefinition, options: RegistrationOptions): Promise<void> {
-    const row = this.#find(id);
-    const checks = mergeChecks(row.checks, [check]);
-    await this.#change(id, { ...row, checks }, { ...options, checks: [check] });
+    await this.#change(this.#view.planCheck(id, check, options));
   }
 
   async removeCheck(checkId: string): Promise<void> {
-    this.#definitionOf(checkId);
-    const id = ownerIdOf(this.#desired.check(checkId)?.instance);
-    const row = this.#find(id);
-    await this.#change(id, { ...row, checks: row.checks.filter((each) => each.id !== checkId) });
+    await this.#change(this.#view.planCheckRemoval(checkId));
   }
 
   async setMaintenance(id: OwnerId, wanted: Maintenance | undefined): Promise<void> {
-    const row = this.#find(id);
-    const error = await this.#change(id, {
-      ...row,
-      maintenance: wanted && (row.maintenance ?? wanted),
-    });
+    const error = await this.#change(this.#view.planMaintenance(id, wanted));
     // Other hosts go on sending traffic to the instance, so the caller must get the error.
     if (isNoSpace(error)) throw error;
   }
 
   report(checkId: string, result: CheckResult): Promise<void> | undefined {
-    const definition = this.#definitionOf(checkId);
+    const definition = this.#view.definitionOf(checkId);
     if (this.#confirm(definition, result)) return undefined;
     this.#reports.keep(definition, result);
     return this.#saveResult(definition);
@@ -228,7 +198,7 @@ export class OwnedRegistrations implements Registrations {
     // Another id at another address was another host, whose services do not run here.
     if (stored?.isExternal === false && ((stored.id ?? id) === id || stored.address === address)) {
       for (const each of [nodeItself, ...this.#catalog.instancesOf(this.#name).keys()]) {
-        const [own, found] = [this.#rowOf(each), this.#reconciler.storedRow(each)];
+        const [own, found] = [this.#view.rowOf(each), this.#reconciler.storedRow(each)];
         if (found === undefined || (own === undefined && this.#changed.has(each))) continue;
         const checks = mergeChecks(found.checks, own?.checks ?? []);
         const maintenance = own?.maintenance ?? found.maintenance;
@@ -276,7 +246,7 @@ export class OwnedRegistrations implements Registrations {
   }
 
   #adoptRequestedRow(id: OwnerId, stored: Owner | undefined): void {
-    const own = this.#rowOf(id);
+    const own = this.#view.rowOf(id);
     if (id === nodeItself && stored === undefined) return;
     if (!this.#changed.has(id)) this.#adopt(id, stored);
     else if (own && stored) this.#adopt(id, { ...own, maintenance: stored.maintenance });
@@ -306,7 +276,7 @@ export class OwnedRegistrations implements Registrations {
 
   #adopt(id: OwnerId, row: Owner | undefined): void {
     try {
-      this.#set(id, row);
+      this.#set({ id, row, results: [] });
     } catch (error) {
       if (!(error instanceof CatalogError)) throw error;
       const fields = { id, error: error.message };
@@ -314,15 +284,9 @@ export class OwnedRegistrations implements Registrations {
     }
   }
 
-  #set(id: OwnerId, row: Owner | undefined): void {
-    const before = this.#rowOf(id)?.checks ?? [];
-    if (row === undefined) this.#desired.deleteInstance(id);
-    else if ("service" in row) this.#desired.setInstance(row);
-    else this.#desired.setNode(row);
-    this.#reconciler.outOfSync.add(id);
-    for (const check of before)
-      if (this.#desired.check(check.id) === undefined) this.#reports.forget(check.id);
-    const ids = [...before, ...(row?.checks ?? [])].map((check) => check.id);
+  #set(edit: Edit): void {
+    const ids = this.#view.apply(edit);
+    this.#reconciler.outOfSync.add(edit.id);
     for (const listener of this.#listeners) listener(ids);
   }
 
@@ -330,27 +294,10 @@ export class OwnedRegistrations implements Registrations {
    * Stores a row on disk, and tries to write it to the catalog. @returns The store's error, if it
    * rejected the row.
    */
-  async #change(
-    id: OwnerId,
-    row: Owner | undefined,
-    named?: RegistrationOptions & { readonly checks: readonly CheckDefinition[] },
-  ): Promise<unknown> {
-    const { checks = [], statuses, by = noResult.by } = named ?? {};
-    const results = checks.flatMap((check): (readonly [CheckDefinition, CheckResult])[] => {
-      // A check that exists keeps its status, and its TTL begins anew.
-      const known = this.#desired.check(check.id)?.check;
-      const { status = statuses?.get(check.id), output = "" } =
-        (known && this.#withState(known)) ?? {};
-      if (status !== undefined && status !== "critical")
-        return [[check, { status, output, by }] as const];
-      // The catalog may still have the result of an earlier check with this id.
-      const left = known ? undefined : this.#catalog.check(this.#name, check.id)?.check.status;
-      const isLeft = left !== undefined && left !== "critical" && this.#desired.isComplete;
-      return isLeft ? [[check, { status: "critical", output: "", by }] as const] : [];
-    });
-    this.#set(id, row);
+  async #change(edit: Edit): Promise<unknown> {
+    const { id, results } = edit;
+    this.#set(edit);
     this.#changed.add(id);
-    for (const [check, result] of results) this.#reports.keep(check, result);
     const saved = this.#desired.journal.flush();
     saved.catch(() => undefined);
     const error = await this.#awaitStore(async () => {
@@ -405,43 +352,6 @@ export class OwnedRegistrations implements Registrations {
   }
 
   #mayWrite(): boolean {
-    const isAway = this.#catalog.ageMillis > awayMillis + 2 * this.#catalog.client.responseMillis;
-    return this.#hasBegun && !isAway && this.#claim.problem === undefined;
-  }
-
-  /**
-   * A check with this agent's last result, or else with the state that the catalog has from before its
-   * start.
-   */
-  #withState(check: Check): Check {
-    const { id, name, notes, definition } = check;
-    if (definition === undefined) return check;
-    const stored = this.#catalog.check(this.#name, id)?.check;
-    const known = { ...(stored ?? check), name, notes, definition };
-    const last = this.#reports.lastOf(id);
-    if (last !== undefined) return last.status === known.status ? known : { ...known, ...last };
-    const isOver =
-      definition.probe.kind === "ttl" && known.status !== "critical" && this.#reports.has(id);
-    return isOver
-      ? { ...known, status: "critical", output: "TTL expired", by: noResult.by }
-      : known;
-  }
-
-  #rowOf(id: OwnerId): Owner | undefined {
-    return id === nodeItself
-      ? this.#desired.nodeDefinition
-      : this.#desired.instances.get(id)?.definition;
-  }
-
-  #find(id: OwnerId): Owner {
-    const row = this.#rowOf(id);
-    if (row !== undefined) return row;
-    throw new CatalogError("not-found", `Unknown service ID "${id}" on node "${this.#name}"`);
-  }
-
-  #definitionOf(checkId: string): CheckDefinition {
-    const definition = this.#desired.check(checkId)?.check.definition;
-    if (definition !== undefined) return definition;
-    throw new CatalogError("not-found", `Unknown check ID "${checkId}"`);
+    return this.#hasBegun && !isAway(this.#catalog) && this.#claim.problem === undefined;
   }
 }

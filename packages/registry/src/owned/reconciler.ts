@@ -5,17 +5,22 @@
  * whatever is lost or changed in the store is written again, without a periodic scan.
  */
 import { isDeepStrictEqual } from "node:util";
-import { EtcdError } from "@quorate/client";
 import { messageOf } from "@quorate/platform";
 import type { Catalog } from "../catalog.ts";
 import type { CatalogWriter, LeasedState } from "../catalog-writer.ts";
 import type { CheckReports } from "../check-reports.ts";
 import type { CheckDefinition, NodeDefinition, ServiceDefinition } from "../definitions.ts";
+import { isOutage } from "../errors.ts";
 import { nodeItself, type OwnerId } from "../states.ts";
 import type { DesiredState } from "./desired-state.ts";
 
 /** How many rows are written at the same time: about two transactions' worth of registrations. */
 const parallelWrites = 100;
+
+/** Whether writes should be put off. A quorum confirms the catalog every two seconds. */
+export function isAway({ ageMillis, client }: Catalog): boolean {
+  return ageMillis > 4_000 + 2 * client.responseMillis;
+}
 
 export interface ReconcilerParts {
   readonly catalog: Catalog;
@@ -108,8 +113,4 @@ export class Reconciler {
     }
     return states;
   }
-}
-
-function isOutage(error: unknown): boolean {
-  return error instanceof EtcdError && (error.isTransient || error.isOutcomeUnknown);
 }

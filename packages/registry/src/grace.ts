@@ -1,33 +1,40 @@
 /**
- * Keeps instances available while their agents repair a restored store.
+ * Keeps instances available while their agents repair what has gone wrong with the store.
  *
  * A backup lacks what was registered or became healthy after it. Each agent writes that again within
  * seconds, and until then readers would get a short or an empty list. So an instance that the restore
  * takes out of service, puts into it, or moves back to a former address, is shown as it was, until it
  * is repaired or the time is over.
+ *
+ * The same goes for statuses that have expired while this catalog was cut off. Their agents may have been
+ * cut off with it, and are about to write them again.
  */
 import type { MirrorUpdate } from "@quorate/client";
 import type { Timer, Timers } from "@quorate/platform";
 import type { Row } from "./rows.ts";
-import { hostPortOf, type Instance } from "./views.ts";
+import { defaultNodeTtlSeconds, hasResult } from "./states.ts";
+import { agentCheckId, hostPortOf, type Instance, isInMaintenance } from "./views.ts";
 
 /** An instance before and after a change. */
 export type Change = readonly [previous: Instance | undefined, next: Instance | undefined];
 
 const graceMillis = 10_000;
+/** A catalog is confirmed every two seconds. One that is older than this was cut off. */
+const cutOffMillis = 4_000;
 /** A restore with the usual bump, which may keep the cluster id, raises the revision by more than this. */
 const restoreJump = 500_000_000;
 
 /**
- * Delays the changes that a restore causes, on their way from a catalog's rows to the views of its
- * services.
+ * Delays such changes on their way from a catalog's rows to the views of its services.
  */
-export class RestoreGrace {
+export class Grace {
   readonly #timers: Timers;
   readonly #onEnd: (changes: readonly Change[]) => void;
   /** The delayed changes, by node and id: the instance as it is shown, and as the store has it. */
   readonly #held = new Map<string, Change>();
   #timer: Timer | undefined;
+  /** Whether the present grace period follows a restore. */
+  #isRestoring = false;
   #revision = 0;
   #clusterId = 0n;
 
@@ -38,12 +45,13 @@ export class RestoreGrace {
   }
 
   /**
-   * @param clusterId - The cluster that the update comes from. Each recovery makes a new one.
+   * @param source - The cluster that the update comes from, of which each recovery makes a new one, and the age of
+   *   the rows before the update.
    * @returns The changes to show now.
    */
   filter(
     update: MirrorUpdate<Row>,
-    clusterId: bigint,
+    { clusterId, lateMillis }: { readonly clusterId: bigint; readonly lateMillis: number },
     changes: readonly Change[],
   ): readonly Change[] {
     const isRestore =
@@ -51,10 +59,15 @@ export class RestoreGrace {
       this.#revision > 0 &&
       (clusterId !== this.#clusterId || hasGoneBack(update, this.#revision));
     [this.#revision, this.#clusterId] = [update.revision, clusterId];
-    if (isRestore) {
-      this.#timer?.cancel();
+    const mayBeCutOff = (change: Change): boolean =>
+      lateMillis > cutOffMillis &&
+      (lateMillis <= 1_000 * defaultNodeTtlSeconds || hasLapsed(change));
+    if (isRestore) this.#timer?.cancel();
+    else if (this.#held.size === 0 && !changes.some((each) => mayBeCutOff(each) && isExpiry(each)))
+      return changes;
+    if (isRestore || this.#timer === undefined)
       this.#timer = this.#timers.setTimer(graceMillis, () => this.#end());
-    } else if (this.#held.size === 0) return changes;
+    this.#isRestoring ||= isRestore;
     return changes.flatMap(([previous, next]): Change[] => {
       // The row's key would not do, because it changes with the name of the service.
       const { node, definition } = previous ?? next ?? {};
@@ -65,7 +78,11 @@ export class RestoreGrace {
       const isTurned = shown !== undefined && isAvailable(shown) !== isAvailable(next);
       // A move after the restore is shown at once, even if the store's revision is still lower.
       const isMovedBack = isFormer(next, shown) && (isRestore || isSamePlace(previous, next));
-      if (!(isTurned || isMovedBack) || (held === undefined && !isRestore)) return [[shown, next]];
+      const isOfRestore =
+        this.#isRestoring && (isTurned || isMovedBack) && (isRestore || held !== undefined);
+      const isOfAbsence =
+        isExpiry([shown, next]) && (mayBeCutOff([shown, next]) || held !== undefined);
+      if (!isOfRestore && !isOfAbsence) return [[shown, next]];
       this.#held.set(key, [shown, next]);
       return [];
     });
@@ -78,12 +95,30 @@ export class RestoreGrace {
   #end(): void {
     const changes = [...this.#held.values()];
     this.#held.clear();
+    [this.#timer, this.#isRestoring] = [undefined, false];
     this.#onEnd(changes);
   }
 }
 
 function isAvailable(instance: Instance | undefined): boolean {
   return instance !== undefined && instance.status !== "critical";
+}
+
+/** Whether an instance has gone out of service only because leases have expired, and no check has failed. */
+function isExpiry([previous, next]: Change): boolean {
+  if (next === undefined || isAvailable(next) || !isAvailable(previous) || isInMaintenance(next))
+    return false;
+  return [...next.node.checks, ...next.checks].every(
+    (check) => check.status !== "critical" || !hasResult(check),
+  );
+}
+
+/** Whether the lease of an instance's agent has ended. An agent whose lease has outlasted a long absence was not cut off. */
+function hasLapsed([previous, next]: Change): boolean {
+  const [before, after] = [previous, next].map(
+    (each) => each?.node.checks.find(({ id }) => id === agentCheckId)?.lease,
+  );
+  return before !== after;
 }
 
 /** Whether `one` is an older registration than `other`, at another address or port. */
