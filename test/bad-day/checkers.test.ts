@@ -9,6 +9,7 @@ import { consulLock } from "./witnesses/consul-lock.ts";
 import { ledger } from "./witnesses/ledger.ts";
 import { lock } from "./witnesses/owners.ts";
 import { patroni } from "./witnesses/patroni.ts";
+import { reports } from "./witnesses/reports.ts";
 import { rights } from "./witnesses/rights.ts";
 import { services } from "./witnesses/services.ts";
 import type { Witness } from "./witnesses/witness.ts";
@@ -76,18 +77,30 @@ test("a lock may be vacant for one more TTL with each further member that is kil
   assert.match(await vacant(46_000, 9_000, 18_000), /nobody owned it for 46/);
 });
 
-test("only without a data directory may a dead service stay one more TTL with each further kill", async () => {
+test("a dead service may not stay longer because of further kills, with a data directory or without", async () => {
   const isRejected = async (host: string, at: number, ...killed: number[]): Promise<boolean> => {
     const list = { kind: "offered", by: "dig", service: "batch", addresses: [addressOf(host)], at };
     const records = [{ host, kind: "health", isAlive: false }, ...killsAt(killed), list];
     return /gets the dead batch/.test(await judge(services, records, at));
   };
   assert.ok(await isRejected("h3", 14_000));
-  assert.ok(await isRejected("h3", 27_000, 5_000));
-  assert.ok(await isRejected("h1", 27_000, 5_000, 12_000));
-  assert.ok(!(await isRejected("h3", 27_000, 5_000, 12_000)));
-  assert.ok(await isRejected("h3", 28_000, 5_000, 27_000));
-  assert.ok(await isRejected("h3", 35_000, 5_000, 12_000));
+  assert.ok(!(await isRejected("h3", 25_000, 5_000)));
+  for (const host of ["h1", "h3"]) assert.ok(await isRejected(host, 27_000, 5_000, 12_000));
+});
+
+test("reports rejects a minute of harm without a report, and a report in a calm", async () => {
+  const harm = (seconds: number): object[] =>
+    Array.from({ length: seconds }, (_, at) => ({
+      source: "dns",
+      at: 1_000 * at,
+      error: "timeout",
+    }));
+  const report = (at: number) => ({ kind: "fires", at, findings: ["QuorateMemberSaturated"] });
+  assert.equal(await judge(reports, harm(55)), "");
+  assert.equal(await judge(reports, [...harm(90), report(50_000)]), "");
+  assert.match(await judge(reports, [...harm(90), report(70_000)]), /nothing was reported/);
+  const calm = { source: "rig", kind: "calm", millis: 150_000 };
+  assert.match(await judge(reports, [calm, report(50_000)]), /in a calm it reports/);
 });
 
 test("patroni rejects two primaries, a lost row, and a demotion by a short trouble", async () => {

@@ -65,11 +65,7 @@ function judgeNode(history: History, name: string, reader: Reader, node: string)
       const served = isAlive ? history.served([host, node]) : history.served([host], "read");
       const soon = after(served, at, changeMaxMillis);
       const isTroubled = hasTrouble(history, { begin: at - troubleMillis, end: soon });
-      let begin = isTroubled ? after(served, soon, troubleMillis) : soon;
-      // The last host's agent has no data directory, so each new leader restarts the TTL of its check.
-      if (!isAlive && node === history.hosts.clients.at(-1))
-        for (const election of history.elections({ begin: at, end: Infinity }).slice(1))
-          if (election.at < begin) begin = after(served, begin, batchTtlMillis);
+      const begin = isTroubled ? after(served, soon, troubleMillis) : soon;
       return { begin, end: own[index + 1]?.at ?? Infinity, isAlive };
     });
   const always = { begin: history.watched.begin + returnMaxMillis, end: Infinity };
