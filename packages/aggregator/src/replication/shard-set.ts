@@ -57,13 +57,15 @@ export class ShardSet {
   #hasClaimed = false;
   /** Why this replica does not begin a term although nobody leads. */
   #obstacle: string | undefined;
+  /** When this replica last led or followed, on the monotonic clock. */
+  #ledMillis: number;
 
   constructor(options: ShardSetOptions, dependencies: LeadershipDependencies) {
     const { client, log } = dependencies;
     [this.#options, this.#dependencies] = [options, dependencies];
     const keys = (this.keys = new SetKeys(options, client, this.#left.signal));
     this.candidacy = new Candidacy(options, { ...dependencies, keys, replica: () => log.replica });
-    this.#termMillis = this.#heldMillis = client.runtime.clock.monotonicMillis();
+    this.#termMillis = this.#heldMillis = this.#ledMillis = client.runtime.clock.monotonicMillis();
     keys.onChange = () => {
       this.leadership?.leader.checkSet();
       this.#changed.resolve();
@@ -108,7 +110,10 @@ export class ShardSet {
     const { clock, timers } = this.#dependencies.client.runtime;
     const endMillis = clock.monotonicMillis() + waitMillis;
     // A leader that this replica cannot find closes its windows meanwhile, so the sender must try elsewhere in time.
-    const releaseMillis = clock.monotonicMillis() + this.#options.latenessMillis / 2;
+    // That time runs from the loss of the leader: a balancer may send the sender here several times in a row.
+    const hasLeader = this.isFollowing || this.leadership !== undefined;
+    const releaseMillis =
+      (hasLeader ? clock.monotonicMillis() : this.#ledMillis) + this.#options.latenessMillis / 2;
     for (;;) {
       const next = part();
       const canMove = next.isDirect === true && next.samples?.canRepeat === true;
@@ -174,6 +179,7 @@ export class ShardSet {
       this.#changed = deferred();
       const { latest: known } = this.keys;
       if (watch.isSilent) this.#silentMillis = clock.monotonicMillis();
+      if (this.isFollowing) this.#ledMillis = clock.monotonicMillis();
       if (known?.term !== term) {
         [term, this.#termMillis] = [known?.term, clock.monotonicMillis()];
         await this.#follow(known);
@@ -192,7 +198,7 @@ export class ShardSet {
       await this.#follow(undefined);
       while (!log.isIdle) await log.idle();
       if (!signal.aborted) await this.#lead(set, known?.leader);
-      term = undefined;
+      [term, this.#ledMillis] = [undefined, clock.monotonicMillis()];
     }
     await this.#follow(undefined);
   }
