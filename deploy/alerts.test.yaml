@@ -31,6 +31,10 @@ tests:
         values: "0+100x120"
       - series: 'etcd_disk_wal_fsync_duration_seconds_bucket{instance="two", le="+Inf"}'
         values: "0+100x120"
+      - { series: 'quorate_saturated_seconds{instance="one"}', values: "12x120" }
+      - { series: 'quorate_saturated_seconds{instance="two"}', values: "0x115 0+15x4" }
+      - { series: 'quorate_greedy_client_requests{instance="one"}', values: "_x115 900x5" }
+      - { series: 'quorate_greedy_client_requests{instance="two"}', values: "900x120" }
       - { series: 'etcd_mvcc_db_total_size_in_bytes{instance="one"}', values: "70x120" }
       - { series: 'etcd_mvcc_db_total_size_in_bytes{instance="two"}', values: "90x120" }
       - { series: 'etcd_mvcc_db_total_size_in_bytes{instance="no-limit"}', values: "90x120" }
@@ -152,6 +156,8 @@ tests:
           - { labels: '{alertname="QuorateMemberStandingBy", instance="four"}', value: 1 }
           - { labels: '{alertname="QuorateNoLeader", instance="two"}', value: 1 }
           - { labels: '{alertname="QuorateDiskSlow", instance="two"}', value: 1 }
+          - { labels: '{alertname="QuorateMemberSaturated", instance="two"}', value: 1 }
+          - { labels: '{alertname="QuorateGreedyClient", instance="two"}', value: 1 }
           - { labels: '{alertname="QuorateDatabaseNearQuota", instance="two"}', value: 1 }
           - { labels: '{alertname="QuorateBackupFailing", instance="two"}', value: 1 }
           - { labels: '{alertname="QuorateBackupCommandFailing", instance="two"}', value: 1 }

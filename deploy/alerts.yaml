@@ -45,6 +45,19 @@ groups:
         annotations:
           summary: "The disk of member {{ $labels.instance }} takes {{ $value | humanizeDuration }} to sync"
           description: Each write waits for a majority of the disks. See what else uses this one.
+      - alert: QuorateMemberSaturated
+        expr: quorate_saturated_seconds > 30
+        labels: { severity: warning }
+        annotations:
+          summary: "Member {{ $labels.instance }} has been overloaded for {{ $value | humanizeDuration }}"
+          description: Requests are slow, and dead instances and locks expire late. Give it more processor time, or find the load with quoratectl doctor.
+      - alert: QuorateGreedyClient
+        expr: quorate_greedy_client_requests > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "A client at {{ $labels.address }} asks more of {{ $labels.instance }} than it can do"
+          description: Its requests wait or are refused, and other clients go first. Limit the requests that it keeps open.
       - alert: QuorateDatabaseNearQuota
         expr: etcd_mvcc_db_total_size_in_bytes / (etcd_server_quota_backend_bytes > 0) > 0.8
         for: 5m

@@ -10,6 +10,7 @@ import { checkBackups, checkDeletions, checkSpace } from "./checks/data.ts";
 import { checkExplosions } from "./checks/explosions.ts";
 import { checkCertificates, checkClocks, checkDisks } from "./checks/hosts.ts";
 import { checkMembers } from "./checks/members.ts";
+import { checkOverload } from "./checks/overload.ts";
 import { checkReaders } from "./checks/readers.ts";
 import { checkRefusals } from "./checks/refusals.ts";
 import { checkRouters } from "./checks/routers.ts";
@@ -21,6 +22,7 @@ import { commandsFor } from "./place.ts";
 
 const checks: readonly ((facts: Facts) => readonly Finding[])[] = [
   checkMembers,
+  checkOverload,
   checkSpace,
   checkDisks,
   checkDeletions,

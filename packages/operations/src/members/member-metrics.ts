@@ -42,6 +42,14 @@ export interface MemberMetrics {
   /** Number of backups that clients have fetched since the member started. */
   readonly sentSnapshots: number;
   readonly refusedClients: readonly RefusedClient[];
+  /** How long the member has been so slow that leases wait for it; 0 if it is not. */
+  readonly saturatedMillis: number;
+  /** The clients that have lately asked more than the member could do, with their most waiting requests. */
+  readonly greedyClients: readonly {
+    readonly address: string;
+    readonly user: string;
+    readonly requests: number;
+  }[];
   readonly keys: number | undefined;
   readonly sizeBytes: number | undefined;
   readonly sizeInUseBytes: number | undefined;
@@ -132,6 +140,11 @@ export function toMemberMetrics(page: MetricsPage): MemberMetrics | undefined {
     refusedClients: page.samples("quorate_refused_clients").map(({ labels }) => {
       const { program = "", name = "", address = "", reason = "" } = labels;
       return { program, name, address, reason };
+    }),
+    saturatedMillis: millisOf(page.value("quorate_saturated_seconds")) ?? 0,
+    greedyClients: page.samples("quorate_greedy_client_requests").map(({ labels, value }) => {
+      const { address = "", user = "" } = labels;
+      return { address, user, requests: value };
     }),
     keys: page.value("etcd_debugging_mvcc_keys_total"),
     sizeBytes: page.value("etcd_mvcc_db_total_size_in_bytes"),

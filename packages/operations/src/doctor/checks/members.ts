@@ -44,6 +44,7 @@ function unreachable(details: readonly string[]): Finding {
     summary: "No member responds. All are down, or the endpoints or certificates are wrong.",
     details,
     steps: [
+      ...waitLonger(details),
       step(
         "Give --profile, or name all members with --endpoints; for TLS, give --cacert, --cert and --key.",
       ),
@@ -124,6 +125,7 @@ function noQuorum(voters: readonly MemberFacts[], running: readonly MemberFacts[
       member.isRunning ? [] : `${nameOf(member)} is down: ${member.error}`,
     ),
     steps: [
+      ...waitLonger(voters.map(({ error = "" }) => error)),
       start("Start them again; then nothing is lost."),
       step(
         "If they or their data are lost for good, go on without them; this first shows what would be lost:",
@@ -287,6 +289,14 @@ function checkVersions(members: readonly MemberFacts[]): readonly Finding[] {
 
 function majorityOf(voters: readonly MemberFacts[]): number {
   return Math.floor(voters.length / 2) + 1;
+}
+
+/** A member that is slow looks like one whose host is down, and a restart would only add to its work. */
+function waitLonger(errors: readonly string[]): readonly Step[] {
+  const text =
+    "A member that gives no response in time may only be overloaded. Wait for it longer first:";
+  const isSilent = errors.some((error) => error.includes("no response"));
+  return isSilent ? [step(text, "quoratectl doctor --command-timeout 1m")] : [];
 }
 
 function start(advice: string): Step {
