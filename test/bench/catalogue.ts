@@ -6,6 +6,7 @@ import { listQuestion } from "./questions/list.ts";
 import { manyKeysQuestion } from "./questions/many-keys.ts";
 import { mixQuestion } from "./questions/mix.ts";
 import { openLoopQuestion } from "./questions/open-loop.ts";
+import { overloadQuestion } from "./questions/overload.ts";
 import { putQuestion } from "./questions/put.ts";
 import { rangeQuestion } from "./questions/range.ts";
 import { ruleChangeQuestion } from "./questions/rule-change.ts";
@@ -52,5 +53,6 @@ export const questions: readonly Question[] = [
     renewalsInFlight: 1_000,
   }),
   connectionsQuestion,
+  overloadQuestion,
   ruleChangeQuestion,
 ];

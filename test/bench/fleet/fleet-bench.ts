@@ -3,11 +3,12 @@ import { loadavg } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
 import type { AgentProcess } from "../../support/agent-process.ts";
 import { untilExactly } from "../../support/deadline.ts";
+import { throttle } from "../../support/throttle.ts";
 import { cpuSeconds, memoryOf } from "../process-usage.ts";
 import { median } from "../statistics.ts";
 import { digits, mebibytes } from "../table.ts";
 import { instancesPerHost, maxSubscribers, nameOf } from "./layout.ts";
-import { ask, createToken, measureAgent, startRealAgent } from "./real-agents.ts";
+import { ask, createToken, holdLock, measureAgent, startRealAgent } from "./real-agents.ts";
 import { SecuredCluster } from "./secured-cluster.ts";
 import { StandIns } from "./stand-ins.ts";
 
@@ -59,7 +60,9 @@ export async function* measureFleet(options: FleetOptions): AsyncGenerator<strin
   await standIns.call("takeWronged");
   // The members still collect the garbage of the start.
   await delay(restMillis);
+  const sentBefore = await fleet.sent();
   const rest = await profiled("rest", () => delay(restMillis));
+  const restingRate = ((await fleet.sent()) - sentBefore) / rest.seconds;
   const perHost = (count: number): string => digits(count / rest.seconds / (hosts + 2));
   const methods = ["Follow", "LeaseKeepAlive", "Range", "Txn", "Watch", "AuthStatus"];
   yield `at rest: ${digits(rest.cpuSeconds / rest.seconds)} of a core, ${await fleet.wronged()}`;
@@ -68,6 +71,7 @@ export async function* measureFleet(options: FleetOptions): AsyncGenerator<strin
   yield `  a member has ${mebibytes((await memoryOf(cluster.pids)).residentBytes / 3)} MiB, a deputy ${mebibytes((await memoryOf([standby.child.pid])).residentBytes)} MiB`;
 
   yield* fleet.changes(rest.cpuSeconds / rest.seconds);
+  yield* fleet.overloads(restingRate, [await holdLock(owner, "a1"), await holdLock(standby, "a2")]);
   yield* fleet.troubles();
   yield await fleet.deaths(owner, asking.token);
   yield `load average of the machine: ${loadavg().map(digits).join(", ")}`;
@@ -132,6 +136,43 @@ class Fleet {
     const count = Math.min(1_000, 2 * hosts);
     const deploy = (at: number) => standIns.call("deploy", at % hosts, 10 + Math.floor(at / hosts));
     yield await this.#costOf(`each of ${count} instances that are replaced`, count, deploy, 20);
+  }
+
+  async sent(): Promise<number> {
+    return sum(await this.#standIns.call("sent"));
+  }
+
+  /** @param locks - Each says whether it is still held. */
+  async *overloads(
+    restingRate: number,
+    locks: readonly (() => Promise<boolean>)[],
+  ): AsyncGenerator<string> {
+    const { restMillis } = this.#options;
+    const cluster = this.#cluster;
+    const limit = async (cores: number, millis: number): Promise<void> => {
+      const throttles = cluster.pids.map((pid) => throttle(pid, cores));
+      await delay(millis);
+      for (const each of throttles) each[Symbol.dispose]();
+    };
+    const troubles = {
+      "members get a fifth of their need": () => limit(this.#restingCores / 3 / 5, 6 * restMillis),
+      "members are paused": () => limit(0, restMillis),
+      "all members are killed and started": async () => {
+        await Promise.all(cluster.members.map((member) => member.kill()));
+        await cluster.startMembers();
+      },
+    };
+    for (const [name, trouble] of Object.entries(troubles)) {
+      await this.#standIns.call("takeWronged");
+      const [before, beginMillis] = [await this.sent(), performance.now()];
+      await trouble();
+      const seconds = (performance.now() - beginMillis) / 1e3;
+      const rate = ((await this.sent()) - before) / seconds;
+      yield `${name}, ${digits(seconds)} s*: agents send ${digits(rate / restingRate)} times as much as at rest`;
+      const recovery = await this.#recovery();
+      const held = await Promise.all(locks.map((isHeld) => isHeld()));
+      yield `  ${recovery}, ${held.filter((isHeld) => !isHeld).length} of ${held.length} locks are lost`;
+    }
   }
 
   async *troubles(): AsyncGenerator<string> {

@@ -45,6 +45,14 @@ export async function createToken(agent: AgentProcess): Promise<string> {
   return (JSON.parse(token) as { SecretID: string }).SecretID;
 }
 
+/** Takes a lock with a session that lasts while the agent's node lives. @returns Whether it is still held. */
+export async function holdLock(agent: AgentProcess, key: string): Promise<() => Promise<boolean>> {
+  const root = `root:${rootPassword}`;
+  const { ID } = JSON.parse(await ask(agent, root, "session/create", {})) as { ID: string };
+  await ask(agent, root, `kv/${key}?acquire=${ID}`, {});
+  return async () => (await ask(agent, root, `kv/${key}`)).includes(ID);
+}
+
 /** Starts an agent, registers a host's instances with it, asks it for a host's services, and lets it leave. */
 export async function measureAgent(
   cluster: SecuredCluster,

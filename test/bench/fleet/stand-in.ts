@@ -28,6 +28,9 @@ export class StandIn {
   readonly heard = { changes: 0, atMillis: 0 };
   /** The instances that the catalog has shown as critical, although they were passing. */
   readonly wronged = new Set<string>();
+  /** How many calls and messages it has sent. */
+  #messages = 0;
+  readonly #channels: Channel[] = [];
   readonly #host: number;
   readonly #hosts: number;
   readonly #connection: Connection;
@@ -43,6 +46,11 @@ export class StandIn {
     this.#files = new SimFileSystem({ random: this.#random });
   }
 
+  /** How many messages it has sent, and connections it has begun. */
+  get sent(): number {
+    return this.#channels.reduce((sum, { connections = 0 }) => sum + connections, this.#messages);
+  }
+
   /** Whether the store has confirmed its catalog since a time on the wall clock, and has all its instances. */
   isCurrent(sinceMillis: number): boolean {
     const { catalog, name, unsyncedCount } = this.#node;
@@ -55,7 +63,9 @@ export class StandIn {
   async start(): Promise<void> {
     const [name, address, prefix] = [nameOf(this.#host), addressOf(this.#host), "/quorate/"];
     const client = connectToStore(this.#connection, {
-      runtime: { createChannel: (...given) => this.#withoutRows(createHttp2Channel(...given)) },
+      runtime: {
+        createChannel: (...given) => this.#withoutRows(this.#counted(createHttp2Channel(...given))),
+      },
     });
     const findPlace = (): Promise<string> => Promise.resolve(name);
     const disk = { files: this.#files, random: this.#random, findPlace };
@@ -142,6 +152,19 @@ export class StandIn {
     const id = instance.checks[0]?.id ?? "";
     await this.#node.register(instance, { by, statuses: new Map([[id, "passing"]]) });
     this.#passing.add(id);
+  }
+
+  #counted(channel: Channel): Channel {
+    const [unary, open] = [channel.unary.bind(channel), channel.bidiStream.bind(channel)];
+    channel.unary = (...given) => ((this.#messages += 1), unary(...given));
+    channel.bidiStream = (...given) => {
+      const call = open(...given);
+      const write = call.write.bind(call);
+      call.write = (message) => ((this.#messages += 1), write(message));
+      return call;
+    };
+    this.#channels.push(channel);
+    return channel;
   }
 
   #withoutRows(channel: Channel): Channel {

@@ -49,6 +49,7 @@ const commands = {
     changes: [...standIns.values()].reduce((sum, { heard }) => sum + heard.changes, 0),
     atMillis: Math.max(...[...standIns.values()].map(({ heard }) => heard.atMillis)),
   }),
+  sent: () => [...standIns.values()].reduce((sum, { sent }) => sum + sent, 0),
   /** How many passing instances were shown as critical since the last call. */
   takeWronged: () => {
     const count = [...standIns.values()].reduce((sum, { wronged }) => sum + wronged.size, 0);

@@ -5,7 +5,7 @@
  * cost it a few microseconds. So requests are framed before the measurement and copied into one
  * buffer a connection, which leaves in one write when all answers that arrived together were
  * handed on; answers are looked at where the socket has put them; header compression is reduced to
- * constants, see `header-block.ts`. It is no general client: no deadlines, no retries, and over TLS
+ * constants, see `header-block.ts`. It is no general client: no timers, no retries, and over TLS
  * it takes every certificate.
  */
 import { connect, type Socket } from "node:net";
@@ -23,7 +23,13 @@ import {
   writeFrameHead,
 } from "./frame.ts";
 import { FrameScanner, type FrameSink, type ScannedFrame } from "./frame-scanner.ts";
-import { openingBlock, otherPathBlock, readGrpcStatus, repeatedBlock } from "./header-block.ts";
+import {
+  type Fields,
+  openingBlock,
+  otherPathBlock,
+  readGrpcStatus,
+  repeatedBlock,
+} from "./header-block.ts";
 import { MessageAssembler, prefixBytes, type MessageListener } from "./message-assembler.ts";
 import { StreamTable } from "./stream-table.ts";
 
@@ -69,8 +75,7 @@ export class GrpcConnection implements FrameSink {
   readonly #scanner = new FrameScanner(this);
   readonly #streams = new StreamTable<Stream>();
   readonly #stalled = new Set<Stream>();
-  /** The token of the calling user; empty for none. */
-  readonly #token: string;
+  readonly #fields: Fields;
   readonly #repeatedBlock: Buffer;
   #firstPath: string | undefined;
   #nextStreamId = 1;
@@ -86,13 +91,16 @@ export class GrpcConnection implements FrameSink {
   #okBlock: Buffer = noBytes;
   #onGreeted: () => void = nothing;
 
-  private constructor(endpoint: string) {
+  private constructor(endpoint: string, timeoutMillis: number | undefined) {
     this.#isTls = endpoint.startsWith(tlsScheme);
     const address = this.#isTls ? endpoint.slice(tlsScheme.length) : endpoint;
     const tokenEnd = address.indexOf("@");
-    this.#token = address.slice(0, Math.max(0, tokenEnd));
+    this.#fields = [
+      ...(tokenEnd > 0 ? [["token", address.slice(0, tokenEnd)] as const] : []),
+      ...(timeoutMillis === undefined ? [] : [["grpc-timeout", `${timeoutMillis}m`] as const]),
+    ];
     this.#authority = address.slice(tokenEnd + 1);
-    this.#repeatedBlock = repeatedBlock(this.#token !== "");
+    this.#repeatedBlock = repeatedBlock(this.#fields);
     const separator = this.#authority.lastIndexOf(":");
     const options = {
       host: this.#authority.slice(0, separator),
@@ -115,10 +123,11 @@ export class GrpcConnection implements FrameSink {
    * Opens a connection and waits for the server's settings.
    *
    * @param endpoint - `host:port`, IPv4 or name; before it `https://` for TLS, or a token and `@`.
+   * @param timeoutMillis - The deadline that each call tells the server.
    */
-  static connect(endpoint: string): Promise<GrpcConnection> {
+  static connect(endpoint: string, timeoutMillis?: number): Promise<GrpcConnection> {
     return new Promise((resolve, reject) => {
-      const connection = new GrpcConnection(endpoint);
+      const connection = new GrpcConnection(endpoint, timeoutMillis);
       const socket = connection.#socket;
       const onClose = (): void => {
         connection.#onClose();
@@ -230,11 +239,9 @@ export class GrpcConnection implements FrameSink {
   #block(path: string): Buffer {
     if (this.#firstPath === undefined) {
       this.#firstPath = path;
-      return openingBlock(this.#authority, path, this.#token);
+      return openingBlock(this.#authority, path, this.#fields);
     }
-    return this.#firstPath === path
-      ? this.#repeatedBlock
-      : otherPathBlock(path, this.#token !== "");
+    return this.#firstPath === path ? this.#repeatedBlock : otherPathBlock(path, this.#fields);
   }
 
   #send(stream: Stream, outgoing: Outgoing): void {

@@ -19,42 +19,40 @@ const staticIndex = {
 const prologue = [0x80 | staticIndex.methodPost, 0x80 | staticIndex.schemeHttp];
 
 /**
- * Places of the first four literals of {@link openingBlock} in the table, where the newest is 62. A
- * token comes last and moves them up by one.
+ * Places of the first four literals of {@link openingBlock} in the table, where the newest is 62. Each
+ * further field comes after them, and moves them up by one.
  */
 const dynamicIndex = { te: 62, contentType: 63, path: 64, authority: 65 } as const;
-const tokenIndex = 62;
 
-/**
- * The block of a connection's first call: what it names is in the table from then on.
- *
- * @param token - Of the user who calls; empty for none.
- */
-export function openingBlock(authority: string, path: string, token: string): Buffer {
+/** Further fields of every call, such as a token. */
+export type Fields = readonly (readonly [name: string, value: string])[];
+
+/** The block of a connection's first call: what it names is in the table from then on. */
+export function openingBlock(authority: string, path: string, further: Fields): Buffer {
   return Buffer.from([
     ...prologue,
     ...[0x40 | staticIndex.authority, ...text(authority)],
     ...[0x40 | staticIndex.path, ...text(path)],
     ...[0x40 | staticIndex.contentType, ...text("application/grpc")],
     ...[0x40, ...text("te"), ...text("trailers")],
-    ...(token === "" ? [] : [0x40, ...text("token"), ...text(token)]),
+    ...further.flatMap(([name, value]) => [0x40, ...text(name), ...text(value)]),
   ]);
 }
 
 /** The block of a later call with the path of the first one. */
-export function repeatedBlock(hasToken: boolean): Buffer {
-  return laterBlock([0x80 | (dynamicIndex.path + (hasToken ? 1 : 0))], hasToken);
+export function repeatedBlock(further: Fields): Buffer {
+  return laterBlock([0x80 | (dynamicIndex.path + further.length)], further);
 }
 
 /** The block of a later call with another path, which stays out of the table. */
-export function otherPathBlock(path: string, hasToken: boolean): Buffer {
-  return laterBlock([staticIndex.path, ...text(path)], hasToken);
+export function otherPathBlock(path: string, further: Fields): Buffer {
+  return laterBlock([staticIndex.path, ...text(path)], further);
 }
 
-function laterBlock(path: readonly number[], hasToken: boolean): Buffer {
+function laterBlock(path: readonly number[], further: Fields): Buffer {
   const { authority, contentType, te } = dynamicIndex;
-  const moved = hasToken ? 1 : 0;
-  const fields = [contentType + moved, te + moved, ...(hasToken ? [tokenIndex] : [])];
+  const moved = further.length;
+  const fields = [contentType + moved, te + moved, ...further.map((_, at) => te + at)];
   return Buffer.from([
     ...[...prologue, 0x80 | (authority + moved), ...path],
     ...fields.map((index) => 0x80 | index),

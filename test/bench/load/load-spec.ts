@@ -61,6 +61,8 @@ interface CommonLoad {
   readonly endpoints: readonly string[];
   readonly connections: number;
   readonly bound: LoadBound;
+  /** The deadline of each unary call. @default none */
+  readonly timeoutMillis?: number;
 }
 
 /** Callers that each wait for an answer before they ask again. */

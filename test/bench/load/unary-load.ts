@@ -17,9 +17,10 @@ export const farewellMillis = 10_000;
 export function connectAll(
   endpoints: readonly string[],
   count: number,
+  timeoutMillis?: number,
 ): Promise<readonly GrpcConnection[]> {
   const targets = Array.from({ length: count }, (_, index) => dealt(endpoints, index));
-  return Promise.all(targets.map((endpoint) => GrpcConnection.connect(endpoint)));
+  return Promise.all(targets.map((endpoint) => GrpcConnection.connect(endpoint, timeoutMillis)));
 }
 
 /** Takes the i-th of a list, going round. */
@@ -31,7 +32,7 @@ export function dealt<T>(items: readonly T[], index: number): T {
 
 /** Runs a load of {@link ClosedLoad}. */
 export async function runClosedLoad(spec: ClosedLoad): Promise<LoadResult> {
-  const connections = await connectAll(spec.endpoints, spec.connections);
+  const connections = await connectAll(spec.endpoints, spec.connections, spec.timeoutMillis);
   const load = new ClosedRun(requestSource(spec.operation), spec);
   const stopwatch = new Stopwatch();
   await Promise.all(
@@ -43,13 +44,14 @@ export async function runClosedLoad(spec: ClosedLoad): Promise<LoadResult> {
 
 /** What the callers of a closed load share. */
 class ClosedRun {
-  readonly tally = new Tally();
+  readonly tally: Tally;
   readonly source: RequestSource;
   readonly #limit: number;
   readonly #end: number;
   #sent = 0;
 
-  constructor(source: RequestSource, { bound }: ClosedLoad) {
+  constructor(source: RequestSource, { bound, timeoutMillis }: ClosedLoad) {
+    this.tally = new Tally(timeoutMillis);
     this.source = source;
     this.#limit = source.count ?? Number.POSITIVE_INFINITY;
     this.#end = performance.now() + bound.seconds * 1_000;
@@ -111,8 +113,8 @@ class Caller implements CallListener {
  */
 export async function runOpenLoad(spec: OpenLoad, signal: AbortSignal): Promise<LoadResult> {
   const source = requestSource(spec.operation);
-  const connections = await connectAll(spec.endpoints, spec.connections);
-  const tally = new Tally();
+  const connections = await connectAll(spec.endpoints, spec.connections, spec.timeoutMillis);
+  const tally = new Tally(spec.timeoutMillis);
   const lateness = new LatencyRecorder();
   let total = Math.round(spec.rate * spec.bound.seconds);
   const stopwatch = new Stopwatch();
@@ -201,6 +203,12 @@ export class Tally {
   readonly #recorder = new LatencyRecorder();
   #operations = 0;
   #failures = 0;
+  readonly #timeoutMillis: number;
+
+  /** @param timeoutMillis - A later response is a failure. */
+  constructor(timeoutMillis = Infinity) {
+    this.#timeoutMillis = timeoutMillis;
+  }
 
   /** Calls that ended, in one way or the other. */
   get answered(): number {
@@ -208,7 +216,7 @@ export class Tally {
   }
 
   add(isRight: boolean, millis: number): void {
-    if (isRight) {
+    if (isRight && millis <= this.#timeoutMillis) {
       this.#operations += 1;
       this.#recorder.add(millis);
     } else {
