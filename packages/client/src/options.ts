@@ -134,7 +134,7 @@ const bufferNames: OptionNames<WatchBufferOptions> = {
 };
 
 /** The names that `runtime` may have, including those in the `runtime` of another client. */
-const runtimeNames: OptionNames<Runtime> = {
+const runtimeNames: OptionNames<Omit<Runtime, "isStoreSlow">> = {
   clock: true,
   timers: true,
   random: true,

@@ -5,6 +5,9 @@
  * refill. When it is empty they wait in one queue, heartbeats first, and one of them goes after each pause. The pause
  * is half of the time that the trouble has lasted, and at most about two seconds. So a short election delays calls
  * little, and a thousand calls of one client ask no more of an overloaded store than one does.
+ *
+ * A client that probes the store all the time can tell a dead connection from a slow store: in the first case, some other
+ * connection responds in time. While none does, it keeps those that it has, so a fleet needs no handshakes to recover.
  */
 import { deferred, type Timer, within } from "@quorate/platform";
 import type { Runtime } from "./runtime.ts";
@@ -19,19 +22,30 @@ const connectionCost = 3;
  */
 const refills = { call: 0.25, retry: 2, stream: 0.75 } as const;
 
+/** While the store is slow, a further connection is tried this rarely, in case all present ones are dead. */
+const slowDialMillis = 15_000;
+
 /** The budget of one client. @internal */
 export class RetryBudget {
   /** The longest pause that the held leases allow. Their renewals, and the login for those, wait no longer. */
   maxPauseMillis: () => number = () => Infinity;
+  /** The number of streams that probe the store, and ask other members when theirs is silent. */
+  probers = 0;
+  readonly #promptMillis: number;
   readonly #runtime: Pick<Runtime, "clock" | "timers" | "random">;
   readonly #waiters = { urgent: new Set<() => void>(), others: new Set<() => void>() };
   #tokens: number = capacity;
   #refilledMillis = 0;
   /** When it was last full. */
   #fullMillis = 0;
+  /** When a response last came in time, and when a connection was last paid for. */
+  #servedMillis = 0;
+  #dialedMillis = -Infinity;
   #timer: Timer | undefined;
 
-  constructor(runtime: Pick<Runtime, "clock" | "timers" | "random">) {
+  /** @param promptMillis - A response that takes longer does not come in time. */
+  constructor(runtime: Pick<Runtime, "clock" | "timers" | "random">, promptMillis: number = 5_000) {
+    this.#promptMillis = promptMillis;
     this.#runtime = runtime;
   }
 
@@ -41,6 +55,17 @@ export class RetryBudget {
     return this.#tokens < connectionCost;
   }
 
+  /** Whether no member has lately responded in time, although they were asked. */
+  get isStoreSlow(): boolean {
+    const silenceMillis = this.#runtime.clock.monotonicMillis() - this.#servedMillis;
+    return this.probers > 0 && silenceMillis > this.#promptMillis;
+  }
+
+  /** Records a response of any kind, also an error. The times are monotonic. */
+  noteResponse(askedMillis: number, nowMillis: number): void {
+    if (nowMillis - askedMillis <= this.#promptMillis) this.#servedMillis = nowMillis;
+  }
+
   // Hot: once for each call.
   noteSuccess(kind: keyof typeof refills): void {
     if (this.#tokens < capacity) this.#add(refills[kind]);
@@ -48,7 +73,10 @@ export class RetryBudget {
 
   /** Pays for a connection that is not needed for a call to go on. @returns False if the budget is too low. */
   spendOnConnection(): boolean {
-    if (this.isLow) return false;
+    const nowMillis = this.#runtime.clock.monotonicMillis();
+    if (this.isLow || (this.isStoreSlow && nowMillis < this.#dialedMillis + slowDialMillis))
+      return false;
+    this.#dialedMillis = nowMillis;
     this.#tokens -= connectionCost;
     return true;
   }

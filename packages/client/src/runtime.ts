@@ -12,6 +12,8 @@ export interface Runtime {
   readonly createChannel: ChannelFactory;
   readonly logger: Logger | undefined;
   readonly tracer: Tracer | undefined;
+  /** Tells a channel that no other connection does better, so that it keeps one whose ping is late. @default never */
+  readonly isStoreSlow?: () => boolean;
 }
 
 /**

@@ -137,8 +137,9 @@ export class Transport {
   ) {
     this.options = options;
     this.runtime = runtime;
-    this.budget = new RetryBudget(runtime);
-    this.endpoints = new EndpointSet(options, runtime, this.budget);
+    this.budget = new RetryBudget(runtime, options.keepaliveTimeoutMillis);
+    const isStoreSlow = (): boolean => this.budget.isStoreSlow;
+    this.endpoints = new EndpointSet(options, { ...runtime, isStoreSlow }, this.budget);
     // Every lease and background loop of the client listens to this signal. That is no leak.
     setMaxListeners(0, this.#closed.signal);
     this.#tokens =
@@ -605,13 +606,15 @@ export class Transport {
       stopWaiting();
       patience?.cancel();
       if (channel === endpoint.channel) endpoint.noteOutcome(sentMillis, result);
+      const nowMillis = clock.monotonicMillis();
+      if (!isGivenUp(result)) this.budget.noteResponse(sentMillis, nowMillis);
       if (result instanceof CallError) {
         settle(this.#failed(call, endpoint, token, signal, result));
         return;
       }
       endpoint.noteSuccess();
       this.budget.noteSuccess(call.isRetried ? "retry" : "call");
-      if (outgoing.safety === "read") this.responseTimes.note(clock.monotonicMillis() - sentMillis);
+      if (outgoing.safety === "read") this.responseTimes.note(nowMillis - sentMillis);
       settle({ kind: "response", result, endpoint, sentMillis });
     });
     const stopWaiting = onAbort(signal, () => sent.cancel());
@@ -752,4 +755,9 @@ function endCallSpan(span: Span, error: unknown, endpoint: string): void {
   span.setAttribute("server.address", parseEndpoint(endpoint)?.host ?? endpoint);
   if (error === undefined) endSpan(span);
   else endSpan(span, error instanceof EtcdError ? error.code : "unexpected");
+}
+
+function isGivenUp(outcome: unknown): boolean {
+  const code = outcome instanceof CallError ? outcome.grpcCode : statusCode.ok;
+  return code === statusCode.cancelled || code === statusCode.deadlineExceeded;
 }

@@ -108,15 +108,16 @@ export class Http2Connection {
     if (this.#callCount === 0) this.#destroy();
   }
 
-  /** Pings a server that has been silent, and gives up if it stays so. */
+  /** Pings a server that has been silent, and gives up if it stays so, unless the whole store is slow. */
   #watch(isPinged = false): void {
     const { keepaliveTimeMillis, keepaliveTimeoutMillis } = this.#options;
     const { bytesRead } = this.#socket;
     const waitMillis = isPinged ? keepaliveTimeoutMillis : keepaliveTimeMillis;
     this.#timer = this.#runtime.timers.setTimer(waitMillis, () => {
       if (this.#socket.bytesRead !== bytesRead) return this.#watch();
-      if (isPinged || this.#session.destroyed) return this.#destroy();
-      this.#session.ping(() => undefined);
+      const isDead = isPinged && this.#runtime.isStoreSlow?.() !== true;
+      if (isDead || this.#session.destroyed) return this.#destroy();
+      if (!isPinged) this.#session.ping(() => undefined);
       this.#watch(true);
     });
   }

@@ -83,15 +83,18 @@ export class PartStream {
     const { budget, clusterChoice } = this.#transport;
     clusterChoice.listen(() => this.#open?.giveUp("The store has to be checked again"), signal);
     signal.addEventListener("abort", () => this.#open?.giveUp("closed"));
+    let isServed = true;
+    budget.probers += 1;
     while (!signal.aborted) {
       try {
-        if (!(await this.#runStream(signal))) return false;
+        if (!(isServed = await this.#runStream(signal))) break;
       } catch (error) {
         if (!signal.aborted) this.#listener.onError(error);
       }
       await budget.spendOnRetry(Infinity, { signal, isUrgent: true });
     }
-    return true;
+    budget.probers -= 1;
+    return isServed;
   }
 
   /** @returns False if the method is unknown. @throws Why the stream has ended. */
@@ -114,6 +117,8 @@ export class PartStream {
         return giveUp("The response is of another cluster");
       transport.store.note(response.header);
       this.heardMillis = transport.runtime.clock.monotonicMillis();
+      if (this.#search === undefined)
+        transport.budget.noteResponse(this.#waitingMillis, this.heardMillis);
       if (response.probe > 0) transport.budget.noteSuccess(own.isConfirmed ? "call" : "stream");
       own.isConfirmed = response.probe > 0 || (own.isConfirmed && response.failedProbe === 0);
       if (own.isConfirmed) this.#noteProgress(own);
