@@ -1,5 +1,7 @@
 /** Time for handshakes in one turn of the event loop. The last one may exceed it. */
 const turnBudgetMillis = 10;
+/** The most turns in a row that only accept connections. */
+const maxAcceptingTurns = 16;
 
 /** A connection whose handshake has not begun. */
 export interface WaitingHandshake {
@@ -21,6 +23,8 @@ export class HandshakeQueue {
   /** The handshakes of each host, with the times at which they were added. The next host comes first. */
   readonly #hosts = new Map<string, Map<WaitingHandshake, number>>();
   #isScheduled = false;
+  #hasAccepted = false;
+  #acceptingTurns = 0;
 
   /** @param onDelay - Told how long each handshake has waited. */
   constructor(
@@ -29,6 +33,14 @@ export class HandshakeQueue {
   ) {
     this.#onDelay = onDelay;
     this.#nowMillis = nowMillis;
+  }
+
+  /**
+   * Records a new connection. Node accepts only one in each turn, so more may wait in the kernel, where their delay
+   * is not seen, and those that were given up are not told apart. Handshakes pause until they are all here.
+   */
+  noteAccepted(): void {
+    this.#hasAccepted = true;
   }
 
   add(handshake: WaitingHandshake): void {
@@ -46,6 +58,9 @@ export class HandshakeQueue {
   }
 
   readonly #run = (): void => {
+    const isAccepting = this.#hasAccepted && this.#acceptingTurns < maxAcceptingTurns;
+    [this.#hasAccepted, this.#acceptingTurns] = [false, isAccepting ? this.#acceptingTurns + 1 : 0];
+    if (isAccepting) return void setImmediate(this.#run);
     const endMillis = this.#nowMillis() + turnBudgetMillis;
     let hasBegun = false;
     const step = (): void => {

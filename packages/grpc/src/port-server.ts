@@ -75,6 +75,8 @@ export type RefusedReason =
 
 const defaultFirstBytesTimeoutMillis = 10_000;
 const defaultMaxConnections = 16_384;
+/** The connections that the kernel holds for us. With Node's 511, a fleet that connects at once loses its first packets. */
+const backlog = 4_096;
 const defaultTcpKeepaliveMillis = 30_000;
 /** A client sends no more than this before the server has responded to its hello. */
 const maxHelloBytes = 65_536;
@@ -148,7 +150,7 @@ export class PortServer {
       if (address.kind === "unix") this.#server.listen({ path: address.path }, onListening);
       else {
         const host = address.host === "" ? {} : { host: address.host };
-        this.#server.listen({ port: address.port, ...host }, onListening);
+        this.#server.listen({ port: address.port, backlog, ...host }, onListening);
       }
     });
   }
@@ -193,6 +195,7 @@ export class PortServer {
   #onConnection(socket: Socket): void {
     const peer = `${socket.remoteAddress ?? "unknown"}:${socket.remotePort ?? 0}`;
     this.#sockets.add(socket);
+    this.#handshakes.noteAccepted();
     let isHandedOver = false;
     const timer = setTimeout(() => {
       this.#refuse("first-bytes-timeout", peer);

@@ -39,13 +39,22 @@ export function trailersOf(
   return fields;
 }
 
+/** The last failure with each code. An overloaded server sends the same one to all, and encodes a frozen list only once. */
+const lastFailures = new Map<StatusCode, { message: string; fields: readonly HeaderField[] }>();
+
 /** Headers and trailers in one, for a call that ends without a response message. */
 export function trailersOnly(
   code: StatusCode,
   message: string,
   details?: Uint8Array,
 ): readonly HeaderField[] {
-  return code === StatusCode.OK ? okHead : [...responseHead, ...trailersOf(code, message, details)];
+  if (code === StatusCode.OK) return okHead;
+  if (details !== undefined) return [...responseHead, ...trailersOf(code, message, details)];
+  const last = lastFailures.get(code);
+  if (last?.message === message) return last.fields;
+  const fields = Object.freeze([...responseHead, ...trailersOf(code, message)]);
+  lastFailures.set(code, { message, fields });
+  return fields;
 }
 
 /** The response headers for a request that is not a gRPC call. */

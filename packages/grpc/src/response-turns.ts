@@ -1,5 +1,5 @@
 /** While this much of large responses is unsent, no further one is composed. */
-const maxUnsentBytes = 64 * 1024 * 1024;
+const maxUnsentBytes = 1024 * 1024;
 /** More calls than this do not wait for their turn. */
 const maxWaitingCalls = 10_000;
 
@@ -13,7 +13,7 @@ export interface TurnWaiter {
 
 /**
  * Lets the large responses of one connection take turns. Their handlers wait before they compose
- * them, so a client that asks for much at once costs 64 MiB and one response, however slowly it reads.
+ * them, so a client that asks for much at once costs 1 MiB and one response, however slowly it reads.
  */
 export class ResponseTurns {
   readonly #stallMillis: number;

@@ -29,3 +29,14 @@ test("handshakes leave the event loop room in between, hosts take turns, and tho
   assert.deepEqual(turns, [["a1", "b1", "c1"], ["a3", "a4", "a5"], ["a6"], []]);
   assert.equal(longestMillis, 24);
 });
+
+test("handshakes pause while connections are accepted, but not for ever", async () => {
+  const queue = new HandshakeQueue(() => undefined);
+  let [turns, hasBegun] = [0, false];
+  queue.add({ host: "a", begin: () => (hasBegun = true) });
+  for (; !hasBegun; turns += 1) {
+    queue.noteAccepted();
+    await setImmediate();
+  }
+  assert.equal(turns, 17);
+});

@@ -537,13 +537,13 @@ describe("Http2RpcServer: responses that wait for the client", () => {
     return { ids, composed };
   };
 
-  it("take turns, 64 MiB at a time, if their handlers ask for that", async () => {
+  it("take turns, 1 MiB at a time, if their handlers ask for that", async () => {
     await TestServer.run(
       async (server) => {
         const client = await server.open({ settings: [[4, maxWindow]] });
         const { ids, composed } = await answerInTurns(server, client);
         await client.barrier();
-        assert.equal(composed.count, 68);
+        assert.equal(composed.count, 2);
         const echo = client.newStream();
         client.send(call(echo, paths.echo), windowUpdate(0, maxWindow - 65_535));
         for (const id of [echo, ...ids]) assert.equal((await client.answer(id)).grpcStatus, "0");
@@ -558,9 +558,8 @@ describe("Http2RpcServer: responses that wait for the client", () => {
       async (server) => {
         const client = await server.open({ settings: [[4, 0]] });
         const { ids, composed } = await answerInTurns(server, client);
-        for (const id of ids.slice(68))
-          assert.equal((await client.answer(id)).grpcMessage, tooMany);
-        assert.equal(composed.count, 68);
+        for (const id of ids.slice(2)) assert.equal((await client.answer(id)).grpcMessage, tooMany);
+        assert.equal(composed.count, 2);
         await client.destroy();
       },
       { keepaliveTimeoutMillis: 100 },
