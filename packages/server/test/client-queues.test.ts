@@ -7,18 +7,19 @@ import { SliceScheduler } from "../src/services/slice-scheduler.ts";
 function createMember() {
   const scheduler = new SimScheduler();
   const [begun, refused] = [[] as string[], [] as string[]];
+  const order: number[] = [];
   let workMillis = 0;
   const clock = { monotonicMillis: () => scheduler.nowMillis + workMillis, wallMillis: () => 0 };
   const { clients } = new SliceScheduler(clock, new SimTimers(scheduler));
   const ask = (peer: string, count: number, { weight = 0, deadlineMillis = Infinity } = {}) =>
-    Array.from({ length: count }, () => {
+    Array.from({ length: count }, (_, at) => {
       const fail = () => refused.push(peer);
       const call = { peer, isCancelled: false, remainingMillis: () => deadlineMillis, fail };
-      const begin = () => (begun.push(peer), (workMillis += weight === 0 ? 5 : 0));
+      const begin = () => (begun.push(peer), order.push(at), (workMillis += weight === 0 ? 5 : 0));
       clients.admit(call as never, { weight, begin });
       return call;
     });
-  return { scheduler, clients, begun, refused, ask };
+  return { scheduler, clients, begun, order, refused, ask };
 }
 
 test("a connection with many reads gets the same share as one with few, and is named", () => {
@@ -41,6 +42,13 @@ test("a read is not done if its caller has gone, or has little time left", () =>
   scheduler.advance(1);
   assert.deepEqual([begun.length, refused.length], [2 + 30, 70]);
   assert.ok(!refused.includes("gone"));
+});
+
+test("the newest read goes first once the oldest has used a quarter of its time", () => {
+  const { scheduler, order, ask } = createMember();
+  ask("a", 20, { deadlineMillis: 80 });
+  scheduler.advance(1);
+  assert.deepEqual(order, [0, 1, 2, 3, 4, 5, 6, 19, 18, 17, 16, 15, 14, 13]);
 });
 
 test("a full queue refuses its own connection, and no other", () => {

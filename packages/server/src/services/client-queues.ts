@@ -11,6 +11,7 @@
  * ```
  *
  * A request is dropped when its caller has gone, and refused when most of its time is over or its queue is full.
+ * Once the oldest of a queue has used a quarter of its time, the newest goes first: otherwise all would begin too late.
  */
 import { wireErrors } from "@quorate/api";
 import type { RpcCall } from "@quorate/grpc";
@@ -36,8 +37,8 @@ interface Waiting {
   readonly call: RpcCall;
   readonly request: QueuedRequest;
   readonly sinceMillis: number;
-  /** When a quarter of the caller's time is left. */
-  readonly untilMillis: number;
+  /** A quarter of the time that the caller had left. */
+  readonly quarterMillis: number;
 }
 
 /** The time in one turn for long reads that have not waited. */
@@ -47,7 +48,7 @@ const turnMillis = 1;
 /** The long reads of a connection that are in progress at a time. */
 const maxTasks = 4;
 /** The weight of all writes in progress. It halves while the member is busy, as a window of TCP does. */
-const writeWindow = { least: 256, most: 16_384 } as const;
+const writeWindow = { least: 1_024, most: 16_384 } as const;
 /** A connection gets at most one such part of the window. */
 const windowParts = 16;
 /** A member whose own delay exceeds this is busy. */
@@ -167,8 +168,8 @@ export class ClientQueues {
     if (queue.waitingWeight + this.#waitingWeight >= maxWaitingWeight && queue.waitingWeight > 0)
       return this.#refuse(call);
     const sinceMillis = this.#clock.monotonicMillis();
-    const untilMillis = sinceMillis + 0.75 * (call.remainingMillis() ?? Infinity);
-    queue.waiting.push({ call, request, sinceMillis, untilMillis });
+    const quarterMillis = (call.remainingMillis() ?? Infinity) / 4;
+    queue.waiting.push({ call, request, sinceMillis, quarterMillis });
     this.#countWaiting(queue, Math.max(request.weight, 1));
     this.#schedule(queue);
   }
@@ -178,11 +179,14 @@ export class ClientQueues {
     let nowMillis = this.#clock.monotonicMillis();
     const endMillis = nowMillis + turnMillis;
     this.#noteGreed(queue, nowMillis);
-    for (let next; (next = queue.waiting[queue.first]) !== undefined;) {
-      const { call, request, untilMillis } = next;
-      const isWanted = !call.isCancelled && nowMillis < untilMillis;
+    for (let oldest; (oldest = queue.waiting[queue.first]) !== undefined;) {
+      const isLate = nowMillis - oldest.sinceMillis > oldest.quarterMillis;
+      const next =
+        (isLate && isWantedAt(nowMillis, oldest) ? queue.waiting.at(-1) : oldest) ?? oldest;
+      const [{ call, request }, isWanted] = [next, isWantedAt(nowMillis, next)];
       if (nowMillis >= endMillis || (isWanted && !this.#hasRoom(queue, request))) break;
-      queue.waiting[queue.first++] = undefined;
+      if (next === oldest) queue.waiting[queue.first++] = undefined;
+      else queue.waiting.pop();
       this.#countWaiting(queue, -Math.max(request.weight, 1));
       if (isWanted) this.#begin(queue, request);
       else if (!call.isCancelled) this.#refuse(call);
@@ -211,7 +215,8 @@ export class ClientQueues {
     const oldest = queue.waiting[queue.first];
     const waiting = queue.waiting.length - queue.first;
     if (oldest === undefined || waiting < greed.requests) return;
-    if (nowMillis < Math.min(oldest.sinceMillis + greed.waitMillis, oldest.untilMillis)) return;
+    if (nowMillis < oldest.sinceMillis + Math.min(greed.waitMillis, 2 * oldest.quarterMillis))
+      return;
     const requests = Math.max(waiting, queue.greed?.requests ?? 0);
     queue.greed = { call: oldest.call, requests, untilMillis: nowMillis + greed.keptMillis };
   }
@@ -232,4 +237,8 @@ export class ClientQueues {
     }
     this.#sweepSize = Math.max(1_024, 2 * this.#queues.size);
   }
+}
+
+function isWantedAt(nowMillis: number, { call, sinceMillis, quarterMillis }: Waiting): boolean {
+  return !call.isCancelled && nowMillis < sinceMillis + 3 * quarterMillis;
 }

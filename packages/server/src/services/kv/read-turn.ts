@@ -18,7 +18,8 @@ export function admitRead(context: ServiceContext, call: RpcCall, read: () => vo
 
 /**
  * Postpones a read whose response may be large while its connection has too much to send. The read has
- * had its read round, and the member's state only gets newer, so it needs no second one.
+ * had its read round, and the member's state only gets newer, so it needs no second one. It counts as
+ * in progress meanwhile, so that the further reads of its connection stay in their queue.
  *
  * @returns Whether it is postponed. `readAgain` then runs when its turn has come.
  */
@@ -27,9 +28,15 @@ export function postponeRead(
   call: UnaryCall,
   readAgain: () => void,
 ): boolean {
-  const resume = (): void =>
-    // Thousands may get their turn at once.
+  const { peer } = call;
+  let isWaiting = true;
+  const leave = (): void => {
+    if (isWaiting) slices.clients.countTask(peer, -1);
+    isWaiting = false;
+  };
+  const resume = (): void => {
     slices.add({
+      peer,
       heldBytes: undefined,
       isCancelled: call.isCancelled,
       runSlice: () => {
@@ -37,5 +44,10 @@ export function postponeRead(
         return false;
       },
     });
-  return call.waitForTurn?.(resume) ?? false;
+    leave();
+  };
+  if (call.waitForTurn?.(resume) !== true) return false;
+  slices.clients.countTask(peer, 1);
+  call.onCancel(leave);
+  return true;
 }
