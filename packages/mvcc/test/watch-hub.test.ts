@@ -55,6 +55,18 @@ test("W1 W2 a synced watcher gets one batch for each revision, in order", async 
   ]);
 });
 
+test("a watcher from the past reads the history only if its keys have changed since, also by a deletion", async () => {
+  const { store } = await openHub();
+  for (const key of ["quiet", "gone", "busy"]) put(store, key, "1");
+  remove(store, "gone");
+  const stream = store.openWatchStream(new WatchRecorder());
+  const behind = ["quiet", "never", "gone"].map((key) => {
+    created(stream, { key, rangeEnd: "", startRevision: 4 });
+    return store.stats().slowWatcherTotal;
+  });
+  assert.deepEqual(behind, [0, 0, 1]);
+});
+
 test("W4 catch-up batches hold whole revisions, up to the limit, and the current one", async () => {
   const { store, scheduler } = await openHub();
   for (let value = 0; value < 8; value++) {

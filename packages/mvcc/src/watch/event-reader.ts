@@ -15,6 +15,7 @@ export interface LogSource {
   readonly compactRevision: number;
   readonly previousOf: PreviousLookup;
   brand(revision: number): Revision;
+  isUnchangedSince(revision: number, key: Key, rangeEnd: Key, maxKeys: number): boolean;
 }
 
 /**

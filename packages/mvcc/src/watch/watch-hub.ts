@@ -10,6 +10,9 @@ import type { WatcherStatus, WatchSink, WatchStream } from "./watch-stream.ts";
 import type { StreamOutput, Watcher, WatcherGroup } from "./watcher.ts";
 import { WatcherGroups } from "./watcher-groups.ts";
 
+/** The most keys of a new watcher's range that are looked up in the index. */
+const maxQuietKeys = 64;
+
 /**
  * Delivers every change to every watcher, once and in order.
  *
@@ -143,6 +146,7 @@ export class WatchHub implements StreamHost {
     const { group } = watcher;
     group.watcherCount++;
     if (watcher.filter.wantsPrevious) group.previousCount++;
+    if (this.#hasMissedNothing(watcher)) watcher.nextRevision = this.currentRevision + 1;
     if (watcher.nextRevision > this.currentRevision) this.#sync(watcher);
     else this.#enqueue(watcher);
   }
@@ -194,6 +198,14 @@ export class WatchHub implements StreamHost {
     this.#isStopped = true;
     this.#slice?.cancel();
     for (const stream of this.#streams) stream.close();
+  }
+
+  /** After a restart, a whole fleet resumes its watches of a few quiet keys. The index spares them the history. */
+  #hasMissedNothing({ nextRevision, group: { key, rangeEnd } }: Watcher): boolean {
+    const { currentRevision, compactRevision } = this.#source;
+    if (this.#isStopped || nextRevision > currentRevision || nextRevision <= compactRevision)
+      return false;
+    return this.#source.isUnchangedSince(nextRevision - 1, key, rangeEnd, maxQuietKeys);
   }
 
   #sync(watcher: Watcher): void {
