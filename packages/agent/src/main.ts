@@ -23,7 +23,7 @@ async function createService(options: AgentOptions, logger: Logger): Promise<Ser
     runtime: { createChannel: createHttp2Channel },
     ...(tracing && { tracer: tracing.tracer }),
   });
-  tuneV8(48 * 1024 * 1024);
+  tuneV8(48 * 1024 * 1024, "light");
   let agent: Agent | undefined;
   process.on("SIGHUP", () => {
     agent?.reload().catch((error: unknown) => {

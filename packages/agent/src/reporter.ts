@@ -67,7 +67,7 @@ export class Reporter {
   /** Whether no other agent reports for this node. @throws Errors of the store. */
   async isAlone(): Promise<boolean> {
     const prefix = `${agentReportPrefix(this.#options.prefix)}${this.#options.node}/`;
-    const { kvs } = await this.#client.range({ prefix }, { keysOnly: true, limit: 2 });
+    const { kvs } = await this.#client.range({ prefix }, { limit: 2 });
     return kvs.length === 1 && kvs[0]?.lease === this.#lease?.id;
   }
 

@@ -10,10 +10,16 @@ import { runInNewContext } from "node:vm";
 import { canUseInternals } from "./internals.ts";
 
 /** V8 complains of settings that it does not know. */
-const isSinceNode26 = Number.parseInt(process.versions.node) >= 26;
+const nodeMajor = Number.parseInt(process.versions.node);
 
 /** A request passes many small functions: V8 may merge twice as much of them into one. */
 const inlining = { flag: "max-inlined-bytecode-size-cumulative", default: 920, tuned: 2_000 };
+
+/**
+ * Node 20 has only the costly optimizing compiler, and runs it after a few hundred calls of a function. In a program that
+ * gets few requests, it would take more time than the program. Later versions wait for thousands of calls.
+ */
+const patience = { flag: "interrupt-budget", default: 67_584, tuned: 67_584 };
 
 /**
  * Under load V8 doubles its space for new objects now and then. With larger steps a busy member soon
@@ -24,6 +30,7 @@ let young = { maxBytes: 32 * 1024 * 1024, maxFactor: growth.tuned };
 
 const settings = [
   inlining,
+  ...(nodeMajor < 22 ? [patience] : []),
   growth,
   // The members of a busy cluster make little garbage each, so V8 lets their heaps hardly grow and
   // collects all of it once or twice a second. With three times what is in use, it is seldom due.
@@ -36,7 +43,7 @@ const settings = [
   { flag: "retain-maps-for-n-gc", default: 2, tuned: 1_000_000 },
   // When V8 finds a process idle, it gives memory back and forgets those shapes all the same. It may
   // look once a minute, so that a member whose load comes in bursts keeps its optimized code.
-  ...(isSinceNode26 ? [{ flag: "memory-reducer-delay-ms", default: 8_000, tuned: 60_000 }] : []),
+  ...(nodeMajor >= 26 ? [{ flag: "memory-reducer-delay-ms", default: 8_000, tuned: 60_000 }] : []),
 ] as const;
 
 let isTuned = false;
@@ -46,9 +53,11 @@ let isTuned = false;
  *
  * @param headroomBytes - For a program whose heap may be large, but that makes little garbage: all
  *   garbage is collected when the heap has grown by so much, or by a fifth.
+ * @param load - `light` for a program that seldom gets thousands of requests in a second.
  */
-export function tuneV8(headroomBytes?: number): void {
+export function tuneV8(headroomBytes?: number, load: "light" | "heavy" = "heavy"): void {
   if (!canUseInternals) return;
+  if (load === "light") patience.tuned = 500_000;
   isTuned = true;
   apply("tuned");
   boundYoungSpace();
