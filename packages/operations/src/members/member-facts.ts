@@ -13,7 +13,9 @@ import {
   type RequestOptions,
   failureReason,
   requestPath,
+  timeoutOf,
 } from "../io/remote-calls.ts";
+import { acceptsConnections, ListeningCheck } from "./listening-check.ts";
 import { type MemberMetrics, toMemberMetrics } from "./member-metrics.ts";
 import { MetricsPage } from "./metrics-page.ts";
 
@@ -166,6 +168,7 @@ async function readList(client: Client, options: RequestOptions): Promise<Member
 async function scrape(url: string, options: RequestOptions): Promise<Scrape> {
   if (!/^https?:/.test(url)) return { url, error: `Cannot read metrics at ${url}: not HTTP` };
   const { now = Date.now } = options;
+  using listening = new ListeningCheck(url, timeoutOf(options) / 2);
   try {
     const beginMillis = now();
     const { status, body } = await requestPath(url, "metrics", options);
@@ -185,7 +188,9 @@ async function scrape(url: string, options: RequestOptions): Promise<Scrape> {
     const offsetMillis = metrics.nowMillis - beginMillis - errorMillis;
     return { url, metrics, clock: { offsetMillis, errorMillis } };
   } catch (error) {
-    return { url, error: failureReason(error) };
+    const reason = failureReason(error);
+    const isSlow = listening.isAccepted && reason.endsWith("not answered in time");
+    return { url, error: isSlow ? `${reason}, ${acceptsConnections}` : reason };
   }
 }
 

@@ -1,4 +1,5 @@
 /** Checks that the members run, agree on a leader, and can tolerate one more failure. */
+import { acceptsConnections } from "../../members/listening-check.ts";
 import type { MemberFacts } from "../../members/member-facts.ts";
 import { toleranceOfMembers, votersOf } from "../../members/member-tolerance.ts";
 import { replaceCommand } from "../../members/replace-command.ts";
@@ -188,7 +189,9 @@ function checkMember(member: MemberFacts, all: readonly MemberFacts[]): readonly
         "its old data aside; for etcd or an earlier release, move its data directory away first:",
       replaceCommand(member, all),
     );
-    return warn("member-down", `Member ${name} is down.`, start("Start it again."), replace);
+    const wait = waitLonger([member.error ?? ""]);
+    const summary = `Member ${name} ${wait.length > 0 ? "runs, but does not respond" : "is down"}.`;
+    return warn("member-down", summary, ...wait, start("Start it again."), replace);
   }
   if (metrics === undefined) {
     // Without the member list, this member's URLs are unknown, so it was never scraped.
@@ -291,12 +294,12 @@ function majorityOf(voters: readonly MemberFacts[]): number {
   return Math.floor(voters.length / 2) + 1;
 }
 
-/** A member that is slow looks like one whose host is down, and a restart would only add to its work. */
+/** A restart would only add to the work of a member that is slow. */
 function waitLonger(errors: readonly string[]): readonly Step[] {
   const text =
-    "A member that gives no response in time may only be overloaded. Wait for it longer first:";
-  const isSilent = errors.some((error) => error.includes("no response"));
-  return isSilent ? [step(text, "quoratectl doctor --command-timeout 1m")] : [];
+    "A member that accepts connections may only be overloaded. Wait for it longer first:";
+  const isSlow = errors.some((error) => error.endsWith(acceptsConnections));
+  return isSlow ? [step(text, "quoratectl doctor --command-timeout 1m")] : [];
 }
 
 function start(advice: string): Step {

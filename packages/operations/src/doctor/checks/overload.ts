@@ -1,4 +1,5 @@
 /** Checks for members that have more work than processor time, and for clients that cause it. */
+import { acceptsConnections } from "../../members/listening-check.ts";
 import type { Facts } from "../facts/gather.ts";
 import { type Finding, findingIfAny, step } from "../finding.ts";
 import { roughDuration } from "../wording.ts";
@@ -13,6 +14,12 @@ export function checkOverload(facts: Facts): readonly Finding[] {
   const saturated = members
     .filter(({ saturatedMillis }) => saturatedMillis >= lastingMillis)
     .map(({ name, saturatedMillis }) => `${name}, for ${roughDuration(saturatedMillis)}`);
+  const silent = facts.cluster.unreachableEndpoints
+    .filter(({ error }) => error.endsWith(acceptsConnections))
+    .map(
+      ({ url }) =>
+        `${url} accepts connections but does not respond in time; it may also be paused or hang`,
+    );
   const greedy = members.flatMap(({ name, greedyClients }) =>
     greedyClients.map(({ address, user, requests }) => {
       const client = user === "" ? address : `${address} as ${JSON.stringify(user)}`;
@@ -20,14 +27,14 @@ export function checkOverload(facts: Facts): readonly Finding[] {
     }),
   );
   return [
-    ...findingIfAny(saturated, {
+    ...findingIfAny([...saturated, ...silent], {
       code: "member-saturated",
       severity: "warning",
       summary:
         "Members are overloaded, so requests are slow, and dead instances and locks expire late.",
       steps: [
         step(
-          "They recover by themselves when the load ends, and a restart does not help. See whether they get " +
+          "They recover by themselves when the load ends. See whether they get " +
             "too little processor time, from a limit or because of other programs. On their hosts:",
           "top -b -n 1",
           "cat /proc/pressure/cpu",
