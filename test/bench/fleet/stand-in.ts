@@ -29,8 +29,7 @@ export class StandIn {
   /** The instances that the catalog has shown as critical, although they were passing. */
   readonly wronged = new Set<string>();
   /** How many calls and messages it has sent. */
-  #messages = 0;
-  readonly #channels: Channel[] = [];
+  sent = 0;
   readonly #host: number;
   readonly #hosts: number;
   readonly #connection: Connection;
@@ -44,11 +43,6 @@ export class StandIn {
     [this.#host, this.#hosts, this.#connection] = [host, hosts, connection];
     this.#random = new SeededRandom(BigInt(host));
     this.#files = new SimFileSystem({ random: this.#random });
-  }
-
-  /** How many messages it has sent, and connections it has begun. */
-  get sent(): number {
-    return this.#channels.reduce((sum, { connections = 0 }) => sum + connections, this.#messages);
   }
 
   /** Whether the store has confirmed its catalog since a time on the wall clock, and has all its instances. */
@@ -156,14 +150,13 @@ export class StandIn {
 
   #counted(channel: Channel): Channel {
     const [unary, open] = [channel.unary.bind(channel), channel.bidiStream.bind(channel)];
-    channel.unary = (...given) => ((this.#messages += 1), unary(...given));
+    channel.unary = (...given) => ((this.sent += 1), unary(...given));
     channel.bidiStream = (...given) => {
       const call = open(...given);
       const write = call.write.bind(call);
-      call.write = (message) => ((this.#messages += 1), write(message));
+      call.write = (message) => ((this.sent += 1), write(message));
       return call;
     };
-    this.#channels.push(channel);
     return channel;
   }
 

@@ -87,8 +87,9 @@ export class GrpcConnection implements FrameSink {
   #peerInitialWindow = 65_535;
   #receivedBytes = 0;
   #isClosed = false;
-  /** The last block of trailers that said OK. Blocks are stateless: equal bytes say the same. */
+  /** The last block of trailers that said OK, and the last other one. Blocks are stateless: equal bytes say the same. */
   #okBlock: Buffer = noBytes;
+  #failure = { block: noBytes, status: -1 };
   #onGreeted: () => void = nothing;
 
   private constructor(endpoint: string, timeoutMillis: number | undefined) {
@@ -402,8 +403,10 @@ export class GrpcConnection implements FrameSink {
       return;
     }
     const block = bytes.subarray(blockBegin, end);
-    const status = readGrpcStatus(block) ?? -1;
+    const isKnown = equalsAt(this.#failure.block, bytes, blockBegin, end);
+    const status = isKnown ? this.#failure.status : (readGrpcStatus(block) ?? -1);
     if (status === 0) this.#okBlock = Buffer.from(block);
+    else if (!isKnown) this.#failure = { block: Buffer.from(block), status };
     this.#finish(stream, status);
   }
 

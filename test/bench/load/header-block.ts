@@ -131,10 +131,11 @@ class BlockReader {
 }
 
 /** A status is a number up to 16, sent plain or in Huffman's code. */
+const statuses = Array.from({ length: 17 }, (_, status) => [`${status}`, huffman(`${status}`)]);
+
 function statusOf(value: string): number {
-  for (let status = 0; status <= 16; status += 1) {
-    if (value === String(status) || value === huffman(String(status))) return status;
-  }
+  const status = statuses.findIndex((forms) => forms.includes(value));
+  if (status >= 0) return status;
   throw new Error(`Cannot read grpc-status: ${Buffer.from(value, "latin1").toString("hex")}`);
 }
 

@@ -139,7 +139,7 @@ export async function runOpenLoad(spec: OpenLoad, signal: AbortSignal): Promise<
         setTimeout(tick, 1);
         return;
       }
-      setTimeout(resolve, farewellMillis).unref();
+      setTimeout(resolve, spec.timeoutMillis ?? farewellMillis).unref();
       onAnswer();
     };
     tick();

@@ -4,8 +4,6 @@ import type { Question, Sample } from "../question.ts";
 import { valueBytes } from "./put.ts";
 import { fill } from "./range.ts";
 
-/** The member's share of a core, so that one generator can ask ten times too much. */
-const cores = 0.15;
 const timeoutMillis = 2_000;
 const connections = 100;
 
@@ -13,7 +11,7 @@ const connections = 100;
 export const overloadQuestion: Question = {
   name: "overload",
   title:
-    "Puts and lists at ten times what a member with 0.15 of a core can do, with a deadline of 2 s",
+    "lists and Puts at ten times what a member with a part of a core can do, with a deadline of 2 s",
   group: "scale",
   members: [1],
   repetitionsMax: 1,
@@ -21,14 +19,21 @@ export const overloadQuestion: Question = {
   measure: async ({ generator, scale }, peer) => {
     const bound = { seconds: 3 * scale.seconds };
     const common = { endpoints: await peer.endpoints(), connections, bound, timeoutMillis };
-    const loads: readonly (readonly [Operation, callers: number])[] = [
-      [{ kind: "list", keyPrefix: "list/", keyCount: scale.listKeys }, connections],
-      [{ kind: "put", keyPrefix: "put/", keyCount: scale.keys, valueBytes }, 10 * connections],
+    // The member gets so little of a core that one generator can ask ten times too much.
+    const loads: readonly (readonly [Operation, callers: number, cores: number])[] = [
+      [{ kind: "list", keyPrefix: "list/", keyCount: scale.listKeys }, connections, 0.4],
+      [
+        { kind: "put", keyPrefix: "put/", keyCount: scale.keys, valueBytes },
+        10 * connections,
+        0.15,
+      ],
     ];
     const samples: Sample[] = [];
-    for (const [operation, callers] of loads) {
+    for (const [operation, callers, cores] of loads) {
       const closed = { ...common, kind: "closed", operation, callers } as const;
-      await generator.run({ ...closed, bound: { seconds: scale.seconds } });
+      // Compiling would take most of that part, so it has served and refused before.
+      for (const warming of [{}, { callers: 10 * callers, timeoutMillis: 100 }])
+        await generator.run({ ...closed, ...warming, bound: { seconds: scale.seconds } });
       const run = async (name: string, spec: LoadSpec, peak?: number): Promise<number> => {
         const row = `overload-${operation.kind}-${name}`;
         const { result, usage } = await peer.measure(row, async () => {
