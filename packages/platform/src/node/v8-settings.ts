@@ -4,7 +4,7 @@
  * V8 refuses stored code that was compiled under other settings. Node's own modules come with such
  * code, so a member starts with the defaults, and stores its own code under the defaults, too.
  */
-import { PerformanceObserver } from "node:perf_hooks";
+import { performance, PerformanceObserver } from "node:perf_hooks";
 import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { canUseInternals } from "./internals.ts";
@@ -16,10 +16,11 @@ const nodeMajor = Number.parseInt(process.versions.node);
 const inlining = { flag: "max-inlined-bytecode-size-cumulative", default: 920, tuned: 2_000 };
 
 /**
- * Node 20 has only the costly optimizing compiler, and runs it after a few hundred calls of a function. In a program that
- * gets few requests, it would take more time than the program. Later versions wait for thousands of calls.
+ * Node 20 has only the costly optimizing compiler, and runs it after a few hundred calls of a function. Under a light load it
+ * would take more time than the program. So it waits for thousands of calls, as later versions do, unless the program is busy.
  */
-const patience = { flag: "interrupt-budget", default: 67_584, tuned: 67_584 };
+const patience = { flag: "ticks-before-optimization", default: 3, tuned: 3, light: 40 };
+let lastLoad = performance.eventLoopUtilization();
 
 /**
  * Under load V8 doubles its space for new objects now and then. With larger steps a busy member soon
@@ -53,15 +54,17 @@ let isTuned = false;
  *
  * @param headroomBytes - For a program whose heap may be large, but that makes little garbage: all
  *   garbage is collected when the heap has grown by so much, or by a fifth.
- * @param load - `light` for a program that seldom gets thousands of requests in a second.
+ * @param load - `light` for a program that is busy only in short bursts.
  */
-export function tuneV8(headroomBytes?: number, load: "light" | "heavy" = "heavy"): void {
+export function tuneV8(headroomBytes?: number, load: "light" | "varying" = "varying"): void {
   if (!canUseInternals) return;
-  if (load === "light") patience.tuned = 500_000;
+  if (load === "light") patience.tuned = patience.light;
   isTuned = true;
   apply("tuned");
   boundYoungSpace();
   new PerformanceObserver(boundYoungSpace).observe({ type: "gc" });
+  if (nodeMajor < 22 && load === "varying")
+    new PerformanceObserver(followLoad).observe({ type: "gc" });
   if (headroomBytes === undefined) return;
   setInterval(() => {
     const usedBytes = getHeapSpaceStatistics()
@@ -85,6 +88,16 @@ function boundYoungSpace(): void {
   if (factor === growth.tuned) return;
   growth.tuned = factor;
   setFlagsFromString(`--${growth.flag}=${factor}`);
+}
+
+/** Sets {@link patience} by the share of time that the event loop has lately been busy. */
+function followLoad(): void {
+  const { active, idle, utilization } = performance.eventLoopUtilization(lastLoad);
+  if (active + idle < 50) return;
+  lastLoad = performance.eventLoopUtilization();
+  const ticks = utilization > 0.85 ? patience.default : patience.light;
+  if (ticks !== patience.tuned)
+    setFlagsFromString(`--${patience.flag}=${(patience.tuned = ticks)}`);
 }
 
 /**
