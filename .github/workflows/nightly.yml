@@ -19,6 +19,7 @@ jobs:
           - npm run bad-day
           - npm run bad-day -- --scenario far-apart
           - npm run bad-day -- --scenario lasting
+          - npm run bad-day -- --scenario overload
           - npm run bad-day -- --scenario disasters
           - npm run bad-day -- --scenario patroni
           - npm run bad-day -- --scenario metrics
@@ -34,6 +35,7 @@ jobs:
           - npm run sim -- --seconds 7200
           - npm run sim -- --focus routers --seconds 3600
           - npm run sim -- --focus disasters --seconds 3600
+          - npm run sim -- --focus overload --seconds 1800
           # This seed has 32 shard sets.
           - npm run sim -- --focus routers --seed 4
           - env QUORATE_FUZZ_SECONDS=60 npm test -- fuzz
