@@ -175,6 +175,35 @@ test("leases wait while the leader is saturated, and as long again, up to ten se
   }
 });
 
+test("a follower withdraws while it is late by seconds, unless its leader is saturated too", async () => {
+  for (const [leaderSeconds, lates, expected] of [
+    [0, [2_000, 2_000, 2_000, 2_000, 0, 0, 0, 0], "withdraws at 3, returns at 8"],
+    [5, [2_000, 2_000, 2_000, 2_000], ""],
+    [0, [60_000, 0, 0, 0], ""],
+    [0, [900, 900, 900, 900], ""],
+  ] as const) {
+    let [nowMillis, ticks] = [0, 0];
+    const [events, ignore] = [[] as string[], () => undefined];
+    const saturation = new Saturation(
+      {
+        clock: { monotonicMillis: () => nowMillis },
+        timing: { electionTicks: 10, tickMillis: 100 },
+        remoteLeader: () => toMemberId(1n),
+        logger: { warn: ignore, info: ignore },
+      } as never,
+      { ask: () => Promise.resolve({ kind: "ok", payload: encodeSeconds([leaderSeconds]) }) },
+      { applyMillis: () => 0, renewalMillis: () => 0 },
+    );
+    saturation.onWithdrawal = (isSo) =>
+      events.push(`${isSo ? "withdraws" : "returns"} at ${ticks}`);
+    for (const lateMillis of [0, ...lates]) {
+      saturation.tick((nowMillis += 100 + lateMillis));
+      ticks += await Promise.resolve(1);
+    }
+    assert.equal(events.join(", "), expected);
+  }
+});
+
 test("a saturated follower delays only the leases that may be renewed through it", () => {
   const { lessor, expiries, grant, saturation, run } = createLessor();
   const [slow, dead] = [toMemberId(2n), toMemberId(3n)];

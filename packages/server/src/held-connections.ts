@@ -17,6 +17,7 @@ export class HeldConnections implements Pick<RpcServer, "accept"> {
   readonly #rpc: Pick<RpcServer, "accept">;
   readonly #timers: Timers;
   readonly #held = new Map<Duplex, Timer>();
+  readonly #served = new Set<Duplex>();
   #isOpen = false;
 
   constructor(rpc: Pick<RpcServer, "accept">, timers: Timers) {
@@ -26,10 +27,7 @@ export class HeldConnections implements Pick<RpcServer, "accept"> {
 
   /** Passes a connection to the RPC server, now or after {@link HeldConnections.open}. */
   accept(socket: Duplex): void {
-    if (this.#isOpen) {
-      this.#rpc.accept(socket);
-      return;
-    }
+    if (this.#isOpen) return this.#serve(socket);
     const timer = this.#timers.setTimer(waitMillis, () => socket.destroy());
     this.#held.set(socket, timer);
     socket.once("close", () => {
@@ -43,8 +41,20 @@ export class HeldConnections implements Pick<RpcServer, "accept"> {
     this.#isOpen = true;
     for (const [socket, timer] of this.#held) {
       timer.cancel();
-      if (!socket.destroyed) this.#rpc.accept(socket);
+      if (!socket.destroyed) this.#serve(socket);
     }
     this.#held.clear();
+  }
+
+  /** Ends the connections that are served, so that their clients turn to other members. New ones wait. */
+  withdraw(): void {
+    this.#isOpen = false;
+    for (const socket of this.#served) socket.destroy();
+  }
+
+  #serve(socket: Duplex): void {
+    this.#served.add(socket);
+    socket.once("close", () => this.#served.delete(socket));
+    this.#rpc.accept(socket);
   }
 }

@@ -9,8 +9,11 @@
  *     saturated    ____|^^^^^^^^^^^^^^^^^|_
  *
  * A member that is dead reports nothing, so the leases of a zone that dies expire on time.
+ *
+ * A follower that is late by seconds, while its leader is well, is worse than a dead one: its clients stay with it.
+ * So it *withdraws* until its ticks are on time again. It serves no clients then, and no lease waits for it.
  */
-import type { MemberId } from "@quorate/raft";
+import type { MemberId, SoftState } from "@quorate/raft";
 import { LeaderRequestKind, type LeaderRequests } from "../leader-requests.ts";
 import type { MemberContext } from "../member-context.ts";
 import type { MemberPart } from "../member-part.ts";
@@ -29,11 +32,17 @@ export interface Backlogs {
 const maxCatchUpMillis = 10_000;
 /** The least time between two reports to the leader, unless the last one is about to run out. */
 const reportMillis = 1_000;
+/** A member withdraws after so many ticks that are an election timeout late, and a second at least. */
+const withdrawalTicks = 3;
+/** The leader's response may wait as long as everything else. */
+const responseMillis = 60_000;
 
 /** Measures the delay of this member, and keeps the reports of the others. */
 export class Saturation implements MemberPart {
   /** How far the event loop, or applying, was behind at the last tick. */
   busyMillis = 0;
+  /** Told when the member withdraws, and when it returns. */
+  onWithdrawal: (isWithdrawn: boolean) => void = () => undefined;
   readonly #dependencies: Dependencies;
   readonly #requests: Pick<LeaderRequests, "ask">;
   readonly #backlogs: Backlogs;
@@ -48,6 +57,10 @@ export class Saturation implements MemberPart {
   /** The end of the saturation, as the leader was last told. */
   #reportedMillis = -Infinity;
   #isLogged = false;
+  /** Rises with each very late tick, and falls with each that is on time. */
+  #lateTicks = 0;
+  #isLeaderWell = false;
+  #isWithdrawn = false;
 
   constructor(
     dependencies: Dependencies,
@@ -101,22 +114,44 @@ export class Saturation implements MemberPart {
     this.busyMillis = Math.max(this.#lateMillis(nowMillis), this.#backlogs.applyMillis(nowMillis));
     this.note(this.#backlogs.renewalMillis(nowMillis));
     this.look(nowMillis);
+    this.#judgeTick(this.#lateMillis(nowMillis));
     [this.#earlierMillis, this.#notedMillis] = [this.#notedMillis, 0];
     this.#tickedMillis = nowMillis;
     this.#report(nowMillis);
     this.#log(nowMillis);
   }
 
-  handleLeader(): void {
+  handleLeader({ role }: SoftState): void {
     this.#reportedMillis = -Infinity;
+    if (role === "leader") this.#isLeaderWell = false;
   }
 
-  /** Takes the report of a follower. */
+  /** Takes the report of a follower, and responds with how long this member has been saturated. */
   respond(from: MemberId, payload: Uint8Array): Uint8Array {
     const [seconds = 0] = decodeSeconds(payload);
     const leftMillis = Math.min(1_000 * seconds, maxCatchUpMillis);
-    this.#peers.set(from, this.#dependencies.clock.monotonicMillis() + leftMillis);
-    return new Uint8Array(0);
+    const untilMillis = this.#dependencies.clock.monotonicMillis() + leftMillis;
+    this.#peers.set(from, Math.max(untilMillis, this.#peers.get(from) ?? -Infinity));
+    return encodeSeconds([this.lastingMillis / 1_000]);
+  }
+
+  #judgeTick(lateMillis: number): void {
+    const { timing, logger } = this.#dependencies;
+    const timeoutMillis = timing.electionTicks * timing.tickMillis;
+    if (lateMillis >= Math.max(timeoutMillis, 1_000))
+      this.#lateTicks = Math.min(this.#lateTicks + 1, 2 * withdrawalTicks);
+    else if (lateMillis < timeoutMillis / 4 && this.#lateTicks > 0) this.#lateTicks -= 1;
+    if (this.#lateTicks === 0) this.#isLeaderWell = false;
+    const isWithdrawn =
+      this.#isLeaderWell && (this.#isWithdrawn || this.#lateTicks >= withdrawalTicks);
+    if (isWithdrawn === this.#isWithdrawn) return;
+    this.#isWithdrawn = isWithdrawn;
+    if (isWithdrawn)
+      logger.warn(
+        "this member is far slower than its leader, so it closes the connections of its clients",
+      );
+    else logger.info("this member serves clients again");
+    this.onWithdrawal(isWithdrawn);
   }
 
   /** Without a leader, a tick takes up to one and a half intervals. */
@@ -131,8 +166,14 @@ export class Saturation implements MemberPart {
     const leftMillis = Math.max(this.#reportedMillis - nowMillis, 0);
     if (leader === undefined || newsMillis <= Math.min(reportMillis, leftMillis / 2)) return;
     this.#reportedMillis = this.#untilMillis;
-    const payload = encodeSeconds([(this.#untilMillis - nowMillis) / 1_000]);
-    void this.#requests.ask(leader, LeaderRequestKind.saturation, payload, reportMillis);
+    const payload = encodeSeconds([
+      this.#isWithdrawn ? 0 : (this.#untilMillis - nowMillis) / 1_000,
+    ]);
+    void this.#requests
+      .ask(leader, LeaderRequestKind.saturation, payload, responseMillis)
+      .then((response) => {
+        if (response.kind === "ok") this.#isLeaderWell = decodeSeconds(response.payload)[0] === 0;
+      });
   }
 
   #log(nowMillis: number): void {
