@@ -177,7 +177,8 @@ test("leases wait while the leader is saturated, and as long again, up to ten se
 
 test("a follower withdraws while it is late by seconds, unless its leader is saturated too", async () => {
   for (const [leaderSeconds, lates, expected] of [
-    [0, [2_000, 2_000, 2_000, 2_000, 0, 0, 0, 0], "withdraws at 3, returns at 8"],
+    [0, [2_000, 2_000, 2_000, ...Array<number>(12).fill(0)], "withdraws at 3, returns at 15"],
+    [0, [3_000, 0, 3_000, 0, 3_000, 0, 3_000, 0], "withdraws at 7"],
     [5, [2_000, 2_000, 2_000, 2_000], ""],
     [0, [60_000, 0, 0, 0], ""],
     [0, [900, 900, 900, 900], ""],

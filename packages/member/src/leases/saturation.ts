@@ -3,7 +3,7 @@
  *
  * A member is *saturated* while a renewal would wait in it for a quarter of an election timeout:
  * because its event loop is late, or because sockets, handshakes or log entries pile up. It stays so
- * for as long again, up to ten seconds, in which clients catch up. Followers tell the leader.
+ * afterwards for as long as that has lasted, up to ten seconds, in which clients catch up. Followers tell the leader.
  *
  *     delay        ____|^^^^^^^^|__________
  *     saturated    ____|^^^^^^^^^^^^^^^^^|_
@@ -57,7 +57,7 @@ export class Saturation implements MemberPart {
   /** The end of the saturation, as the leader was last told. */
   #reportedMillis = -Infinity;
   #isLogged = false;
-  /** Rises with each very late tick, and falls with each that is on time. */
+  /** Rises with each very late tick, and falls by a quarter with each that is on time. */
   #lateTicks = 0;
   #isLeaderWell = false;
   #isWithdrawn = false;
@@ -140,7 +140,7 @@ export class Saturation implements MemberPart {
     const timeoutMillis = timing.electionTicks * timing.tickMillis;
     if (lateMillis >= Math.max(timeoutMillis, 1_000))
       this.#lateTicks = Math.min(this.#lateTicks + 1, 2 * withdrawalTicks);
-    else if (lateMillis < timeoutMillis / 4 && this.#lateTicks > 0) this.#lateTicks -= 1;
+    else if (lateMillis < timeoutMillis / 4 && this.#lateTicks > 0) this.#lateTicks -= 0.25;
     if (this.#lateTicks === 0) this.#isLeaderWell = false;
     const isWithdrawn =
       this.#isLeaderWell && (this.#isWithdrawn || this.#lateTicks >= withdrawalTicks);
