@@ -28,6 +28,7 @@ import {
 } from "./acl/records.ts";
 import { allGrants, checksOfGrants, type Layout, readGrants } from "./acl/store-user.ts";
 import { loginOf } from "./acl/token-users.ts";
+import { noQuorum } from "./reads/patience.ts";
 
 export type { Caller };
 
@@ -213,6 +214,8 @@ export class Tokens {
     const known = await (this.#users.get(token) ?? this.#fetch(token));
     if (known !== undefined) return known;
     if (token === anonymousSecret) return this.#nobody;
+    // Only a quorum can tell that a token does not exist.
+    if (this.#isStale() && !token.includes(":")) throw noQuorum();
     // Another agent may have made the token a moment ago, or somebody the first users.
     if (!this.hasUsers) await this.refresh();
     const [, user, password = ""] = /^([^:]+):(.*)$/s.exec(token) ?? [];

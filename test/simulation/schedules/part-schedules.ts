@@ -125,7 +125,17 @@ export const partSchedules: readonly Schedule[] = [
       await stage.settled();
       const { leader, helper } = await stage.cast();
       for (const machine of [leader, helper]) stage.kill(machine);
-      await stage.wait(20_000);
+      await stage.wait(7_500);
+      const { text: named } = await ordinary.call("GET", "status/leader");
+      stage.expect(named.trim() === '""', `H4: ${named} is named as the leader`);
+      await stage.wait(12_500);
+      const askedMillis = stage.nowMillis;
+      const { status } = await ordinary.call("GET", "catalog/services?token=unknown");
+      const waitedMillis = stage.nowMillis - askedMillis;
+      stage.expect(
+        status === 500 && waitedMillis < 3_000,
+        `H10: an unknown token gets ${status} after ${waitedMillis} ms`,
+      );
       first.machine.kill();
       for (const { call } of [ordinary, await start("a")])
         for (const path of ["health/service/standby?stale", "catalog/services?stale"]) {

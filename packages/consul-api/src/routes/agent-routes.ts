@@ -264,7 +264,9 @@ export function agentReadRoutes(context: Context): readonly Route[] {
       catalogParts.nodes,
     ),
     // Clients only ask whether there is one.
-    get("/status/leader", () => (catalog.ageMillis > 10_000 ? "" : hostsOf(context)[0])),
+    get("/status/leader", () =>
+      catalog.isStale || catalog.ageMillis > 10_000 ? "" : hostsOf(context)[0],
+    ),
     get("/status/peers", () => hostsOf(context)),
   ];
 }
