@@ -189,8 +189,8 @@ async function scrape(url: string, options: RequestOptions): Promise<Scrape> {
     return { url, metrics, clock: { offsetMillis, errorMillis } };
   } catch (error) {
     const reason = failureReason(error);
-    const isSlow = listening.isAccepted && reason.endsWith("not answered in time");
-    return { url, error: isSlow ? `${reason}, ${acceptsConnections}` : reason };
+    if (!listening.isAccepted) return { url, error: reason };
+    return { url, error: reason.replace(/it has not answered in time$/, acceptsConnections) };
   }
 }
 
