@@ -114,7 +114,7 @@ function createLessor() {
   const clock = { monotonicMillis: () => scheduler.nowMillis + pause.millis, wallMillis: () => 0 };
   const saturation = new Saturation(
     { clock, timing, remoteLeader: () => undefined, logger: { warn() {}, info() {} } } as never,
-    { ask: assert.fail },
+    { ask: () => assert.fail() },
     { applyMillis: () => 0, renewalMillis: () => 0 },
   );
   /** Lets time pass with ticks, in which work waits so long. */

@@ -12,7 +12,7 @@ const host = "h2";
 const silenceMaxMillis = 35_000;
 
 export const ledger: Witness = {
-  start: (day, name) => runClient(day, { name, host }, [goProgram, "ledger", host]),
+  start: (day, name) => void runClient(day, { name, host }, [goProgram, "ledger", host]),
   check(history, name) {
     const { journal, restores } = history;
     const entries = journal.of<{ number: number; revision: number }>(name, "entry");
