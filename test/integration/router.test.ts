@@ -123,6 +123,9 @@ test("a router loses nothing that it has confirmed, and refuses what a shard set
   };
   await write();
 
+  // A follower forwards a router's parts while it still copies the state, but can lead only once it is in sync.
+  for (const own of urls)
+    await until(waitMillis, own, async () => (await fetch(`${own}/readyz`)).ok || undefined);
   // The lease of the leader outlasts the test, so the follower must notice its death by itself.
   const pair = placement.instances.find(({ id }) => id === "d")?.shardSet === 1 ? 2 : 1;
   const leader = (await routes()).find(({ shardSet, isLeading }) => shardSet === pair && isLeading);
