@@ -38,10 +38,9 @@ function inputsOf(pod: string, more: (atMillis: number) => Partial<Input> = () =
 const stall = { fromMillis: 4_000, untilMillis: 8_000 };
 const stalled = inputsOf("b", (at) => (4_000 < at && at < 8_000 ? { ackedMillis: 8_100 } : {}));
 const sendersWith = (isStalling: boolean) => [
-  { inputs: inputsOf("a"), acksMillis: [], stalls: [] },
+  { inputs: inputsOf("a"), stalls: [] },
   {
     inputs: isStalling ? stalled : inputsOf("b"),
-    acksMillis: [],
     stalls: isStalling ? [stall] : [],
   },
 ];

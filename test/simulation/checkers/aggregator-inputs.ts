@@ -45,7 +45,6 @@ export function inputSeriesOf(
 ): ReadonlyMap<string, Series> {
   const all = new Map<string, Series>();
   for (const sender of senders) {
-    const holds = [...sender.stalls, ...bypassesOf(sender, senders, timing)];
     const own = new Map<string, Input[]>();
     for (const input of sender.inputs.toSorted((one, other) => one.atMillis - other.atMillis)) {
       const inputs = own.get(seriesOf(input)) ?? [];
@@ -55,7 +54,7 @@ export function inputSeriesOf(
     for (const [name, inputs] of own) {
       const toPoint = (input: Input) => ({
         ...input,
-        isLate: isLate(input, inputs, holds, timing),
+        isLate: isLate(input, inputs, sender.stalls, timing),
       });
       all.set(name, inputs.map(toPoint));
     }
@@ -101,26 +100,6 @@ export function isRegular(series: Series, index: number, terms: Terms): boolean 
         point.atMillis - (three[place - 1] ?? point).atMillis <= spacing.max * point.scrapeMillis,
     )
   );
-}
-
-/**
- * The times in which a sender got no acknowledgement for half the lateness after another one had got one. The
- * windows that had ended by then need not wait for it.
- */
-function bypassesOf(
-  sender: SenderHistory,
-  senders: readonly SenderHistory[],
-  timing: AggregatorTiming,
-): readonly Stall[] {
-  const others = senders.flatMap((each) => (each === sender ? [] : each.acksMillis));
-  return sender.acksMillis.flatMap((fromMillis, index) => {
-    const beforeMillis = sender.acksMillis[index - 1] ?? -Infinity;
-    const latestMillis = fromMillis - timing.latenessMillis / 2;
-    if (latestMillis < beforeMillis) return [];
-    const served = others.filter((millis) => beforeMillis < millis && millis <= latestMillis);
-    if (served.length === 0) return [];
-    return { fromMillis, untilMillis: endOf(Math.max(...served), timing) - timing.windowMillis };
-  });
 }
 
 /** @param holds - Each holds up the samples from before its end that were not acknowledged at its beginning. */

@@ -13,7 +13,7 @@ export interface Input extends Sample {
   isLeftOut: boolean;
 }
 
-/** A time in which a sender sent nothing. */
+/** A time in which a sender sent nothing, or was the only one to fall behind. */
 export interface Stall {
   readonly fromMillis: number;
   readonly untilMillis: number;
@@ -21,8 +21,6 @@ export interface Stall {
 
 export interface SenderHistory {
   readonly inputs: readonly Input[];
-  /** When its requests were acknowledged, in order. */
-  readonly acksMillis: readonly number[];
   readonly stalls: readonly Stall[];
 }
 
@@ -38,6 +36,8 @@ export interface SentWindow {
   readonly endMillis: number;
   /** The virtual time, like that of the revisions of the store. */
   readonly atMillis: number;
+  /** The virtual time of the receiver's last response to it. */
+  readonly doneMillis: number;
   /** Begins the keys of the sender's shard set. */
   readonly shardSet: string;
   readonly sender: string;

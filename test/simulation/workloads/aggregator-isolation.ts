@@ -1,24 +1,27 @@
-/** Finds what working processes could not learn without the store: a change of rules or shards, or where a former owner is. */
+/**
+ * Finds what working processes could not learn without the store: a change of rules or shards, or where a former
+ * owner is. It goes by the network and by the store's history, and asks no process what it believes.
+ */
+import type { Placement } from "@quorate/placement";
 import { SimClock } from "@quorate/platform/sim";
-import type { StoreWatch } from "../../../packages/aggregator/src/replication/store-watch.ts";
 import { changesOf } from "../history/aggregator-terms.ts";
+import type { ClientMachine } from "../world/client-machine.ts";
 import type { World } from "../world/world.ts";
+import { namedRevisions } from "./aggregator-network.ts";
 import type { AggregatorReplica } from "./aggregator-replica.ts";
 import type { AggregatorRouter } from "./aggregator-router.ts";
-import { storedKeys } from "./aggregator-settings.ts";
+import { prefix, storedKeys } from "./aggregator-settings.ts";
 
 /** A process may lack a change for this long in any case. */
 const lagMillis = 7_500;
+/** A process is cut off from the store once it has read nothing for this long. */
+const cutOffMillis = 5_000;
 const lookMillis = 250;
-/** Peers have told each other what they know after so many looks in a row. */
-const toldLooks = 8;
 
 interface Change {
   readonly kind: number;
   readonly revision: number;
   readonly atMillis: number;
-  /** For each process, the looks in a row at which it reached a peer that had the change. */
-  readonly looks: Map<StoreWatch, number>;
 }
 
 export class Isolation {
@@ -31,6 +34,7 @@ export class Isolation {
   readonly #replicas: readonly AggregatorReplica[];
   readonly #routers: readonly AggregatorRouter[];
   #isOver = false;
+  #placement: Placement | undefined;
   /** When a process last worked without the store, and the latest cut-over of the rules and of the shards. */
   #awayMillis = -Infinity;
   readonly #cutoversMillis = [0, 0];
@@ -55,30 +59,45 @@ export class Isolation {
     for (const [kind, key] of [storedKeys.rules, storedKeys.placement].entries()) {
       const revision = truth.final.get(key)?.modRevision ?? 0;
       if (this.#changes.some((each) => each.revision === revision)) continue;
-      this.#changes.push({ kind, revision, atMillis: scheduler.nowMillis, looks: new Map() });
+      this.#changes.push({ kind, revision, atMillis: scheduler.nowMillis });
       this.#checkCutover(kind);
     }
-    this.#checkNewOwners();
-    for (const { name, watch, isWorking, peers } of this.#processes()) {
-      if (isWorking) this.#awayMillis = scheduler.nowMillis;
-      for (const { kind, revision, atMillis, looks } of this.#changes) {
-        const has = (each: StoreWatch): boolean => (each.revisions[kind] ?? 0) >= revision;
-        if (has(watch) || (looks.get(watch) ?? 0) >= toldLooks) continue;
-        looks.set(watch, peers().some(has) ? (looks.get(watch) ?? 0) + 1 : 0);
-        const dueMillis = atMillis + lagMillis;
-        if (!isWorking || scheduler.nowMillis < dueMillis || dueMillis >= this.sinceMillis)
-          continue;
-        this.#world.trace(`${name} goes on without the change at revision ${revision}`);
+    const leaders = this.#replicas.filter((each) => this.#isCutOff(each) && this.#leads(each));
+    const routers = this.#routers.filter((each) => this.#isCutOff(each) && each.isReady);
+    for (const leader of leaders) this.#checkNewOwner(leader);
+    for (const machine of [...leaders, ...routers].flatMap((each) => each.machine ?? [])) {
+      this.#awayMillis = scheduler.nowMillis;
+      for (const change of this.#changes) {
+        const dueMillis = change.atMillis + lagMillis;
+        if (scheduler.nowMillis < dueMillis || dueMillis >= this.sinceMillis) continue;
+        if (couldKnow(machine, change)) continue;
+        this.#world.trace(`${machine.name} goes on without revision ${change.revision}`);
         this.sinceMillis = dueMillis;
       }
     }
+  }
+
+  #isCutOff({ machine }: AggregatorReplica | AggregatorRouter): boolean {
+    if (machine?.timers.isPaused !== false) return false;
+    return this.#world.scheduler.nowMillis - machine.readMillis >= cutOffMillis;
+  }
+
+  /** Whether the store names a replica as the leader of any shard set. */
+  #leads({ name }: AggregatorReplica): boolean {
+    const sets = this.#placement?.instances.map(({ shardSet }) => shardSet) ?? [];
+    return [0, ...sets].some((shardSet) =>
+      this.#world.truth.final
+        .get(`${prefix}shard-sets/${shardSet}/in-sync`)
+        ?.value.includes(`"leader":"${name}/`),
+    );
   }
 
   /** A store that fails during a write applies it after its return, when processes may have passed the cut-over. */
   #checkCutover(kind: number): void {
     const { scheduler, truth } = this.#world;
     const { rules, placements } = changesOf(truth, 0, []);
-    const shards = placements.at(-1)?.value.instances.flatMap((each) => each.shards);
+    this.#placement = placements.at(-1)?.value;
+    const shards = this.#placement?.instances.flatMap((each) => each.shards);
     const all = ([rules.at(-1)?.value, shards][kind] ?? []).map((each) => each.cutoverMillis);
     const millis = Math.max(...all) - new SimClock(scheduler).wallMillis() + scheduler.nowMillis;
     if (millis <= (this.#cutoversMillis[kind] ?? 0) + 1) return;
@@ -88,47 +107,20 @@ export class Isolation {
     this.sinceMillis = Math.min(this.sinceMillis, millis);
   }
 
-  #checkNewOwners(): void {
+  #checkNewOwner({ name, asked }: AggregatorReplica): void {
     const nowMillis = new SimClock(this.#world.scheduler).wallMillis();
-    for (const { life, isLeading, asked } of this.#replicas) {
-      if (!isLeading || life?.program.watch.isAway !== true) continue;
-      for (const { shardSet, cutoverMillis } of life.program.log?.state.ownership.formerOwners ??
-        [])
-        if (Math.abs(nowMillis - cutoverMillis) <= lookMillis && !asked.has(shardSet))
-          this.unpreparedMillis.add(cutoverMillis);
-    }
-  }
-
-  *#processes() {
-    const replicas = this.#replicas.filter(isAwake);
-    const routers = this.#routers.filter(isAwake);
-    const reaches = (router: AggregatorRouter, replica: AggregatorReplica): boolean =>
-      ![...router.cuts].some((each) => each.replica === replica) &&
-      router.routes.some(({ id, problem }) => id === replica.name && problem === undefined);
-    const watchesOf = (all: readonly (AggregatorReplica | AggregatorRouter)[]) =>
-      all.flatMap(({ life }) => life?.program.watch ?? []);
-    for (const router of routers) {
-      const peers = () => watchesOf(replicas.filter((each) => reaches(router, each)));
-      for (const watch of watchesOf([router]))
-        yield { name: router.name, watch, isWorking: router.isReady && watch.isAway, peers };
-    }
-    for (const replica of replicas) {
-      const follows = (other: AggregatorReplica): boolean =>
-        other.life?.program.shardSet?.isFollowing === true &&
-        other.life.program.shardSet.keys.latest?.url === replica.url;
-      const peers = () =>
-        watchesOf([
-          ...replicas.filter(follows),
-          ...routers.filter((each) => reaches(each, replica)),
-        ]);
-      const isWorking =
-        replica.life?.program.leadership !== undefined && replica.life.program.isReady;
-      for (const watch of watchesOf([replica]))
-        yield { name: replica.name, watch, isWorking: isWorking && watch.isAway, peers };
+    const instanceOf = (id?: string) => this.#placement?.instances.find((each) => each.id === id);
+    for (const { source, cutoverMillis } of instanceOf(name)?.shards ?? []) {
+      const former = instanceOf(source)?.shardSet;
+      if (former === undefined || asked.has(former)) continue;
+      if (Math.abs(nowMillis - cutoverMillis) <= lookMillis)
+        this.unpreparedMillis.add(cutoverMillis);
     }
   }
 }
 
-function isAwake({ machine }: AggregatorReplica | AggregatorRouter): boolean {
-  return machine?.timers.isPaused === false;
+/** Whether the store has served a process well after a change, or a message has shown that it knows of it. */
+function couldKnow(machine: ClientMachine, { kind, revision, atMillis }: Change): boolean {
+  const named = namedRevisions.get(machine)?.[kind] ?? 0;
+  return named >= revision || machine.readMillis > atMillis + cutOffMillis;
 }

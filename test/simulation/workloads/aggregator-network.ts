@@ -32,6 +32,9 @@ export interface Caller {
   readonly asked?: Set<number>;
 }
 
+/** The latest changes of the rules and of the shards that a process has named in a message, or was told of in one. */
+export const namedRevisions = new WeakMap<ClientMachine, readonly number[]>();
+
 /** The time between two retransmissions. */
 const retryMillis = 200;
 
@@ -121,10 +124,25 @@ async function connect<Out, In>(
     inbound.end(new Error("the connection is closed"));
   });
   there(() => {
-    const write = (message: In): void => back(() => inbound.push(message));
+    const write = (message: In): void => {
+      overhear(life.machine, message);
+      back(() => inbound.push(overhear(machine, message)));
+    };
     serve(life.program, outbound, write).then(() => back(() => inbound.end()), lose);
   });
-  return { write: (message) => there(() => outbound.push(message)), messages: inbound };
+  const write = (message: Out): void => {
+    overhear(machine, message);
+    there(() => outbound.push(overhear(life.machine, message)));
+  };
+  return { write, messages: inbound };
+}
+
+function overhear<Message>(machine: ClientMachine, message: Message): Message {
+  const { revisions } = message as { revisions?: readonly number[] };
+  const known = namedRevisions.get(machine);
+  const latest = revisions?.map((revision, kind) => Math.max(revision, known?.[kind] ?? 0));
+  if (latest !== undefined) namedRevisions.set(machine, latest);
+  return message;
 }
 
 class Inbox<Message> implements AsyncIterable<Message> {

@@ -58,13 +58,15 @@ export class AggregatorReceiver {
     const { name, shardSet, timers, signal } = from;
     const atMillis = this.#world.scheduler.nowMillis;
     // Samples that are passed on have none.
-    if (windowMillis > 0) this.windows.push({ endMillis, atMillis, shardSet, sender: name });
+    const window = { endMillis, atMillis, doneMillis: atMillis, shardSet, sender: name };
+    if (windowMillis > 0) this.windows.push(window);
     for (const request of requests) {
       signal.throwIfAborted();
       while (!(await this.#post(request, name, timers))) {
         signal.throwIfAborted();
         await pause(timers, retryMillis, signal);
       }
+      window.doneMillis = this.#world.scheduler.nowMillis;
     }
   }
 

@@ -5,17 +5,19 @@ import { Matcher } from "@quorate/rule-store";
 
 import { Replica } from "../../../packages/aggregator/src/replication/replica.ts";
 import type { Settings } from "../../../packages/aggregator/src/storage/entry.ts";
+import type { StateChecker } from "../checkers/aggregator-state-checker.ts";
 import type { ClientMachine } from "../world/client-machine.ts";
 import { Disk } from "../world/disk.ts";
 import { type Cut, peersOf } from "./aggregator-network.ts";
 import type { AggregatorReceiver } from "./aggregator-receiver.ts";
 import { prefix, ruleKeys, ttlSeconds, windowMillis } from "./aggregator-settings.ts";
-import { type Life, Supervisor } from "./aggregator-supervisor.ts";
+import { type Life, type Respond, Supervisor } from "./aggregator-supervisor.ts";
 import type { Surroundings } from "./workload.ts";
 
 /** What all replicas have in common. */
 export interface ReplicaOptions {
-  readonly aggregator: Settings;
+  readonly aggregator: Settings & { readonly closesEarly: boolean };
+  readonly states: StateChecker;
   readonly receivers: readonly AggregatorReceiver[];
   /** All replicas, this one included. */
   readonly replicas: readonly AggregatorReplica[];
@@ -143,8 +145,8 @@ export class AggregatorReplica {
     this.#supervisor.life?.program.shardSet?.leadership?.resign().catch(() => undefined);
   }
 
-  take(input: Omit<Input, "receivedMillis">, answer: (isTaken: boolean) => void): void {
-    this.#supervisor.take(input, answer);
+  take(input: Omit<Input, "receivedMillis">, respond: Respond): void {
+    this.#supervisor.take(input, respond);
   }
 
   #create(machine: ClientMachine): Replica {
@@ -180,6 +182,7 @@ export class AggregatorReplica {
         ),
       },
     );
+    this.#options.states.watch(this.name, replica);
     return replica;
   }
 }

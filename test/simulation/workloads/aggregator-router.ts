@@ -9,7 +9,7 @@ import type { ClientMachine } from "../world/client-machine.ts";
 import { type Cut, peersOf } from "./aggregator-network.ts";
 import type { AggregatorReplica } from "./aggregator-replica.ts";
 import { prefix, ruleKeys } from "./aggregator-settings.ts";
-import { breakOff, type Life, Supervisor } from "./aggregator-supervisor.ts";
+import { breakOff, type Life, type Respond, Supervisor } from "./aggregator-supervisor.ts";
 import type { Surroundings } from "./workload.ts";
 
 /** Time until a supervisor starts an ended process again. */
@@ -79,7 +79,7 @@ export class AggregatorRouter {
     if (life !== undefined) breakOff(life);
   }
 
-  take(input: Omit<Input, "receivedMillis">, answer: (isTaken: boolean) => void): void {
+  take(input: Omit<Input, "receivedMillis">, respond: Respond): void {
     let isOpen = true;
     // A load balancer's health check also finds a router that a fault of the whole plan has paused.
     const check = (): void => {
@@ -87,9 +87,9 @@ export class AggregatorRouter {
       if (isOpen) this.#surroundings.world.outsideTimers.setTimer(healthCheckMillis, check);
     };
     this.#surroundings.world.outsideTimers.setTimer(healthCheckMillis, check);
-    this.#supervisor.take(input, (isTaken) => {
+    this.#supervisor.take(input, (...outcome) => {
       isOpen = false;
-      answer(isTaken);
+      respond(...outcome);
     });
   }
 

@@ -2,6 +2,7 @@
 import { type SeededRandom, SimClock } from "@quorate/platform/sim";
 
 import { checkProgress, checkResults } from "../checkers/aggregator-checker.ts";
+import { checkDelays } from "../checkers/aggregator-delay-checker.ts";
 import { inputSeriesOf } from "../checkers/aggregator-inputs.ts";
 import { checkOriginals } from "../checkers/aggregator-originals-checker.ts";
 import { checkShares } from "../checkers/aggregator-shares-checker.ts";
@@ -15,6 +16,7 @@ import type { ReplicaOptions } from "./aggregator-replica.ts";
 import type { AggregatorRouter } from "./aggregator-router.ts";
 import type { AggregatorSender } from "./aggregator-sender.ts";
 import { budgetShare, explodingJob, rollingJob, windowMillis } from "./aggregator-settings.ts";
+import type { Troubles } from "./aggregator-troubles.ts";
 import { pause } from "./pacing.ts";
 import type { Surroundings } from "./workload.ts";
 
@@ -22,6 +24,9 @@ import type { Surroundings } from "./workload.ts";
 export interface AggregatorRun extends ReplicaOptions, FixedChoices {
   readonly senders: readonly AggregatorSender[];
   readonly routers: readonly AggregatorRouter[];
+  readonly troubles: Troubles;
+  /** Whether the lateness leaves room for senders that are slow. */
+  readonly mayBeSlow: boolean;
   /** The faults and the operator's changes, which go on until the run is to end. */
   readonly events: readonly Promise<void>[];
   /** The time allowed for the last results after that. */
@@ -51,9 +56,11 @@ export async function runSenders(
   const isolation = new Isolation(world, replicas, routers);
   for (const [place, sender] of senders.entries())
     sender.run(beganMillis, hasBudget && place === 0).catch((error: unknown) => world.fail(error));
+  const stopLooking = lookForTroubles(surroundings, run);
   await Promise.all([
     ...run.events,
     disturbSenders(surroundings, senders, random.split("senders")),
+    slowSendersDown(surroundings, run, random.split("slowness")),
   ]);
 
   const lastEndMillis = (Math.floor(clock.wallMillis() / windowMillis) + 2) * windowMillis;
@@ -85,6 +92,7 @@ export async function runSenders(
   }
   const kept = keptNow();
   isolation.stop();
+  stopLooking();
   world.coverage.sometimes("aggregator: a change was missed", span.lastEndMillis < lastEndMillis);
   for (const each of [...replicas, ...routers]) each.kill();
   for (const sender of senders) sender.stop();
@@ -108,9 +116,44 @@ async function disturbSenders(
   }
 }
 
+/** In some runs, senders fall behind once. If all do, no sample is late. One that does alone is like one that stalls. */
+async function slowSendersDown(
+  { signal, world }: Surroundings,
+  { senders, troubles, mayBeSlow, aggregator }: AggregatorRun,
+  random: SeededRandom,
+): Promise<void> {
+  if (!mayBeSlow || random.chance(0.7)) return;
+  await pause(world.outsideTimers, random.between(5_000, 25_000), signal);
+  if (signal.aborted) return;
+  const fromMillis = new SimClock(world.scheduler).wallMillis();
+  const slowness = {
+    ...{ fromMillis, untilMillis: fromMillis + random.between(15_000, 70_000) },
+    ...{ speed: random.pick([0.25, 0.5]), trailMillis: aggregator.latenessMillis / 3 },
+  };
+  const [end, slow] = [troubles.begin(), random.chance(0.8) ? senders : [random.pick(senders)]];
+  const untilMillis = Math.max(...slow.map((sender) => sender.slowDown(slowness)));
+  if (slow !== senders) slow[0]?.stalls.push({ fromMillis, untilMillis });
+  await pause(world.outsideTimers, untilMillis - fromMillis);
+  end();
+  world.coverage.sometimes("aggregator: all senders fell behind", slow === senders);
+}
+
+/** Notes the faults of the whole plan, and the start. @returns Stops that. */
+function lookForTroubles({ world }: Surroundings, { troubles }: AggregatorRun): () => void {
+  let end: (() => void) | undefined = troubles.begin();
+  const look = (): void => {
+    const isStoreDown = world.present.some(({ running }) => running === undefined);
+    if (world.activeFaults > 0 || isStoreDown) end ??= troubles.begin();
+    else end = void end?.();
+    timer = world.outsideTimers.setTimer(100, look);
+  };
+  let timer = world.outsideTimers.setTimer(100, look);
+  return () => timer.cancel();
+}
+
 /** @throws CheckFailure with the promise that is broken. */
 function judge(
-  { senders, receivers, routers, aggregator, hasBudget, keptTotals }: AggregatorRun,
+  { senders, receivers, routers, aggregator, hasBudget, keptTotals, troubles }: AggregatorRun,
   { unpreparedMillis, ...span }: Span,
   kept: ReadonlyMap<string, number>,
   truth: Truth,
@@ -145,7 +188,12 @@ function judge(
         unpreparedMillis,
       }
     : undefined;
+  const holdUps = [
+    ...senders.flatMap(({ stalls, failures }) => [...stalls, ...failures]),
+    ...cutoversMillis.map((millis) => ({ fromMillis: millis, untilMillis: millis })),
+  ];
   for (const receiver of receivers) {
+    checkDelays(receiver, [...troubles.all, ...holdUps], timing, coverage);
     checkResults({ inputs, results, receiver, timing }, coverage);
     checkOriginals({ inputs, receiver, timing, passesOriginals, budget }, coverage);
     checkProgress(truth, receiver, windowMillis);

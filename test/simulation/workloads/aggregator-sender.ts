@@ -6,9 +6,10 @@ import { Outbox } from "../../support/traffic/outbox.ts";
 import { metricTypes } from "../../support/traffic/pod.ts";
 import { type ScrapedSample, Scraper } from "../../support/traffic/scraper.ts";
 import { encodeMetadata, encodeSamples, type Sample } from "../../support/traffic/write-request.ts";
-import type { Input, Stall } from "../history/aggregator-history.ts";
+import { type Input, seriesOf, type Stall } from "../history/aggregator-history.ts";
 import { Losses } from "./aggregator-losses.ts";
 import { explodingJob, rollingJob } from "./aggregator-settings.ts";
+import type { Respond } from "./aggregator-supervisor.ts";
 import { pause } from "./pacing.ts";
 import type { Surroundings } from "./workload.ts";
 
@@ -23,12 +24,7 @@ export const scrapedMetrics = [
 /** What a sender writes to: a replica, or a load balancer. */
 export interface SenderTarget {
   readonly name: string;
-  take(input: Omit<Request, "receivedMillis">, answer: (isTaken: boolean) => void): void;
-}
-
-/** A router or a replica behind a load balancer. */
-export interface Backend extends SenderTarget {
-  readonly isReady: boolean;
+  take(input: Omit<Request, "receivedMillis">, respond: Respond): void;
 }
 
 export interface SenderOptions {
@@ -45,13 +41,27 @@ export interface SenderOptions {
   readonly metadataMillis?: number;
   /** The number of series in the first request. Each shard set must get one, to begin when the others do. @default 1 */
   readonly greetingSeries?: number;
+  /** The queues for each target. Each has a share of the series, as a shard of Prometheus has. @default 1 */
+  readonly queueCount?: number;
   /** How long a request may take. @default 5000 */
   readonly timeoutMillis?: number;
+}
+
+/** A time in which a sender falls behind. It catches up afterwards. */
+export interface Slowness {
+  readonly fromMillis: number;
+  readonly untilMillis: number;
+  /** The share of its samples that it delivers meanwhile. */
+  readonly speed: number;
+  /** How far its second queue trails the first. */
+  readonly trailMillis: number;
 }
 
 /** What is on its way to one target. */
 interface Queue {
   readonly target: SenderTarget;
+  /** Which of the target's queues it is, from 0. */
+  readonly place: number;
   readonly random: SeededRandom;
   readonly losses: Losses | undefined;
   outbox: Outbox;
@@ -68,13 +78,17 @@ interface Pending {
 }
 
 const tickMillis = 400;
+const slowMillis = 1_000;
+/** A slow sender catches up at this multiple of real time. */
+const catchUpSpeed = 4;
 /** The exploding job gets so many new series in each tick, up to a number, and each has a sample in so many ticks. */
 const explosion = { newSeries: 2, seriesMax: 160, ticks: 20 };
 
 export class AggregatorSender {
   readonly inputs: Input[] = [];
-  readonly acksMillis: number[] = [];
   readonly stalls: Stall[] = [];
+  /** The times in which its requests have failed, or were slow. */
+  readonly failures: { readonly fromMillis: number; untilMillis: number }[] = [];
   readonly #name: string;
   readonly #options: SenderOptions;
   readonly #surroundings: Surroundings;
@@ -82,6 +96,8 @@ export class AggregatorSender {
   readonly #clock: SimClock;
   readonly #queues: readonly Queue[];
   readonly #pending = new Map<Sample, Pending>();
+  #stalledMillis = -Infinity;
+  #slowness: Slowness | undefined;
   #isStopped = false;
 
   constructor(name: string, options: SenderOptions, surroundings: Surroundings) {
@@ -90,12 +106,14 @@ export class AggregatorSender {
     this.#surroundings = surroundings;
     this.#random = surroundings.random.split(name);
     this.#clock = new SimClock(surroundings.world.scheduler);
-    this.#queues = options.targets.map((target) => {
-      const random = this.#random.split(target.name);
-      const losses = options.isLossy === true ? new Losses(random.split("losses")) : undefined;
-      const outbox = new Outbox(random, options.delayMillis ?? 0);
-      return { target, random, losses, outbox, missing: new Set() };
-    });
+    this.#queues = options.targets.flatMap((target) =>
+      Array.from({ length: options.queueCount ?? 1 }, (_, place) => {
+        const random = this.#random.split(`${target.name}${place || ""}`);
+        const losses = options.isLossy === true ? new Losses(random.split("losses")) : undefined;
+        const outbox = new Outbox(random, options.delayMillis ?? 0);
+        return { target, place, random, losses, outbox, missing: new Set<Sample>() };
+      }),
+    );
   }
 
   /** The time of the oldest sample that it still has to deliver; Infinity if there is none. */
@@ -123,8 +141,9 @@ export class AggregatorSender {
     );
     this.#note(greeting);
     for (const queue of this.#queues) {
-      for (const sample of greeting) this.#pending.get(sample)?.queues.add(queue);
-      this.#deliver(queue, greeting).catch((error: unknown) => world.fail(error));
+      const own = greeting.filter((sample) => this.#belongsTo(queue, sample));
+      for (const sample of own) this.#pending.get(sample)?.queues.add(queue);
+      this.#deliver(queue, own).catch((error: unknown) => world.fail(error));
     }
     for (let tick = 0; !this.#isStopped; tick += 1) {
       await pause(world.outsideTimers, tickMillis);
@@ -139,8 +158,17 @@ export class AggregatorSender {
   /** Sends nothing for a time, as when its network is down. It goes on scraping. */
   stall(millis: number): void {
     const fromMillis = this.#clock.wallMillis();
-    this.stalls.push({ fromMillis, untilMillis: fromMillis + millis });
+    this.#stalledMillis = fromMillis + millis;
+    this.stalls.push({ fromMillis, untilMillis: this.#stalledMillis });
     this.#surroundings.world.trace(`${this.#name} stalls for ${millis} ms`);
+  }
+
+  /** @returns When it will have caught up. */
+  slowDown(slowness: Slowness): number {
+    const { fromMillis, untilMillis, speed, trailMillis } = (this.#slowness = slowness);
+    const millis = untilMillis - fromMillis;
+    this.#surroundings.world.trace(`${this.#name} sends at ${speed} of its speed for ${millis} ms`);
+    return untilMillis + ((1 - speed) * millis + trailMillis) / (catchUpSpeed - 1);
   }
 
   /** Gives up the samples that wait, as after a crash. */
@@ -159,11 +187,28 @@ export class AggregatorSender {
     this.#isStopped = true;
   }
 
+  /** The first request has all its series in the first queue, so that every shard set begins with it. */
+  #belongsTo({ place }: Queue, sample: ScrapedSample): boolean {
+    if (sample.scrapeMillis === Infinity) return place === 0;
+    const hash = [...seriesOf(sample)].reduce((sum, letter) => sum + letter.charCodeAt(0), 0);
+    return hash % (this.#options.queueCount ?? 1) === place;
+  }
+
+  /** The timestamp up to which a queue can have delivered, if the sender is slow. */
+  #reachMillis({ place }: Queue, nowMillis: number): number {
+    if (this.#slowness === undefined) return Infinity;
+    const { fromMillis, untilMillis, speed, trailMillis } = this.#slowness;
+    const slowMillis = Math.min(nowMillis, untilMillis) - fromMillis;
+    const millis = speed * slowMillis + catchUpSpeed * Math.max(0, nowMillis - untilMillis);
+    return fromMillis + millis - place * trailMillis;
+  }
+
   #note(samples: readonly ScrapedSample[]): void {
     for (const sample of samples) {
       const input = { ...sample, ackedMillis: Infinity, isOvertaken: false, isLeftOut: false };
       this.#pending.set(sample, { input, queues: new Set(), isSent: false });
-      for (const { missing } of this.#queues) missing.add(sample);
+      for (const queue of this.#queues)
+        if (this.#belongsTo(queue, sample)) queue.missing.add(sample);
     }
   }
 
@@ -171,6 +216,7 @@ export class AggregatorSender {
     this.#note(samples);
     for (const queue of this.#queues) {
       const passing = samples.filter((sample) => {
+        if (!queue.missing.has(sample)) return false;
         const [pending, passes] = [this.#pending.get(sample), queue.losses?.passes(sample) ?? true];
         if (passes) pending?.queues.add(queue);
         else if (pending !== undefined) pending.input.isLeftOut = true;
@@ -189,19 +235,21 @@ export class AggregatorSender {
       while (!this.#isStopped && !(await this.#post(queue, samples, types))) await wait();
     for (let typesDueMillis = 0; !this.#isStopped;) {
       const nowMillis = this.#clock.wallMillis();
-      if (this.stalls.some(({ untilMillis }) => nowMillis < untilMillis)) {
+      if (nowMillis < this.#stalledMillis) {
         await wait();
         continue;
       }
-      if (metadataMillis !== undefined && nowMillis >= typesDueMillis) {
+      if (metadataMillis !== undefined && queue.place === 0 && nowMillis >= typesDueMillis) {
         // Prometheus sends them beside the samples.
         void this.#post(queue, [], types);
         typesDueMillis = nowMillis + metadataMillis;
       }
       const { outbox } = queue;
-      const dueMillis = nowMillis - random.nextFloat() * delayMillis;
+      const reachMillis = this.#reachMillis(queue, nowMillis);
+      const dueMillis = Math.min(reachMillis, nowMillis - random.nextFloat() * delayMillis);
       // After an outage, a request holds more.
-      const request = outbox.oldestMillis < dueMillis ? outbox.next(random.between(1, 8)) : [];
+      const due = outbox.oldestMillis < dueMillis ? outbox.next(random.between(1, 8)) : [];
+      const request = due.filter(([first]) => (first?.atMillis ?? 0) < reachMillis);
       if (request.length > 0 && (await this.#post(queue, request.flat()))) outbox.confirm(request);
       else await wait();
     }
@@ -212,6 +260,7 @@ export class AggregatorSender {
     const { outsideTimers } = this.#surroundings.world;
     this.#noteSent(queue, samples);
     const bytes = Buffer.concat([...(types ? [types] : []), encodeSamples(samples)]);
+    const sentMillis = this.#clock.wallMillis();
     const isTaken = await new Promise<boolean>((resolve) => {
       const timer = outsideTimers.setTimer(this.#options.timeoutMillis ?? 5_000, () =>
         resolve(false),
@@ -223,9 +272,9 @@ export class AggregatorSender {
         });
       });
     });
-    if (!isTaken || samples.length === 0) return isTaken;
     const nowMillis = this.#clock.wallMillis();
-    this.acksMillis.push(nowMillis);
+    if (!isTaken || nowMillis - sentMillis > slowMillis) this.#noteFailure(sentMillis, nowMillis);
+    if (!isTaken || samples.length === 0) return isTaken;
     for (const sample of samples) {
       queue.missing.delete(sample);
       const pending = this.#pending.get(sample);
@@ -235,6 +284,13 @@ export class AggregatorSender {
       this.#pending.delete(sample);
     }
     return true;
+  }
+
+  #noteFailure(fromMillis: number, untilMillis: number): void {
+    const last = this.failures.at(-1);
+    if (last !== undefined && fromMillis < last.untilMillis + slowMillis)
+      last.untilMillis = untilMillis;
+    else this.failures.push({ fromMillis, untilMillis });
   }
 
   #noteSent({ missing }: Queue, samples: readonly Sample[]): void {
@@ -249,26 +305,6 @@ export class AggregatorSender {
       }
     }
   }
-}
-
-/** A load balancer. It keeps a sender at one backend until a request fails there, or takes turns. */
-export function balancerOf(backends: readonly Backend[], random: SeededRandom): SenderTarget {
-  const switchChance = random.pick([0, 0.1, 1]);
-  let turn = random.nextInt(backends.length);
-  let wasRefused = false;
-  return {
-    name: "balancer",
-    take: (input, answer) => {
-      if (random.chance(switchChance) || wasRefused) turn += 1;
-      const ready = backends.filter(({ isReady }) => isReady);
-      const backend = ready[turn % ready.length];
-      if (backend === undefined) return answer(false);
-      backend.take(input, (isTaken) => {
-        wasRefused = !isTaken;
-        answer(isTaken);
-      });
-    },
-  };
 }
 
 function explosionAt(tick: number, atMillis: number): readonly ScrapedSample[] {

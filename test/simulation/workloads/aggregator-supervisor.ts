@@ -1,9 +1,13 @@
 /** The processes of one replica or router, one after the other. Each may end at any instant. */
 import type { Input } from "@quorate/aggregator";
+import { responseToFailure } from "@quorate/samples";
 
 import type { ClientMachine } from "../world/client-machine.ts";
 import { describeError } from "../world/machine.ts";
 import type { Surroundings } from "./workload.ts";
+
+/** Gets the outcome of a request. @param isClosed - Whether its connection has ended with it. */
+export type Respond = (isTaken: boolean, isClosed?: boolean) => void;
 
 /** A process. */
 export interface Life<Program> {
@@ -62,21 +66,22 @@ export class Supervisor<Program extends { write(input: Input): Promise<unknown> 
     this.#surroundings.world.trace(`${this.#options.name} ends`);
   }
 
-  /** Takes samples as an HTTP server does. @param answer - Also called when the process ends */
-  take(input: Omit<Input, "receivedMillis">, answer: (isTaken: boolean) => void): void {
+  /** Takes samples as an HTTP server does. @param respond - Also called when the process ends */
+  take(input: Omit<Input, "receivedMillis">, respond: Respond): void {
     const { life } = this;
-    if (life === undefined) return answer(false);
+    if (life === undefined) return respond(false, true);
     const { client, timers } = life.machine;
-    const fail = (): void => answer(false);
+    const fail = (): void => respond(false, true);
     life.callers.add(fail);
-    const finish = (isTaken: boolean): void => {
-      if (life.callers.delete(fail)) answer(isTaken);
+    const finish: Respond = (...outcome) => {
+      if (life.callers.delete(fail)) respond(...outcome);
     };
     timers.run(() => {
       life.program.write({ ...input, receivedMillis: client.runtime.clock.wallMillis() }).then(
         () => finish(true),
         (error: unknown) => {
-          if (isRefusal(error)) finish(false);
+          const { headers } = responseToFailure({ path: "/api/v1/write", headers: {} }, error);
+          if (isRefusal(error)) finish(false, headers["connection"] === "close");
           else if (this.life === life) this.#surroundings.world.fail(error);
         },
       );

@@ -1,6 +1,8 @@
 /** Has replicas and receivers fail in all the ways that they must get over. */
-import type { SeededRandom } from "@quorate/platform/sim";
+import { type SeededRandom, SimClock } from "@quorate/platform/sim";
 
+import type { Stall } from "../history/aggregator-history.ts";
+import type { World } from "../world/world.ts";
 import type { AggregatorReceiver } from "./aggregator-receiver.ts";
 import type { AggregatorReplica } from "./aggregator-replica.ts";
 import { ttlSeconds } from "./aggregator-settings.ts";
@@ -10,7 +12,25 @@ import type { Surroundings } from "./workload.ts";
 /** Causes a fault, and returns when it is over. The victim may be left stopped. */
 export type Act = (victim: AggregatorReplica) => Promise<void>;
 
+/** The times of all faults, by the wall clock. */
+export class Troubles {
+  readonly all: Stall[] = [];
+  readonly #clock: SimClock;
+
+  constructor({ scheduler }: World) {
+    this.#clock = new SimClock(scheduler);
+  }
+
+  /** @returns Ends the trouble. */
+  begin(): () => void {
+    const trouble = { fromMillis: this.#clock.wallMillis(), untilMillis: Infinity };
+    this.all.push(trouble);
+    return () => void (trouble.untilMillis = this.#clock.wallMillis());
+  }
+}
+
 export interface Victims {
+  readonly troubles: Troubles;
   readonly replicas: readonly AggregatorReplica[];
   readonly receivers: readonly AggregatorReceiver[];
   /** Further faults, each of which lasts at most `longestMillis`. @default none */
@@ -27,19 +47,23 @@ export async function disturb(
   const { replicas, moreActs } = victims;
   const longest = random.pick([500, 3_000, 3 * ttlSeconds * 1_000, 15_000]);
   const acts = [...actsOf(surroundings, victims, random, longest), ...(moreActs?.(longest) ?? [])];
-  const gapMillis = random.pick([300, 1_000, 4_000]);
+  const usualMillis = random.pick([300, 1_000, 4_000]);
+  // Only between rare faults can results be held to their usual delay.
+  const gapMillis = surroundings.random.split("calm").chance(0.15) ? 40_000 : usualMillis;
   while (!signal.aborted) {
     await pause(world.outsideTimers, random.nextInt(2 * gapMillis), signal);
     const victim = replicas.find(({ isLeading }) => isLeading && random.chance(0.5));
     const target = victim ?? random.pick(replicas);
+    const end = victims.troubles.begin();
     await random.pick(acts)(target);
     target.start();
+    end();
   }
 }
 
 function actsOf(
   { signal, world }: Surroundings,
-  { replicas, receivers }: Victims,
+  { replicas, receivers, troubles }: Victims,
   random: SeededRandom,
   longest: number,
 ): readonly Act[] {
@@ -86,6 +110,8 @@ function actsOf(
       step(millis);
       await pause(outsideTimers, random.nextInt(longest), signal);
       if (random.chance(0.7)) step(-millis);
+      // A clock that stays behind may delay results by as much.
+      else if (millis < 0) troubles.begin();
     },
     async (victim) => {
       victim.resign();

@@ -1,10 +1,13 @@
 /** Replicas of the aggregator that fail and take over from each other, and senders that write to them directly. */
+import { StateChecker } from "../checkers/aggregator-state-checker.ts";
+import { type Backend, balancerOf } from "./aggregator-balancer.ts";
 import { AggregatorOperator } from "./aggregator-operator.ts";
 import { AggregatorReceiver } from "./aggregator-receiver.ts";
 import { AggregatorReplica } from "./aggregator-replica.ts";
 import { catchUpMillis, runSenders } from "./aggregator-run.ts";
-import { AggregatorSender, type Backend, balancerOf } from "./aggregator-sender.ts";
-import { disturb } from "./aggregator-troubles.ts";
+import { AggregatorSender } from "./aggregator-sender.ts";
+import type { Respond } from "./aggregator-supervisor.ts";
+import { disturb, Troubles } from "./aggregator-troubles.ts";
 import { servedMillis } from "./pacing.ts";
 import type { Surroundings, Workload } from "./workload.ts";
 
@@ -26,9 +29,10 @@ export const aggregatorWorkload: Workload = async (surroundings) => {
   const operator = new AggregatorOperator(surroundings, machine, { leadMillis: 10_000, hasBudget });
   const replicas: AggregatorReplica[] = [];
   const options = {
-    ...{ receivers, replicas },
+    ...{ receivers, replicas, states: new StateChecker(world) },
+    troubles: new Troubles(world),
     aggregator: {
-      ...{ latenessMillis, settlingMillis },
+      ...{ latenessMillis, settlingMillis, closesEarly: random.split("early").chance(0.5) },
       ...{ maxSeries: 10_000, seriesTtlMillis: 3_600_000, passesOriginals },
     },
   };
@@ -37,16 +41,19 @@ export const aggregatorWorkload: Workload = async (surroundings) => {
   for (let place = 1; place <= count; place += 1)
     replicas.push(new AggregatorReplica(`a${place}`, options, surroundings));
   for (const replica of replicas) replica.start();
+  // Queues that trail each other need room in the lateness, as does a sender that reorders or loses samples.
+  const mayBeSlow = latenessMillis > 1_000 && delayMillis === 0 && !isLossy;
+  const queueCount = mayBeSlow ? random.split("queues").pick([1, 2]) : 1;
   const senders = ["p1", "p2"].map((name) => {
     const services = { cart: 2, [`mail-${name}`]: 1 };
     // Any replica takes a request. One that hangs holds it for a moment, for which the lateness must leave room.
     if (!hasPlacement && latenessMillis > 1_000 && random.split(`url ${name}`).chance(0.6)) {
       const backends = replicas.map((replica) => backendOf(replica, surroundings));
       const targets = [balancerOf(backends, random.split(`balancer ${name}`))];
-      return new AggregatorSender(name, { targets, services }, surroundings);
+      return new AggregatorSender(name, { targets, services, queueCount }, surroundings);
     }
     const own = { targets: replicas, services, delayMillis, isLossy, needsAll: hasPlacement };
-    return new AggregatorSender(name, own, surroundings);
+    return new AggregatorSender(name, { ...own, queueCount }, surroundings);
   });
   const events = [
     operator.changeRules((own) => ({ type: own.pick(["Sum", "Max"]), suffix: "all" })),
@@ -60,7 +67,7 @@ export const aggregatorWorkload: Workload = async (surroundings) => {
   // After a long interruption, windows also wait for up to 70 s for senders that back off.
   const waitMillis = servedMillis(machine.client) + 70_000 + (isLossy ? 2 : 1) * catchUpMillis;
   const run = { ...options, ...operator.fixed, senders, routers: [], events, waitMillis };
-  return await runSenders(surroundings, run);
+  return await runSenders(surroundings, { ...run, mayBeSlow });
 };
 
 /** A replica behind a load balancer, which fails the requests of one that does not pass its health check. */
@@ -71,14 +78,14 @@ function backendOf(replica: AggregatorReplica, { world }: Surroundings): Backend
     get isReady() {
       return isHealthy();
     },
-    take: (input, answer) => {
+    take: (input, respond) => {
       let isOpen = true;
-      const finish = (isTaken: boolean): void => {
-        if (isOpen) answer(isTaken);
+      const finish: Respond = (...outcome) => {
+        if (isOpen) respond(...outcome);
         isOpen = false;
       };
       const check = (): void => {
-        if (!isHealthy()) finish(false);
+        if (!isHealthy()) finish(false, true);
         if (isOpen) world.outsideTimers.setTimer(healthCheckMillis, check);
       };
       world.outsideTimers.setTimer(healthCheckMillis, check);

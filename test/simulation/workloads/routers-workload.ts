@@ -1,13 +1,15 @@
 /** Senders with one URL, in front of routers and shard sets. Their faults overlap, while rules change and shards move. */
 import type { SeededRandom } from "@quorate/platform/sim";
 
+import { StateChecker } from "../checkers/aggregator-state-checker.ts";
+import { balancerOf } from "./aggregator-balancer.ts";
 import { AggregatorOperator } from "./aggregator-operator.ts";
 import { AggregatorReceiver } from "./aggregator-receiver.ts";
 import { AggregatorReplica } from "./aggregator-replica.ts";
 import { AggregatorRouter } from "./aggregator-router.ts";
 import { catchUpMillis, runSenders } from "./aggregator-run.ts";
-import { AggregatorSender, balancerOf } from "./aggregator-sender.ts";
-import { type Act, disturb } from "./aggregator-troubles.ts";
+import { AggregatorSender } from "./aggregator-sender.ts";
+import { type Act, disturb, Troubles } from "./aggregator-troubles.ts";
 import { pause, servedMillis } from "./pacing.ts";
 import type { Surroundings, Workload } from "./workload.ts";
 
@@ -35,11 +37,12 @@ export const routersWorkload: Workload = async (surroundings) => {
   const operator = new AggregatorOperator(surroundings, machine, { leadMillis, hasBudget });
   const replicas: AggregatorReplica[] = [];
   const options = {
-    replicas,
+    ...{ replicas, states: new StateChecker(world), troubles: new Troubles(world) },
     receivers: [new AggregatorReceiver("r1", world, random.split("r1"), false)],
     aggregator: {
       ...{ latenessMillis, settlingMillis: random.pick([10_000, 10_000, 300_000]) },
       ...{ maxSeries: 10_000, seriesTtlMillis: 3_600_000, passesOriginals },
+      closesEarly: random.split("early").chance(0.5),
     },
   };
   for (let place = 1; place <= layout.count; place += 1)
@@ -57,7 +60,8 @@ export const routersWorkload: Workload = async (surroundings) => {
     const targets = [balancerOf(routers, random.split(`balancer ${name}`))];
     const timing = { metadataMillis: 2_000, timeoutMillis: 30_000 };
     const own = { ...timing, targets, services, greetingSeries: 20 * layout.count };
-    return new AggregatorSender(name, own, surroundings);
+    const queueCount = random.split(`queues ${name}`).pick([1, 2]);
+    return new AggregatorSender(name, { ...own, queueCount }, surroundings);
   });
   const events = [
     operator.changeRules((own) => ({
@@ -77,10 +81,7 @@ export const routersWorkload: Workload = async (surroundings) => {
   return await runSenders(surroundings, {
     ...options,
     ...operator.fixed,
-    senders,
-    routers,
-    events,
-    waitMillis,
+    ...{ senders, routers, events, waitMillis, mayBeSlow: true },
   });
 };
 

@@ -89,6 +89,7 @@ export class SimChannel implements Channel {
         answer = message;
       },
       onEnd: (error) => {
+        if (error === undefined && path.endsWith("/Range")) this.#host.process.onRead?.();
         onOutcome(error ?? answer ?? new CallError(13, "Not enough responses received"));
       },
     });

@@ -10,6 +10,8 @@ export class ClientMachine {
   readonly client: Client;
   /** Timers for recipes and for waiting; they stop while the machine does. */
   readonly timers: ProcessTimers;
+  /** The virtual time at which the network last brought it the response to a read, or else that of its start. */
+  readMillis: number;
   readonly #clock: SimClock;
   readonly #world: World;
   #openChannel: ((endpoint: string) => Channel) | undefined;
@@ -17,6 +19,7 @@ export class ClientMachine {
   constructor(name: string, endpoints: readonly string[], world: World) {
     this.name = name;
     this.#world = world;
+    this.readMillis = world.scheduler.nowMillis;
     const random = world.random.split(`client ${name}`);
     this.#clock = new SimClock(world.scheduler, { rate: world.drawRate(random) });
     this.timers = new ProcessTimers(world.scheduler, this.#clock, {
@@ -26,6 +29,7 @@ export class ClientMachine {
     const createChannel = world.clients.createChannel({
       name,
       deliver: (work) => this.timers.run(work),
+      onRead: () => (this.readMillis = world.scheduler.nowMillis),
       tell: world.isDetailed ? (what) => world.story.detail(who, what) : undefined,
     });
     // Who is to know some members alone does not ask them for the others.

@@ -44,6 +44,8 @@ export interface ClientProcess {
   deliver(work: () => void): void;
   /** Gets what is sent and heard, in words. @default nobody */
   readonly tell?: ((what: string) => void) | undefined;
+  /** Called when a read has succeeded. */
+  readonly onRead?: () => void;
 }
 
 export class ClientNetwork {

@@ -1,0 +1,46 @@
+/** Judges when results are sent (R13): soon after the lateness, or else soon after a trouble. */
+import type { Coverage } from "../coverage.ts";
+import type { AggregatorTiming, ReceiverHistory, Stall } from "../history/aggregator-history.ts";
+import { check } from "./check-failure.ts";
+
+/** The manual's second, and the time that a simulated sender keeps a sample. */
+const usualMillis = 2_000;
+/** After a trouble: the wait for a process that is silent, for senders to retry, and for their backlog. */
+const recoveryMillis = 20_000;
+/** Senders may back off for as long as a trouble has lasted, but no longer than this. */
+const maxBackoffMillis = 70_000;
+
+/**
+ * @param troubles - The faults, the moves of shards, and the times in which senders were held up.
+ * @param epochMillis - The wall clock at the virtual time 0.
+ * @throws CheckFailure
+ */
+export function checkDelays(
+  { windows }: Pick<ReceiverHistory, "windows">,
+  troubles: readonly Stall[],
+  {
+    latenessMillis,
+    epochMillis,
+  }: Pick<AggregatorTiming, "latenessMillis"> & { epochMillis: number },
+  coverage: Coverage,
+): void {
+  // A window also waits until the receiver has the one before, which may be a former owner's.
+  let busyMillis = -Infinity;
+  for (const { endMillis, atMillis, doneMillis, sender } of windows) {
+    const sentMillis = epochMillis + atMillis;
+    const calmMillis = troubles
+      .filter(({ fromMillis }) => fromMillis < sentMillis)
+      .map(({ fromMillis: from, untilMillis: until }) => {
+        return until + recoveryMillis + Math.min(1.1 * (until - from), maxBackoffMillis);
+      })
+      .reduce((one, other) => Math.max(one, other), -Infinity);
+    const dueMillis = Math.max(endMillis + latenessMillis, busyMillis) + usualMillis;
+    check(sentMillis <= Math.max(dueMillis, calmMillis), "R13", () => {
+      const late = Math.round(sentMillis - Math.max(dueMillis, calmMillis));
+      return `${sender} sends the window until ${endMillis} too late by ${late} ms`;
+    });
+    if (calmMillis < Infinity) coverage.checked("R13");
+    coverage.sometimes("aggregator: a result was held to its usual delay", calmMillis < dueMillis);
+    busyMillis = Math.max(busyMillis, epochMillis + doneMillis);
+  }
+}
