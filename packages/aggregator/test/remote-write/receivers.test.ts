@@ -52,7 +52,8 @@ const cases: readonly Case[] = [
   ["Cortex", 400, limit, "limit"],
   ["Cortex", 400, "received message larger than max (9 vs 4)", "size"],
   ["Cortex", 202, "replicas did not mach, rejecting sample", "copy"],
-  ["Thanos", 409, "add 1 samples: out of order sample", "out-of-order"],
+  ["Mimir", 429, "2 series were rejected from this request of a total of 20 (err-mimir-max-active-series)", "limit"],
+  ["Thanos", 409, "add 2 samples: out of order sample", "out-of-order"],
   ["Thanos", 409, "add 1 series: out of order labels", "other"],
   ["Thanos", 413, "too many samples", "size"],
   ["Thanos", 429, "tenant is above active series limit", "once"],
@@ -125,6 +126,12 @@ for (const each of cases) {
     }
   });
 }
+
+test("a receiver that says how many samples it has rejected gets no search, and the count is exact", async (t) => {
+  const given: Case = ["Thanos", 409, "add 200 samples: out of order sample", "out-of-order"];
+  const { accepted, refused, requests } = await send(t, given, "gauges", 2_000);
+  assert.deepEqual([accepted, refused["out-of-order"], requests], [1_800, 200, 1]);
+});
 
 test("a receiver that keeps the valid samples gets few requests, and no loss goes uncounted", async (t) => {
   const { stored, accepted, refused, requests } = await send(
