@@ -130,12 +130,12 @@ for (const is of ["Total", "Sum", "Max"] as const) {
   }
 }
 
-test("checkResults lets late samples count once or not at all, and no others", () => {
+test("checkResults lets late samples count later, but once, and no others", () => {
   const shifted = (less: number, more: number) =>
     changed((value, at) => value - (at >= 6_000 ? less : 0) + (at >= 10_000 ? more : 0))(
       right.Total,
     );
-  judge("Total", shifted(20, 0), { isStalling: true });
+  assert.throws(() => judge("Total", shifted(20, 0), { isStalling: true }), { promise: "R8" });
   judge("Total", shifted(20, 20), { isStalling: true });
   assert.throws(() => judge("Total", shifted(20, 0)), { promise: "R8" });
   assert.throws(() => judge("Total", shifted(21, 0), { isStalling: true }), { promise: "R8" });

@@ -129,9 +129,14 @@ function checkResult(
       isShown = false;
     if (samples.length > 0) isShown = readings.length === samples.length;
     try {
-      checkWindow(name, window, { samples, readings, isShown }, coverage);
+      checkWindow(name, window, { samples, readings, isShown, mayOwe: total.mayOwe }, coverage);
       if (terms.rule?.is === "Total")
-        total.judge(terms, readings, terms.endMillis >= dividedMillis);
+        total.judge(
+          terms,
+          readings,
+          terms.endMillis >= dividedMillis,
+          readings.length < samples.length,
+        );
     } catch (error) {
       if (error instanceof CheckFailure) error.stack += `\n${describe(own, stored, terms)}`;
       throw error;
@@ -148,6 +153,8 @@ function checkWindow(
     readonly readings: readonly Reading[];
     /** Whether PromQL shows the result afterwards. */
     readonly isShown: boolean;
+    /** Whether a total may still count some of an earlier gap. */
+    readonly mayOwe: boolean;
   },
   coverage: Coverage,
 ): void {
@@ -160,7 +167,7 @@ function checkWindow(
     });
   // A total that begins or resumes says first where it starts from.
   const values = readings.filter(([at]) => rule?.is !== "Total" || at > window.startMillis + 1);
-  const isDue = isResultDue(window);
+  const isDue = isResultDue(window, found.mayOwe);
   expect(isDue !== true || values.length > 0, "a result");
   expect(readings.length === 0 || (isDue !== false && values.length > 0), "no result");
   const mayEnd = isCutover || rule === undefined || !window.after.some(isLive);
@@ -220,14 +227,14 @@ function inputsOf(inputs: readonly Series[], terms: Terms, startMillis: number):
 }
 
 /** Whether a window has a result; undefined if the inputs leave that open. */
-function isResultDue(window: WindowInputs): boolean | undefined {
+function isResultDue(window: WindowInputs, mayOwe: boolean): boolean | undefined {
   const { startMillis, terms, before, after, points, sure, late } = window;
   const is = terms.rule?.is;
   if (is === undefined) return false;
   const counts = ({ value }: Point): boolean =>
     is === "Max" ? value !== "stale" : is === "Total" && Number.isFinite(value);
   if (sure.some(counts)) return true;
-  const mayCount = points.some(counts) || (is === "Total" && late.length > 0);
+  const mayCount = points.some(counts) || (is === "Total" && (late.length > 0 || mayOwe));
   if (is === "Max" || after.every(isStale)) return mayCount ? undefined : false;
   const live = after.filter(isLive);
   const isHeard = ({ last, isOverdue }: Standing): boolean =>

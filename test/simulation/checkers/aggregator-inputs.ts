@@ -35,6 +35,8 @@ export interface Standing {
 
 /** PromQL's lookback delta. */
 const lookbackMillis = 300_000;
+/** A cut-over behind routers removes a series that has vanished this many scrapes, or windows, before it. */
+const sweptScrapes = 2.1;
 /** Two scrapes in a row are at least and at most so many intervals apart, with a margin for rounding. */
 export const spacing = { min: 0.9, max: 1.25 };
 
@@ -81,6 +83,12 @@ export function standingOf(series: Series, terms: Terms, endMillis = terms.endMi
     last.atMillis < terms.knownMillis ||
     last.atMillis + spacing.max * last.scrapeMillis < terms.sweptMillis;
   if (isForgettable) values.push("stale");
+  const isSwept =
+    last !== undefined &&
+    last === series.at(-1) &&
+    last.atMillis + sweptScrapes * Math.max(last.scrapeMillis, 2_000) <
+      Math.min(terms.sweptMillis, endMillis - 1);
+  if (isSwept) return { values: ["stale"], last, isOverdue: undefined };
   const intervals = last ? (endMillis - last.atMillis) / last.scrapeMillis : Infinity;
   const isMissed = intervals > spacing.max && sure === newest && isRegular(series, sure, terms);
   const isOverdue = intervals <= spacing.min ? false : isMissed || undefined;

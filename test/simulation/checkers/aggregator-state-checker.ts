@@ -30,6 +30,7 @@ export class StateChecker {
   #compare(name: string, { state, term, index, isIdle }: Log, entry: Entry): Entry {
     // A checkpoint defers entries, and a leader has ingested a request before it appends its admissions.
     if (!isIdle || entry.kind === "admissions" || state.shardSet === undefined) return entry;
+    if (entry.kind === "request" && entry.batch === undefined) return entry;
     const [position, own] = [`${state.shardSet}/${term}/${index}`, describe(state)];
     const [other, known] = this.#seen.get(position) ?? [name, own];
     this.#seen.set(position, [other, known]);

@@ -12,10 +12,17 @@ import { check } from "./check-failure.ts";
 /** A sample of a total. */
 export type Reading = readonly [atMillis: number, value: number];
 
-/** An increase whose first window has come, with its bounds. */
-interface Due extends Omit<Increase, "bounds"> {
-  readonly bounds: Bounds;
+/** An increase whose first window has come. */
+interface Due extends Omit<Increase, "course"> {
+  readonly course: ReturnType<Increase["course"]>;
+  /** The number of its first window, and how much of it has counted by the end of each since, until it is over. */
+  readonly first: number;
+  readonly counted: Bounds[];
+  isOver: boolean;
 }
+
+/** The shares of an increase are rounded to a thousandth, in each of a few windows. */
+const rounding = 0.02;
 
 export class TotalChecker {
   readonly #name: string;
@@ -27,7 +34,7 @@ export class TotalChecker {
   #hasCause = false;
   /** Whether a first placement may still make it restart, once. */
   #mayDivide = true;
-  /** The increases that are not due yet, those that are, and the windows since the last cut-over, newest first. */
+  /** The increases that are not due yet, those that are, and the windows since the last cut-over. */
   #coming: readonly Increase[] | undefined;
   #due: Due[] = [];
   #windows: { readonly endMillis: number; readonly increase: number }[] = [];
@@ -44,13 +51,19 @@ export class TotalChecker {
     this.#coverage = coverage;
   }
 
+  /** Whether the next window may count some of an earlier gap. */
+  get mayOwe(): boolean {
+    return this.#due.some(({ maySpread, isOver }) => maySpread && !isOver);
+  }
+
   /**
    * Judges the next window.
    *
    * @param readings - Its samples, with the one that tells where a total starts from, 1 ms after its start.
    * @param isDivided - Whether they arrived after a first placement had given the total to another shard set.
+   * @param hasEnded - Whether it has a staleness marker, by which all that is owed must have counted.
    */
-  judge(terms: Terms, readings: readonly Reading[], isDivided: boolean): void {
+  judge(terms: Terms, readings: readonly Reading[], isDivided: boolean, hasEnded: boolean): void {
     const { endMillis, isCutover } = terms;
     const startMillis = endMillis - this.#timing.windowMillis;
     if (isCutover || this.#coming === undefined) {
@@ -61,11 +74,29 @@ export class TotalChecker {
     const lastMillis = this.#last?.[0] ?? startMillis;
     const since: Bounds = [lastMillis, mayRestart ? startMillis : lastMillis];
     for (const each of this.#coming) {
-      if (each.firstMillis <= endMillis && each.lastMillis >= endMillis)
-        this.#due.push({ ...each, bounds: each.bounds(since) });
+      const isEarlier = each.firstMillis < endMillis;
+      const overMillis = each.maySpread ? lastMillis : startMillis;
+      if (each.firstMillis > endMillis || (isEarlier && each.lastMillis <= overMillis)) continue;
+      const bounds: Bounds = isEarlier ? [0, each.bounds[1]] : each.bounds;
+      const first = this.#windows.length;
+      this.#due.push({
+        ...each,
+        bounds,
+        course: each.course(since),
+        first,
+        counted: [],
+        isOver: false,
+      });
     }
     this.#coming = this.#coming.filter(({ firstMillis }) => firstMillis > endMillis);
-    this.#windows.unshift({ endMillis, increase: this.#read(readings, startMillis, mayRestart) });
+    this.#windows.push({ endMillis, increase: this.#read(readings, startMillis, mayRestart) });
+    const readMillis = hasEnded ? endMillis : (this.#last?.[0] ?? startMillis);
+    for (const due of this.#due.filter(({ isOver }) => !isOver)) {
+      const [lower, upper] = due.course(hasEnded ? Infinity : readMillis);
+      due.isOver = (due.maySpread ? readMillis : endMillis) >= due.lastMillis || lower === 1;
+      const [least, most] = due.bounds;
+      due.counted.push(due.isOver ? due.bounds : [lower * least, upper * most]);
+    }
     this.#checkRanges(endMillis, readings.length > 0);
   }
 
@@ -98,20 +129,22 @@ export class TotalChecker {
   /** Checks each range that ends now, so that a late sample may count in one of several windows, but only once. */
   #checkRanges(endMillis: number, hasResult: boolean): void {
     let increase = 0;
-    for (const window of this.#windows) {
-      const fromMillis = window.endMillis;
-      let [lower, upper] = [0, 0];
-      for (const { firstMillis, lastMillis, bounds } of this.#due) {
-        if (firstMillis >= fromMillis && lastMillis <= endMillis) lower += bounds[0];
-        if (lastMillis >= fromMillis) upper += bounds[1];
+    for (const [from, window] of [...this.#windows.entries()].reverse()) {
+      let [lower, upper, slack] = [0, 0, 0];
+      for (const { first, counted, isOver, maySpread } of this.#due) {
+        if (isOver && first + counted.length <= from) continue;
+        const [before = [0, 0], after = [0, 0]] = [counted[from - first - 1], counted.at(-1)];
+        lower += Math.max(0, after[0] - before[1]);
+        upper += after[1] - before[0];
+        if (maySpread) slack += rounding;
       }
       increase += window.increase;
-      check(lower <= increase && increase <= upper, "R8", () => {
+      check(lower - slack <= increase && increase <= upper + slack, "R8", () => {
         const wanted = lower === upper ? lower : `${lower} to ${upper}`;
-        return `"${this.#name}" grows by ${increase} from ${fromMillis - this.#timing.windowMillis} to ${endMillis}, expected ${wanted}`;
+        return `"${this.#name}" grows by ${increase} from ${window.endMillis - this.#timing.windowMillis} to ${endMillis}, expected ${wanted}`;
       });
-      if (hasResult && fromMillis === endMillis)
-        this.#coverage.checked(lower === upper ? "R8 equal" : "R8 bounded");
+      if (hasResult && window.endMillis === endMillis)
+        this.#coverage.checked(upper - lower <= slack ? "R8 equal" : "R8 bounded");
     }
   }
 }

@@ -35,8 +35,10 @@ export interface Terms {
   readonly knownMillis: number;
   /** The latest time at which the owner may have had its very first sample. */
   readonly ownerBeganMillis: number;
-  /** The latest cut-over at which series that have vanished may leave the result. */
+  /** The latest cut-over at which series that have vanished leave the result. */
   readonly sweptMillis: number;
+  /** The last cut-over at which the result had a new owner or a new name, and so owed nothing. @default none */
+  readonly freshMillis?: number;
 }
 
 /** An output series. */
@@ -122,6 +124,7 @@ function termsOf(
   const versions = rules.at(-1)?.value.filter((each) => each.metric === metric) ?? [];
   const windows: Terms[] = [];
   let [knownMillis, ownerBeganMillis, sweptMillis] = [-Infinity, beganMillis, -Infinity];
+  let freshMillis = -Infinity;
   let start = Math.ceil(beganMillis / windowMillis) * windowMillis;
   for (; start < lastEndMillis; start += windowMillis) {
     const [startMillis, endMillis] = [start, start + windowMillis];
@@ -149,7 +152,9 @@ function termsOf(
       sweptMillis = Math.max(sweptMillis, rule?.cutoverMillis ?? 0, ...cutovers);
     }
     const isCutover = isChanged || hasMoved;
-    windows.push({ endMillis, rule, isCutover, knownMillis, ownerBeganMillis, sweptMillis });
+    if (hasMoved || isRenamed) freshMillis = startMillis;
+    const times = { knownMillis, ownerBeganMillis, sweptMillis, freshMillis };
+    windows.push({ endMillis, rule, isCutover, ...times });
   }
   return windows;
 }

@@ -98,7 +98,7 @@ export class AggregatorRouter {
     const callers = () => this.#supervisor.life?.callers;
     const caller = { machine, hosts: this.#replicas, cuts: this.cuts, callers };
     const router: Router = new Router(
-      { prefix },
+      { prefix, id: this.name },
       {
         ...{ client, logger: this.#surroundings.world.story.logger(this.name) },
         matcher: new Matcher(client, { keys: ruleKeys, onChange: () => router.onRules() }),

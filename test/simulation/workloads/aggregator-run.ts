@@ -123,11 +123,11 @@ async function slowSendersDown(
   random: SeededRandom,
 ): Promise<void> {
   if (!mayBeSlow || random.chance(0.7)) return;
-  await pause(world.outsideTimers, random.between(5_000, 25_000), signal);
+  await pause(world.outsideTimers, random.between(3_000, 15_000), signal);
   if (signal.aborted) return;
   const fromMillis = new SimClock(world.scheduler).wallMillis();
   const slowness = {
-    ...{ fromMillis, untilMillis: fromMillis + random.between(15_000, 70_000) },
+    ...{ fromMillis, untilMillis: fromMillis + random.between(15_000, 60_000) },
     ...{ speed: random.pick([0.25, 0.5]), trailMillis: aggregator.latenessMillis / 3 },
   };
   const [end, slow] = [troubles.begin(), random.chance(0.8) ? senders : [random.pick(senders)]];
