@@ -10,9 +10,8 @@
  * delivered, and each eighth of the request gets one attempt in any case. So a run of bad series does not lose the good ones elsewhere, and a receiver that rejects
  * everything gets about 32 requests.
  *
- * After an upgrade from a release without a log, the receiver already has the older samples and rejects them. The caller then
- * allows many more splits. When those are used up, a part is given up only if even its newest sample is
- * rejected.
+ * After an upgrade from a release without a log, the receiver already has the older samples and rejects them. A part
+ * that may not be split further is then given up only if even its newest sample is rejected.
  */
 import { type Group, groupsOf, isSample, type Point } from "./request-points.ts";
 import type { Rejected } from "./response.ts";

@@ -18,7 +18,7 @@ import {
   type Retrying,
 } from "./request-sender.ts";
 import { SizeLimit, splitRequest } from "./request-size.ts";
-import { isRepetition, type RefusalCause, type Rejected } from "./response.ts";
+import { isRepetition, type RefusalCause, type Rejected, rejectedSamples } from "./response.ts";
 import { withTenantLabel } from "./tenant-label.ts";
 import { histogramsTag } from "../model/write-request.ts";
 
@@ -85,11 +85,8 @@ export class RemoteWriter {
    * pause, and any accepted sample ends it.
    */
   #searchAgainMillis = -Infinity;
-  /**
-   * Limits how often rejected requests are split while the pass-through samples of an earlier release are sent again: 2,500
-   * splits in ten minutes, enough for 17,000 rejections.
-   */
-  readonly #repeatSplits = new Allowance(2_500, 600_000);
+  /** Limits the splits of repeated pass-through requests that have a series twice, since fresh samples wait for them. */
+  readonly #repeatSplits = new Allowance(250, 60_000);
   /**
    * Limits the requests of searches at a receiver that has stored the valid samples already. They only make the
    * count exact, and fresh samples wait for them. What is left unsearched counts as rejected.
@@ -284,6 +281,8 @@ export class RemoteWriter {
     const { clock } = this.#dependencies;
     const { points, samples } = outgoing;
     const isPaused = (): boolean => clock.monotonicMillis() < this.#searchAgainMillis;
+    const keys = new Set(points.map(({ key }) => key));
+    const isRepeatedRound = outgoing.isRepeated && sending.isPassThrough && keys.size === samples;
     const saved = await searchRejected(points, rejection, {
       send: async (part) => {
         if (rejection.keepsRest === true && !this.#countingRequests.take(clock.monotonicMillis()))
@@ -296,14 +295,14 @@ export class RemoteWriter {
       isRepeated: outgoing.isRepeated,
       count: (count, rejected) => this.#count(outgoing, sending, count, rejected),
       maySplit: ({ cause, scope }, failures) => {
-        const nowMillis = clock.monotonicMillis();
         if (scope === "histograms" && points.some(isHistogram)) return false;
         // The last split is left out: the search tries single samples instead.
         if (cause === "other") return !isPaused() && failures < splitsPerSearch - 1;
+        // A request with one sample of each series is mostly sent before or after another as a whole.
+        if (isRepeatedRound && cause === "out-of-order") return false;
         if (failures < splitsPerSearch - 1) return true;
-        return (
-          outgoing.isRepeated && (!sending.isPassThrough || this.#repeatSplits.take(nowMillis))
-        );
+        if (!outgoing.isRepeated) return false;
+        return !sending.isPassThrough || this.#repeatSplits.take(clock.monotonicMillis());
       },
     });
     if (saved === 0 && samples > 1 && rejection.cause === "other" && !isPaused())
@@ -316,8 +315,7 @@ export class RemoteWriter {
     samples: number,
     rejected: Rejected | undefined,
   ): void {
-    const causes =
-      rejected?.counts ?? new Map(rejected === undefined ? [] : [[rejected.cause, samples]]);
+    const causes = rejected === undefined ? new Map() : rejectedSamples(rejected, samples);
     for (const each of [sending.tally, this.#total]) each.add(samples, causes, isRepeated);
     if (rejected !== undefined) this.#warn(rejected, isRepeated);
     else if (samples > 0) {

@@ -1,7 +1,7 @@
 /**
  * Interprets a receiver's responses. The status and the headers decide what happens to a request. The
  * text may quote any label, so it only names the cause in statistics, and suggests which experiment to
- * make first.
+ * make first. The exception is Mimir's 429, whose id alone tells a limit on series from one on the rate.
  */
 import { redactUrl } from "@quorate/platform";
 import type { ReceiverResponse } from "./receiver-connection.ts";
@@ -45,10 +45,12 @@ export interface Rejected extends Problem {
   readonly scope?: "histograms" | "all" | "size";
   /**
    * The numbers of rejected samples by cause, if the receiver has stored the others, as remote write 2.0
-   * allows.
+   * allows, and has said how many.
    */
   readonly counts?: ReadonlyMap<RefusalCause, number> | undefined;
-  /** Whether it is worded as by Mimir, Cortex or Thanos, which store the valid samples, and do not say how many. */
+  /** The sum of `counts` for the whole request, if they count its series and not its samples. */
+  readonly seriesCount?: number;
+  /** Whether it is worded as by Mimir, Cortex or Thanos, which store the valid samples. */
   readonly keepsRest?: boolean;
   /** The time of the receiver's clock, from the header `Date`. */
   readonly receiverMillis?: number;
@@ -89,7 +91,10 @@ export function classifyResponse(
   if (status === 413) return { ...rejected, scope: "size" };
   const described = rejectionIn(withoutLabels(text));
   if (status === 400 || status === 409 || status === 422)
-    return { ...rejected, ...described, keepsRest: keepsRest(text) };
+    return { ...rejected, ...described, keepsRest: keepsRest(text), ...statedCounts(text) };
+  // At its limit of series, Mimir has stored the series that it knows. Thanos' 429 for that stores nothing.
+  if (status === 429 && withoutLabels(text).includes("(err-mimir-max-active-series)"))
+    return { ...rejected, cause: "limit", keepsRest: true, ...statedCounts(text) };
   if (status >= 500 || status === 429 || status === 408) {
     // Prometheus 2 responds with 500 to some samples that it will never accept, and gRPC backends with
     // any 5xx to a request that is too large.
@@ -159,6 +164,40 @@ function withoutLabels(text: string): string {
 function keepsRest(text: string): boolean {
   const unquoted = text.slice(0, 4096).replace(/\{(.*\}|.*)/g, "");
   return /\(err-mimir-|\buser=\S+: |\badd \d+ (samples|series|exemplars): /.test(unquoted);
+}
+
+/** The rejected samples as Thanos states them, or the rejected series as Mimir does at its limit. */
+function statedCounts(text: string): Pick<Rejected, "counts" | "seriesCount"> {
+  const unquoted = withoutLabels(text);
+  const [, series, all] =
+    /(\d+) series were rejected from this request of a total of (\d+)/.exec(unquoted) ?? [];
+  if (Number(all) > 0)
+    return { counts: new Map([["limit", Number(series)]]), seriesCount: Number(all) };
+  const counts = new Map<RefusalCause, number>();
+  for (const [, count, what, why = ""] of unquoted.matchAll(
+    /\badd (\d+) (samples|series): ([^;]*)/g,
+  )) {
+    if (what === "series") return {};
+    const cause = causeIn(why) ?? "other";
+    counts.set(cause, (counts.get(cause) ?? 0) + Number(count));
+  }
+  return counts.size > 0 ? { counts } : {};
+}
+
+/** The rejected samples of a request, by cause. Each of Thanos' replicas counts them, so they may exceed the request. */
+export function rejectedSamples(
+  { counts, cause, seriesCount }: Rejected,
+  samples: number,
+): ReadonlyMap<RefusalCause, number> {
+  if (counts === undefined) return new Map([[cause, samples]]);
+  let left = samples;
+  return new Map(
+    [...counts].map(([each, count]) => {
+      const own = Math.min(left, Math.round(seriesCount ? (count * samples) / seriesCount : count));
+      left -= own;
+      return [each, own];
+    }),
+  );
 }
 
 function rejectionIn(text: string): Pick<Rejected, "cause" | "scope"> | undefined {

@@ -213,6 +213,16 @@ describe("RemoteWriter", () => {
     }
   });
 
+  test("pass-through samples that an earlier release has sent cost no search", async () => {
+    const writer = new RemoteWriter({ url, protocol: "1.0" }, dependencies());
+    await writer.send({ ...flushOf(end + 1, values(1_000)), windowMillis: 0 }, never);
+    receiver.requests = 0;
+    const old = { ...flushOf(end, values(1_000)), windowMillis: 0 };
+    const { repeated } = await writer.send(old, never, { isRepeated: true });
+    assert.deepEqual([repeated, receiver.requests], [1_000, 2]);
+    writer.close();
+  });
+
   test("no word in a rejection and no single series holds up the other series", async () => {
     const words = [
       "too_far_in_future",
