@@ -203,10 +203,56 @@ tests:
           - labels: '{alertname="QuorateAggregatorReceiverStale", url="x", kind="results"}'
             value: 1
 
+  - name: old samples alert though nothing is overdue, and so does a sender that is late among others
+    interval: 15s
+    input_series:
+      - series: 'quorate_aggregator_receiver_newest_timestamp_seconds{url="slow", kind="results"}'
+        values: "0+4x8"
+      - series: 'quorate_aggregator_receiver_usual_age_seconds{url="slow", kind="results"}'
+        values: "20x8"
+      - series: 'quorate_aggregator_receiver_newest_timestamp_seconds{url="idle", kind="results"}'
+        values: "0x8"
+      - series: 'quorate_aggregator_receiver_usual_age_seconds{url="idle", kind="results"}'
+        values: "20+15x8"
+      - { series: 'quorate_aggregator_sender_lag_seconds{instance="a1"}', values: "0+20x8" }
+    promql_expr_test:
+      - expr: count by (alertname, url) (ALERTS{alertstate="firing"})
+        eval_time: 2m
+        exp_samples:
+          - { labels: '{alertname="QuorateAggregatorReceiverStale", url="slow"}', value: 1 }
+          - { labels: '{alertname="QuorateAggregatorSenderLate"}', value: 1 }
+
+  - name: it is critical if all aggregators are down or have vanished, or all of one shard set
+    interval: 15s
+    input_series:
+      - series: 'up{job="quorate-aggregator", instance="a1"}'
+        values: "1x3 0x7 1x7 stale _x7 1x15"
+      - series: 'quorate_aggregator_is_leader{job="quorate-aggregator", instance="a1", shard_set="1"}'
+        values: "_x36 1x8"
+      - series: 'quorate_aggregator_shard_sets{job="quorate-aggregator", instance="a1"}'
+        values: "_x36 2x8"
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="QuorateAggregatorAbsent", alertstate="firing"})
+        eval_time: 2m45s
+        exp_samples: &absent [{ labels: "{}", value: 1 }]
+      - { expr: 'count(ALERTS{severity="critical"})', eval_time: 4m30s, exp_samples: [] }
+      - {
+          expr: 'count(ALERTS{severity="critical", alertstate="firing"})',
+          eval_time: 6m45s,
+          exp_samples: *absent,
+        }
+      - { expr: 'count(ALERTS{severity="critical"})', eval_time: 8m30s, exp_samples: [] }
+      - {
+          expr: 'count(ALERTS{severity="critical", alertstate="firing"})',
+          eval_time: 11m,
+          exp_samples: *absent,
+        }
+
   - name: another replica may take over, and an instance may restart, without an alert
     interval: 15s
     input_series:
       - { series: 'up{job="quorate-aggregator", instance="a1"}', values: "1x20 0x4 1x96" }
+      - { series: 'up{job="quorate-aggregator", instance="a2"}', values: "1x120" }
       - series: 'quorate_aggregator_is_leader{instance="a1", shard_set="0"}'
         values: "1x20 stale _x3 0x96"
       - {

@@ -111,7 +111,18 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Aggregator {{ $labels.instance }} does not answer"
-          description: Another replica that is in sync sends the results. Start this one before that fails, too.
+          description: Start it again. Meanwhile another replica that is in sync sends the results, if there is one.
+      - alert: QuorateAggregatorAbsent
+        # The second part sees targets that have vanished, and the third a shard set whose replicas all have.
+        expr: >-
+          max by (job) (up{job="quorate-aggregator"}) == 0
+          or max by (job) (max_over_time(up{job="quorate-aggregator"}[1h])) unless max by (job) (up{job="quorate-aggregator"})
+          or count by (job) (count by (job, shard_set) (quorate_aggregator_is_leader)) < max by (job) (quorate_aggregator_shard_sets)
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "No replica of an aggregator runs"
+          description: Receivers get nothing new from it, so alerts that read its results may be wrong. quoratectl doctor names the instances.
       - alert: QuorateAggregatorNoLeader
         expr: sum by (job, shard_set) (quorate_aggregator_is_leader) == 0
         for: 1m
@@ -136,12 +147,23 @@ groups:
           summary: "Results of {{ $labels.window }} windows are {{ $value | humanizeDuration }} late"
           description: A receiver takes none, or windows wait for a sender. quoratectl aggregator status says which.
       - alert: QuorateAggregatorReceiverStale
-        # It has no `for`, so that it precedes alerts that wait for a minute. Only leaders have the metric.
-        expr: quorate_aggregator_receiver_overdue_seconds > 30
+        # It has no `for`, so that it precedes alerts that wait for a minute. Only leaders have the metrics.
+        # The second part takes the age by the time of the scrape, and so trusts no aggregator's clock.
+        expr: >-
+          quorate_aggregator_receiver_overdue_seconds > 30
+          or timestamp(quorate_aggregator_receiver_newest_timestamp_seconds)
+          - quorate_aggregator_receiver_newest_timestamp_seconds - quorate_aggregator_receiver_usual_age_seconds > 30
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} is {{ $value | humanizeDuration }} late with {{ $labels.kind }} for {{ $labels.url }}"
-          description: Alerts that read them may be wrong. quoratectl doctor names the sender, receiver or shard set that is the cause.
+          description: Alerts that read them may be wrong. quoratectl doctor names the cause, such as a sender, overload, a clock or the receiver.
+      - alert: QuorateAggregatorSenderLate
+        expr: quorate_aggregator_sender_lag_seconds > 45
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "A sender of {{ $labels.instance }} is {{ $value | humanizeDuration }} behind"
+          description: The results that it alone feeds are as late, and others lack its gauges. quoratectl doctor names it.
       - alert: QuorateAggregatorReceiverFailing
         expr: >-
           quorate_aggregator_receiver_is_failing == 1
@@ -203,7 +225,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Increases keep being left out of {{ $labels.metric }}"
-          description: "Scrapes fail or senders are delayed. Repair them, or give the rule `gaps: keep-total`."
+          description: "Targets or senders stay away for more than five minutes. Repair them, or give the rule `gaps: keep-total`."
       - alert: QuorateAggregatorRulesUncertain
         expr: quorate_aggregator_rules_silent_seconds > 60
         for: 1m

@@ -258,6 +258,8 @@ const cases: readonly (readonly [name: string, facts: Partial<Facts>, codes: str
   ["aggregators without a leader", aggregator({ state: "follower", leader: null }), "aggregator-no-leader"],
   ["late results", aggregator({ windows: [{ window: "1m", sentUntil: null, lagSeconds: 121 }], windowsWaitFor: "p catches up" }), "aggregator-lagging", /late: p catches up/],
   ["overdue samples", aggregator({ receivers: [{ url: "http://p", isFailing: false, freshness: [{ kind: "pass-through", overdueSeconds: 31, cause: "it is slow" }] }] }), "aggregator-lagging", /shard set 0 is 31s late with pass-through for http:..p: it is slow/],
+  ["old results", aggregator({ receivers: [{ url: "http://p", isFailing: false, freshness: [{ kind: "results", ageSeconds: 90, newestMillis: now - 90_000, usualAgeSeconds: 20, overdueSeconds: 0, cause: "all senders are behind" }] }] }), "aggregator-lagging", /late with results .*: all senders are behind/],
+  ["a leader whose clock is behind", aggregator({ receivers: [{ url: "http://p", isFailing: false, freshness: [{ kind: "results", ageSeconds: 18, newestMillis: now - 200_000, usualAgeSeconds: 20, overdueSeconds: 0 }] }] }), "aggregator-lagging", /3m late with results .*: the clock of .* is behind/],
   ["nothing to send", aggregator({ receivers: [{ url: "http://p", isFailing: false, freshness: [{ kind: "results", ageSeconds: 900, overdueSeconds: 0 }] }] }), ""],
   ["a late sender", aggregator({ lateSenders: [{ sender: "east", behindSeconds: 720 }] }), "sender-late", /east.* is 12m behind/],
   ["results within two windows", aggregator({ windows: [{ window: "1h", sentUntil: null, lagSeconds: 121 }] }), ""],

@@ -155,6 +155,10 @@ export interface FreshnessStatus {
   readonly kind: "results" | "pass-through";
   /** The age of the newest sample that it has accepted from this leader; absent before the first. */
   readonly ageSeconds?: number | undefined;
+  /** The timestamp of the newest sample that it has accepted, by which any clock can tell its age. */
+  readonly newestMillis?: number | undefined;
+  /** The age that this sample may have, given the windows, the lateness, and for how long there has been none to send. */
+  readonly usualAgeSeconds?: number | undefined;
   /** How long it has lacked samples of any tenant, beyond the lateness; 0 if none are due. */
   readonly overdueSeconds: number;
   /** What those wait for: a sender, the receiver or another shard set. */

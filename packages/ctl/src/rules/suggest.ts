@@ -119,7 +119,7 @@ const hints = [
   "",
   "Each rule replaces the series of a metric by fewer ones of the same name, or drops them. Queries",
   "that were not given lose the removed labels and metrics. The aggregator needs --originals send.",
-  "The sum of counters also has the first value of each new one, which rate() of the inputs misses.",
+  "Like rate() of the inputs, a sum lacks a new counter's first value, unless that has a start time.",
 ];
 
 function optionsOf(flags: SuggestFlags): SuggestRequest["options"] {

@@ -39,12 +39,20 @@ export function checkAggregators({ aggregators, nowMillis }: Facts): readonly Fi
     ...checkDown(aggregators),
     ...checkReceivers(leaders, nowMillis),
     ...checkReplicas(all, nowMillis),
-    ...findingIfAny([...leaders.flatMap(overdueOf), ...leaders.flatMap(lagOf)], {
-      code: "aggregator-lagging",
-      severity: "warning",
-      summary: "Results or pass-through samples are late, so alerts that read them may be wrong.",
-      steps: [step("See the queue and the receivers' errors:", showStatus)],
-    }),
+    ...findingIfAny(
+      [...leaders.flatMap((each) => overdueOf(each, nowMillis)), ...leaders.flatMap(lagOf)],
+      {
+        code: "aggregator-lagging",
+        severity: "warning",
+        summary: "Results or pass-through samples are late, so alerts that read them may be wrong.",
+        steps: [
+          step("See the queue and the receivers' errors:", showStatus),
+          step(
+            "An aggregator that is too slow needs a core of its own, --workers, or more shards.",
+          ),
+        ],
+      },
+    ),
     ...findingIfAny(leaders.flatMap(lateSendersOf), {
       code: "sender-late",
       severity: "warning",
@@ -200,13 +208,22 @@ function checkReceivers(
   ];
 }
 
-function overdueOf({ shardSet, receivers }: AggregatorStatus): readonly string[] {
+/** The doctor's own clock gives the age, because the leader's may be the cause. */
+function overdueOf(
+  { id, shardSet, receivers }: AggregatorStatus,
+  nowMillis: number,
+): readonly string[] {
   return receivers.flatMap(({ url, freshness = [] }) =>
-    freshness.flatMap(({ kind, overdueSeconds, cause }) =>
-      overdueSeconds > minLagSeconds
-        ? `${nameOf(shardSet ?? 0)} is ${roughDuration(overdueSeconds * 1_000)} late with ${kind} for ${url}: ${cause}`
-        : [],
-    ),
+    freshness.flatMap(({ kind, overdueSeconds, cause, ageSeconds, ...times }) => {
+      const { newestMillis = nowMillis, usualAgeSeconds = 0 } = times;
+      const trueAgeSeconds = (nowMillis - newestMillis) / 1_000;
+      const seconds = Math.max(overdueSeconds, trueAgeSeconds - usualAgeSeconds);
+      if (seconds <= minLagSeconds) return [];
+      const skewSeconds = trueAgeSeconds - (ageSeconds ?? trueAgeSeconds);
+      const clock = `the clock of ${JSON.stringify(id)} is behind this machine's`;
+      const why = skewSeconds > seconds / 2 ? clock : (cause ?? clock);
+      return `${nameOf(shardSet ?? 0)} is ${roughDuration(seconds * 1_000)} late with ${kind} for ${url}: ${why}`;
+    }),
   );
 }
 

@@ -66,7 +66,7 @@ const checks: readonly Check[] = [
     code: "increases-left-out",
     severity: "notice",
     summary:
-      "Increases that built up in gaps were left out, so that rate() shows no spike. Totals are too low by as much.",
+      "Increases were left out, because counters were away for more than five minutes, or rules or shards changed during a gap. Totals are too low by as much.",
     steps: [
       step("Look for targets that could not be scraped, and for senders that were delayed."),
       step("Where the total matters more than the rate, give the rule `gaps: keep-total`."),
