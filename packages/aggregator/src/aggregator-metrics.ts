@@ -143,7 +143,7 @@ export const aggregatorCatalogue = {
   },
   quorate_aggregator_left_out_increase_total: {
     type: "counter",
-    help: "Increases of counters that were left out of outputs, by metric name, because they built up while a target was not scraped or its samples were delayed.",
+    help: "Increases of counters that were left out of outputs, by metric name, because their series was away for more than five minutes, or a rule or shard changed before they had been spread.",
     labels: { metric: "text" },
   },
   quorate_aggregator_adjusted_histograms_total: {
@@ -180,6 +180,24 @@ export const aggregatorCatalogue = {
     type: "gauge",
     help: "Age of the newest result or pass-through sample that a receiver has accepted from this leader. It also grows while there is nothing to send.",
     labels: { url: "text", kind: ["results", "pass-through"] },
+  },
+  quorate_aggregator_receiver_newest_timestamp_seconds: {
+    type: "gauge",
+    help: "Timestamp of the newest result or pass-through sample that a receiver has accepted. Only the leader reports it.",
+    labels: { url: "text", kind: ["results", "pass-through"] },
+  },
+  quorate_aggregator_receiver_usual_age_seconds: {
+    type: "gauge",
+    help: "Age that the newest accepted sample may have, given the windows, --lateness, and for how long senders have delivered none of its kind.",
+    labels: { url: "text", kind: ["results", "pass-through"] },
+  },
+  quorate_aggregator_sender_lag_seconds: {
+    type: "gauge",
+    help: "How far the latest sender was behind in the last 30 seconds; 0 if none was later than --lateness. Only the leader reports it.",
+  },
+  quorate_aggregator_shard_sets: {
+    type: "gauge",
+    help: "Shard sets that own shards at present, each of which needs a leader.",
   },
   quorate_aggregator_receiver_overdue_seconds: {
     type: "gauge",

@@ -269,7 +269,7 @@ export class AggregatorProcess {
       }),
       ...this.counting.routes(credentials),
       taps.route(sendersOrTicket(credentials, writer), () => otherEntrances(client, this.#options)),
-      ...peerRoutes(peer, this.#replica),
+      ...peerRoutes(peer, this.#replica, client.runtime.clock),
       route({
         methods: ["POST"],
         path: "/resign",

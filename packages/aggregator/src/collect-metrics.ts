@@ -1,3 +1,4 @@
+import { isOwnedAt } from "@quorate/placement";
 import type { PoolStatus } from "@quorate/placement/internal";
 import type { SkipReason } from "@quorate/samples";
 import type { Instruments } from "@quorate/telemetry";
@@ -51,6 +52,11 @@ export function collectMetrics(
     const lagMillis = status.lagMillis(windowMillis, closedMillis);
     i.quorate_aggregator_window_lag_seconds.with(labels).set(lagMillis / 1_000);
   }
+  i.quorate_aggregator_sender_lag_seconds.set(status.lateSenders()?.[0]?.behindSeconds ?? 0);
+  const owners = replica.watch.placement?.placement.instances.filter(({ shards }) =>
+    shards.some((shard) => isOwnedAt(shard, senders.clock.wallMillis())),
+  );
+  i.quorate_aggregator_shard_sets.set(new Set(owners?.map((each) => each.shardSet) ?? [0]).size);
   i.quorate_aggregator_clock_step_seconds.set(senders.clock.stepMillis() / 1_000);
   i.quorate_aggregator_series.set(aggregation?.seriesCount ?? 0);
   i.quorate_aggregator_outputs.clear();
@@ -100,9 +106,18 @@ function collectReceivers(i: Instruments<typeof aggregatorCatalogue>, status: St
   // Only the leader has these.
   i.quorate_aggregator_receiver_age_seconds.clear();
   i.quorate_aggregator_receiver_overdue_seconds.clear();
+  i.quorate_aggregator_receiver_newest_timestamp_seconds.clear();
+  i.quorate_aggregator_receiver_usual_age_seconds.clear();
   for (const receiver of status.receivers()) {
     const { url, accepted, repeated, refused: rejected, isFailing, freshness = [] } = receiver;
-    for (const { kind, ageSeconds, overdueSeconds } of freshness) {
+    for (const { kind, ageSeconds, overdueSeconds, newestMillis, usualAgeSeconds } of freshness) {
+      if (newestMillis !== undefined && usualAgeSeconds !== undefined) {
+        const newestSeconds = newestMillis / 1_000;
+        i.quorate_aggregator_receiver_newest_timestamp_seconds
+          .with({ url, kind })
+          .set(newestSeconds);
+        i.quorate_aggregator_receiver_usual_age_seconds.with({ url, kind }).set(usualAgeSeconds);
+      }
       i.quorate_aggregator_receiver_overdue_seconds.with({ url, kind }).set(overdueSeconds);
       if (ageSeconds !== undefined)
         i.quorate_aggregator_receiver_age_seconds.with({ url, kind }).set(ageSeconds);

@@ -7,9 +7,9 @@ import {
 import { type Clock, redactUrl } from "@quorate/platform";
 import type { Matcher } from "@quorate/rule-store";
 import { formatDuration } from "@quorate/rules";
+import { idOf } from "./decide/election.ts";
 import type { LayoutWatch } from "./remote-write/layout-watch.ts";
 import type { RemoteWriter, RemoteWriterStatus } from "./remote-write/remote-writer.ts";
-import { idOf } from "./replication/in-sync.ts";
 import type { Replica, ReplicaOptions } from "./replication/replica.ts";
 
 /** The parts of an instance that its status and its metrics describe. */
@@ -67,7 +67,7 @@ export class Status {
       inSync: known?.members.map(idOf),
       lostStateMillis: shardSet?.lostStateMillis,
       windowsWaitFor: leadership?.waitsFor,
-      lateSenders: leadership && senders.closingTimes.lateSenders,
+      lateSenders: this.lateSenders(),
       settings: {
         originals: this.#options.passesOriginals ? "send" : "drop",
         latenessSeconds: this.#options.latenessMillis / 1_000,
@@ -117,6 +117,12 @@ export class Status {
       ],
       rules: this.#sources.matcher.status,
     };
+  }
+
+  /** The senders that are behind by their own fault; undefined unless this instance leads. */
+  lateSenders(): AggregatorStatus["lateSenders"] {
+    const { leadership, senders } = this.#sources.replica;
+    return leadership && (leadership.isOverloaded ? [] : senders.deliveries.lateSenders);
   }
 
   /** The status of each receiver. Receivers whose redacted URLs are equal get a number to tell them apart. */

@@ -118,6 +118,29 @@ const freshnessOf = ({ replica }: Instance) =>
 const causesOf = (instance: Instance) =>
   freshnessOf(instance)?.map(({ overdueSeconds, cause }) => (overdueSeconds > 30 ? cause : ""));
 
+/** Whether each kind would fire the alert by its age. */
+const excessOf = (instance: Instance) =>
+  freshnessOf(instance)?.map(({ newestMillis = 0, usualAgeSeconds = 0 }) => {
+    return (instance.clock.wallMillis() - newestMillis) / 1_000 - usualAgeSeconds > 30;
+  });
+
+test("samples that a slow sender has not delivered yet make both kinds old, and it is named", async () => {
+  const { world, a } = await createPair();
+  const began = Math.floor(a.clock.wallMillis() / 1_000);
+  for (let second = 0; second < 25; second++, await world.wait(4))
+    await world.settle(
+      a.write([
+        ['x_total{pod="1"}', began + second, 1e6],
+        ["up", began + second, 1],
+      ]),
+    );
+  assert.deepEqual(excessOf(a), [true, true]);
+  assert.deepEqual(
+    freshnessOf(a)?.map(({ cause }) => cause),
+    Array(2).fill("all senders are behind"),
+  );
+});
+
 test("a kind that is idle grows old but is not overdue, and a follower reports nothing", async () => {
   const { world, a, b, feed } = await createPair();
   const areOld = () => freshnessOf(a)?.map(({ ageSeconds = Infinity }) => ageSeconds > 20);
@@ -130,6 +153,7 @@ test("a kind that is idle grows old but is not overdue, and a follower reports n
       ["", ""],
     ],
   );
+  assert.deepEqual(excessOf(a), [false, false]);
   await world.settle(a.write([["old", Math.floor(a.clock.wallMillis() / 1_000) - 60, 1]]));
   await world.wait(2);
   assert.equal(Math.floor(freshnessOf(a)?.[1]?.ageSeconds ?? 0), 62, "the timestamp counts");
@@ -156,10 +180,13 @@ test("what is overdue is reported with its cause, until that is gone", async () 
     await feed(15);
     assert.deepEqual(causesOf(a), ["", ""]);
   }
-  const held = { source: "10.0.0.7", oldestMillis: a.clock.wallMillis() };
-  for (let turn = 0; turn < 60; turn++, await world.wait(1))
-    a.replica.senders.closingTimes.hold(held);
-  assert.deepEqual(causesOf(a), ["a router has not confirmed samples of 10.0.0.7", ""]);
+  for (let sentMillis = 0; sentMillis < 60_000; sentMillis += 500, await world.wait(0.5))
+    a.replica.senders.watermarks.hear({
+      entrance: "router r/1",
+      sentMillis,
+      heldMillis: sentMillis,
+    });
+  assert.equal(causesOf(a)?.[0], "router r has not passed samples on");
 });
 
 test("a queue that is opened again knows its tenants, and is crowded before it is full", async () => {

@@ -6,7 +6,7 @@ import { SeededRandom, SimClock, SimScheduler, SimTimers } from "@quorate/platfo
 import { RecordingLogger } from "@quorate/platform/testing";
 import type { CompiledRules } from "@quorate/rules";
 import type { SeriesBatch } from "@quorate/samples";
-import type { Use } from "../src/model/routed-part.ts";
+import { compressedOf, type Use } from "../src/model/routed-part.ts";
 import { configOf } from "../src/pipeline/config.ts";
 import { Log } from "../src/pipeline/log.ts";
 import { Senders } from "../src/pipeline/senders.ts";
@@ -56,6 +56,7 @@ export function createBed({ rules, wallMillis, placement, tracer, ...given }: Be
       ...{ client, logger, log, senders, config, receivers: [], peers: {} as Peers },
       watch: {} as StoreWatch,
       hasCurrentRules: () => true,
+      watermark: () => ({ entrance: "a/1", sentMillis: clock.monotonicMillis(), heldMillis: 0 }),
     });
     await settle(log.idle());
     void leadership.run();
@@ -68,10 +69,11 @@ export function createBed({ rules, wallMillis, placement, tracer, ...given }: Be
       isPlain: true,
     } as const;
     /** Ingests at once, and resolves when the batch is committed. */
-    const write = async (batch: SeriesBatch) =>
-      await leadership.sequencer?.write(batch, { samples, isDirect: true });
-    const writePart = async (batch: SeriesBatch, use: Use) =>
-      await leadership.sequencer?.write(batch, { samples: { ...samples, use } });
+    const writePart = async (batch: SeriesBatch, use: Use) => {
+      const part = { shardSet: 0, samples: { ...samples, use }, compressed: compressedOf(batch) };
+      return (await leadership.sequencer?.write(part, batch))?.counts;
+    };
+    const write = (batch: SeriesBatch) => writePart(batch, "all");
     return { senders, write, writePart, end: () => leadership.leader.end() };
   };
   return { scheduler, clock, logger, settle, open, lead };

@@ -46,6 +46,22 @@ test("a sender with one request at a time waits for no pause between syncs", asy
   assert.equal(clock.monotonicMillis(), beganMillis);
 });
 
+test("at --max-series, the pods of earlier rollouts give their rows to new ones", async () => {
+  const { log, clock, scheduler, settle, writePart, recover } = await begin({ maxSeries: 25 });
+  const pods = (rollout: number, value: number | "stale") =>
+    Array.from(
+      { length: 12 },
+      (_, at) => [pod(12 * rollout + at), Math.floor(clock.wallMillis() / 1_000), value] as const,
+    );
+  for (let rollout = 0; rollout < 5; rollout++) {
+    assert.equal(await settle(writePart(batchOf(pods(rollout, 1)), "all")), undefined);
+    await scheduler.advanceAndDrain(1_000);
+    if (rollout > 0) await settle(writePart(batchOf(pods(rollout - 1, "stale")), "all"));
+    await scheduler.advanceAndDrain(20_000);
+  }
+  assert.deepEqual(standOf(await recover()), standOf(log));
+});
+
 test("a type that a pass-through part has taught survives a restart", async () => {
   const { log, settle, writePart, recover } = await begin();
   const metadata = Uint8Array.of(0x08, 1, 0x12, 8, ...Buffer.from("requests"));

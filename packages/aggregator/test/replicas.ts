@@ -36,6 +36,11 @@ export class Replicas extends SimulatedStore {
   readonly #running = new Map<string, { replica: Replica; death: AbortSignal }>();
   readonly #random = new SeededRandom(2n);
 
+  /** The network, for a test that changes messages. */
+  get peers(): Peers {
+    return this.#peers(new AbortController().signal);
+  }
+
   async setRules(text: string): Promise<void> {
     const [store, change] = [new RuleStore(this.client), { author: "test", cutoverNanos: 1n }];
     await this.settle(store.createNamespace("default", change));

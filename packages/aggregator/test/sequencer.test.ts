@@ -4,6 +4,7 @@ import { NodeClock, NodeFileSystem, NodeRandom, NodeTimers, noopLogger } from "@
 import { readBatch } from "@quorate/samples";
 import { encodeSamples } from "../../../test/support/traffic/write-request.ts";
 import { decodeQueued } from "../src/model/queued-request.ts";
+import { compressedOf } from "../src/model/routed-part.ts";
 import { configOf } from "../src/pipeline/config.ts";
 import { Log } from "../src/pipeline/log.ts";
 import { Senders } from "../src/pipeline/senders.ts";
@@ -54,16 +55,13 @@ async function start(passesOriginals: boolean) {
     hasCurrentRules: () => true,
   });
   const receivedMillis = Date.now();
-  const write = (ageMinutes: number, source = "one", isForwarded = false) => {
+  const write = (ageMinutes: number, source = "one", via?: string) => {
     const bytes = encodeSamples([
       { labels: { __name__: "up" }, atMillis: receivedMillis - ageMinutes * 60_000, value: 1 },
     ]);
     const samples = { use: "all", source, tenant: "", canRepeat: true, isPlain: false } as const;
-    return sequencer.write(readBatch({ format: "prometheus-1", source, receivedMillis, bytes }), {
-      samples,
-      isDirect: true,
-      isForwarded,
-    });
+    const batch = readBatch({ format: "prometheus-1", source, receivedMillis, bytes });
+    return sequencer.write({ shardSet: 0, samples, via, compressed: compressedOf(batch) }, batch);
   };
   return { write, levels, queued, missing };
 }
@@ -83,8 +81,8 @@ test("Sequencer takes an old sample for a copy if its sender's other queue is pa
   const { write, queued } = await start(true);
   await write(0, "a third");
   await write(5);
-  await write(30, "one", true);
-  await write(40, "another", true);
+  await write(30, "one", "b");
+  await write(40, "another", "b");
   assert.deepEqual(
     queued.map((each) => decodeQueued(each).mayBeCopy === true),
     [false, false, true, false],

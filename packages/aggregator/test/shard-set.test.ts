@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { addInstances, PlacementStore } from "@quorate/placement";
 import { SeededRandom } from "@quorate/platform/sim";
+import type { Peers } from "../src/replication/peers.ts";
 import { type Instance, Replicas } from "./replicas.ts";
 
 /** The leader `a` and its follower `b`, which have sent some windows of a total. */
@@ -197,6 +198,27 @@ test("a leader gives its state to no follower that has missed its move to anothe
   }
   const { value } = await world.settle(a.replica.serveLog(hello()).next());
   assert.deepEqual(value, [{ kind: "refused", reason: "it is not in shard set 0" }]);
+});
+
+test("a leader uses the first version of the log while a follower of 0.3.0 is there, and gives it a copy", async () => {
+  const { world, a, b } = await createPair();
+  const versionOf = ({ replica }: Instance) => replica.log?.state.config?.version;
+  assert.deepEqual([versionOf(a), versionOf(b)], [2, 2]);
+  const files = b.kill();
+  const follow: Peers["follow"] = async (...given) => {
+    const { write, messages } = await world.peers.follow(...given);
+    const strip = (message: object) =>
+      JSON.parse(JSON.stringify({ ...message, version: undefined }));
+    return { messages, write: (message) => write(strip(message)) };
+  };
+  const earlier = await world.start("b", { files, peers: { follow } });
+  await world.wait(3);
+  assert.deepEqual([versionOf(a), versionOf(earlier), earlier.replica.isReady], [1, 1, true]);
+  assert.notEqual(earlier.replica.log?.replica, b.replica.log?.replica);
+  const upgraded = await world.start("b", { files: earlier.kill() });
+  await world.wait(3);
+  assert.deepEqual([versionOf(a), versionOf(upgraded)], [2, 2]);
+  assert.equal(upgraded.replica.log?.replica, earlier.replica.log?.replica);
 });
 
 test("the next owner of a shard learns the types of metrics from the former one", async () => {

@@ -38,11 +38,11 @@ test("the status says why windows wait, and only users see the sender's address 
   const world = new Replicas();
   const instance = await world.start("a");
   await world.wait(5);
-  const { clock, replica } = instance;
-  replica.senders.closingTimes.hold({ source: "10.0.0.7", oldestMillis: clock.wallMillis() });
+  const watermark = { entrance: "the router at 10.0.0.7/1", sentMillis: 0, heldMillis: 5_000 };
+  instance.replica.senders.watermarks.hear(watermark);
   await world.wait(1);
   const status = reportOf(instance);
-  assert.equal(status.windowsWaitFor, "a router has not confirmed samples of 10.0.0.7");
+  assert.equal(status.windowsWaitFor, "the router at 10.0.0.7 has not passed samples on");
   const freshness = [{ kind: "results", overdueSeconds: 1, cause: status.windowsWaitFor }] as const;
   const receivers = [{ url: "r", isFailing: false, freshness }];
   const all = { ...status, receivers, lateSenders: [{ sender: "10.0.0.7", behindSeconds: 1 }] };

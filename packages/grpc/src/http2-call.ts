@@ -20,6 +20,7 @@ export interface CallConnection {
   readonly commonName: string | undefined;
   readonly memory: RequestMemory;
   readonly turns: ResponseTurns;
+  drain(): void;
 }
 
 /** What all calls of a server share. */
@@ -86,6 +87,10 @@ export class Http2Call
 
   get peer(): string {
     return this.#connection.address;
+  }
+
+  drainConnection(): void {
+    this.#connection.drain();
   }
 
   get peerCommonName(): string | undefined {

@@ -47,6 +47,7 @@ export class RpcConnection implements Http2ConnectionOwner {
       commonName: commonNameOf(socket),
       memory: new RequestMemory(),
       turns: new ResponseTurns(context.options.keepaliveTimeoutMillis),
+      drain: () => this.http2.drain(),
     };
     this.http2 = new Http2Connection(context.options, socket, context.shared, this);
   }

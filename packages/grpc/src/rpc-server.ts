@@ -82,6 +82,8 @@ export interface RpcCall {
    * Ends the call with an error, after all messages written so far. Ignored if the call has ended.
    */
   fail(status: RpcStatus): void;
+  /** Asks the client to make its next calls on a new connection. Absent if the transport cannot. */
+  drainConnection?(): void;
 }
 
 /** A unary call. */

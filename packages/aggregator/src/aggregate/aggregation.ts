@@ -36,6 +36,8 @@ export interface AggregationOptions extends BinderOptions, TrackerOptions {
   >;
   /** The most input series that rules may aggregate. Samples of further series are rejected. */
   readonly maxSeries: number;
+  /** Whether the log has its first version; see `logVersion`. @default false */
+  readonly isFirstVersion?: boolean;
   /** Whether its budget lets a new input series have a row in `index`. @default always */
   admitsInput?(series: SeriesRef, index: SeriesIndex): boolean;
 }
@@ -107,6 +109,18 @@ export class Aggregation {
     ]);
   }
 
+  /** Whether some output waits for its inputs. */
+  get hasLag(): boolean {
+    for (const { levels } of this.outputs.groups)
+      for (const { lag } of levels[0] ?? []) if (lag !== undefined) return true;
+    return false;
+  }
+
+  /** The start of the oldest open window. */
+  get openMillis(): number {
+    return Math.min(...this.outputs.groups.map(({ closedMillis }) => closedMillis));
+  }
+
   /** The oldest window, of any length, that ends by `closableMillis` of its length and is not closed. */
   nextDue(closableMillis: (windowMillis: number) => number): FlushWindow | undefined {
     let due: FlushWindow | undefined;
@@ -151,13 +165,20 @@ export class Aggregation {
    * Closes the windows that are flushed at `endMillis`, which must come from {@link
    * Aggregation.nextEnd}, and emits their results. From the first step on, further samples for these
    * windows are late.
+   *
+   * @param hasSlowSenders - Whether some sender is late, or about to be.
    */
-  *close(windowMillis: number, endMillis: number, emit: Emit): Generator<undefined> {
+  *close(
+    windowMillis: number,
+    endMillis: number,
+    emit: Emit,
+    hasSlowSenders: boolean = false,
+  ): Generator<undefined> {
     this.bindings.pending.settleAll();
     const schedule = this.outputs.scheduleOf(windowMillis);
     const due = schedule.groups.flatMap((group) =>
       endsOf(group, schedule.closedMillis, endMillis).map((end) => {
-        const lags = findLags(this, group, end);
+        const lags = findLags(this, group, end, hasSlowSenders && !this.options.isFirstVersion);
         this.tracker.carryInto(group, end, lags, this.options.ownership.routedSince(end));
         for (const [output, { lag }] of lags) output.lag = lag;
         group.closedMillis = end;
@@ -191,8 +212,12 @@ export class Aggregation {
     }
   }
 
-  /** Removes input series and outputs whose last sample is more than `--series-ttl` before `closedMillis`. */
-  *forget(closedMillis: number): Generator<undefined> {
+  /**
+   * Removes input series and outputs whose last sample is more than `--series-ttl` before `closedMillis`.
+   *
+   * @param endedMillis - The input series whose staleness marker is older go too.
+   */
+  *forget(closedMillis: number, endedMillis: number = -Infinity): Generator<undefined> {
     const { index, states } = this.table;
     const { groups } = this.outputs;
     const delayMillis = Math.max(0, ...groups.map((group) => group.delayMillis));
@@ -203,7 +228,11 @@ export class Aggregation {
       .reduce((min, group) => Math.min(min, group.closedMillis), beforeMillis);
     for (let row = 0, work = 0; row < index.end; row++) {
       if (++work > 200_000) work = (yield) ?? 0;
-      if (!index.has(row) || states.lastMillisAt(row) >= referringMillis) continue;
+      if (!index.has(row)) continue;
+      const limitMillis = states.hasEndedAt(row)
+        ? Math.max(endedMillis, referringMillis)
+        : referringMillis;
+      if (states.lastMillisAt(row) >= limitMillis) continue;
       if (states.ownerAt(row) !== absent) this.bindings.move(states.ownerAt(row), undefined);
       this.table.remove(row);
       work += 20;
@@ -229,6 +258,8 @@ export class Aggregation {
       wants,
       emit: ({ plan, totalStartMillis }, key, atMillis, value) =>
         emit(key, atMillis, value, plan, totalStartMillis),
+      cutsGaps: this.options.isFirstVersion === true,
+      feeds: (row, output, endMillis) => this.tracker.feeds(row, output, endMillis - 1),
       lastMillisOf: (row) => this.table.states.lastMillisAt(row),
       leaveOut: ({ name, group }, increase) => {
         if (this.leftOut.size >= maxLeftOutNames && !this.leftOut.has(name)) return;
@@ -243,6 +274,7 @@ export class Aggregation {
       nextOf: (output) => this.outputs.nextOf(output, level),
       contextOf: (output, endMillis) => ({
         target: (key) => this.outputs.fedBy(output, level, key).windowAt(endMillis - 1),
+        keepTarget: () => void (this.outputs.fedBy(output, level).fedMillis = endMillis),
         isInForce: (rule, sinceMillis) =>
           this.binder.endOf(rule, sinceMillis) > endMillis - output.plan.windowMillis,
         hasAllSince: (millis) => wants(output, millis),
@@ -278,8 +310,8 @@ function endsOf(group: WindowGroup, beforeMillis: number, flushMillis: number): 
 
 /** Whether `other` keeps writing the series `key` that another output has ended, so no marker is due. */
 function continues(other: Output, key: SeriesKey, endMillis: number): boolean {
-  // An output with a longer lateness has not closed that window yet, and may still write the series.
+  // An output that lags, or has a longer lateness, has not closed that window yet, and may still write the series.
   const hasBegun = other.isActive || other.firstEndMillis - other.plan.windowMillis < endMillis;
-  const isToCome = other.group.closedMillis < endMillis && hasBegun;
+  const isToCome = other.closedMillis < endMillis && hasBegun;
   return other.keys.includes(key) && (isToCome || other.shows(key));
 }

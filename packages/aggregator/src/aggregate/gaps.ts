@@ -1,26 +1,30 @@
 /**
  * Increases that built up over more time than their window covers: while a target could not be scraped, or
  * while its samples were on their way. Counting such an increase in one window would show as a spike in
- * `rate()`, which the raw samples do not have.
+ * `rate()`, which the raw samples do not have. Leaving it out would hide the errors of a pod that is in trouble.
  *
- * So a series contributes only as much time as has passed since the output's last result, and the rest of
- * its increase is left out. If all input series were silent, the output had no results meanwhile either, and
- * nothing is left out: `rate()` spreads the increase over the hole, as it does for the raw samples.
+ * So it counts at the rate at which it built up, from the series' return on. Together with its new samples, a
+ * series then counts for twice its rate. If all input series were silent, the output had no results meanwhile
+ * either, and the increase goes into that hole, over which `rate()` spreads it as it does for the raw samples.
  *
  * ```text
- * pod b           100    ·      ·      ·     140     40 in four windows
- * with pod a       x     x      x      x      x      results went on: 10 counts, 30 is left out
- * by itself        x                          x      no results meanwhile: 40 counts
+ * pod b           100    ·      ·     130    140    150    160
+ * with pod a                    0      10     20     20     10     30 in three windows, beside the new 10
+ * by itself        x                   30     10     10     10     no results meanwhile
  * ```
+ *
+ * A series that stays away for more than five minutes has ended, as in PromQL, and the rest of its gap is left out.
  */
 import type { Buckets, NativeHistogram } from "@quorate/samples";
-import { addTo, totalOf } from "./exact-sum.ts";
-import { type Gap, GapTable, type GapTimes } from "./gap-table.ts";
+import { lookbackMillis } from "./counter.ts";
+import { type Gap, GapTable } from "./gap-table.ts";
 import { sumOfActive } from "./histogram-total.ts";
 import type { Window } from "./kinds/accumulator.ts";
 
 /** A sample is overdue when the time since the one before it is this many of the series' usual intervals. */
-const overdueIntervals = 1.5;
+export const overdueIntervals = 1.5;
+/** The shares of a whole increase are multiples of one in so many. */
+const fractions = 1_024;
 
 /** Whether a series with this usual interval has missed a sample in so much time. */
 export function isGap(millis: number, intervalMillis: number): boolean {
@@ -82,74 +86,91 @@ export function addGap(window: Window, row: number, gap: Gap, weight: 1 | -1): v
   }
 }
 
-/** Adds a closed window to a bit mask that says which of the last 16 windows had late samples. */
-export function noteLateness(mask: number, window: Window | undefined): number {
-  const hasLate = (window?.gaps?.count(({ isLate }) => isLate) ?? 0) > 0;
-  return ((mask << 1) | Number(hasLate)) & 0xffff;
+/** The part of a gap's increase that its output has yet to count. */
+export interface Debt extends Pick<Gap, "increase" | "histogram" | "series"> {
+  readonly row: number;
+  /** The time that the series' earlier debts still take, and the time over which this one is spread then. */
+  readonly waitMillis: number;
+  readonly leftMillis: number;
 }
 
-/** Whether at least three windows in such a mask had late samples. */
-export function isOftenLate(mask: number): boolean {
-  return mask.toString(2).replaceAll("0", "").length >= 3;
-}
-
-/** What {@link settleGaps} needs to know of a window's output. */
+/** What {@link spreadGaps} needs to know of a window's output. */
 export interface GapContext {
   /** The timestamp of the window's result, and the time since the result before it. */
   readonly atMillis: number;
   readonly sinceResultMillis: number;
-  /** Whether the accumulator needs the increase of each series by itself, and not only their sum. */
-  readonly isByRow: boolean;
-  /** Whether several recent windows of the output had late samples, so that those are no backlog. */
-  readonly isOftenLate: boolean;
-  /** The timestamp of the newest sample of the series in a row. */
-  lastMillisOf(row: number): number;
 }
 
-/** Adds the part of each gap that counts to its window. @returns The increase that is left out. */
-export function settleGaps({ gaps, accumulator }: Window, context: GapContext): number {
-  const counted = { high: 0, low: 0 };
-  let [all, isWhole] = [0, true];
-  gaps?.forEach((row, increase, gap) => {
-    const share = gap.intervalMillis === 0 ? 1 : shareOf(gap, row, context);
-    all += increase;
-    isWhole &&= Number.isInteger(increase);
-    addTo(counted, share * increase);
-    if (gap.histogram !== undefined)
-      accumulator.addHistogram?.(scaled(gap.histogram, share), gap.series);
-    else if (context.isByRow) accumulator.add(share * increase, 1, row, context.atMillis);
+/**
+ * Adds to a window its share of the output's debts, and of its own gaps.
+ *
+ * @returns The debts that remain, and the increase that is left out because its series had ended.
+ */
+export function spreadGaps(
+  { gaps, accumulator, period }: Window,
+  before: readonly Debt[],
+  { atMillis, sinceResultMillis }: GapContext,
+): { readonly debts: readonly Debt[]; readonly leftOut: number } {
+  const debts: Debt[] = [];
+  const busyMillis = new Map(before.map((debt) => [debt.row, debt.waitMillis + debt.leftMillis]));
+  let leftOut = 0;
+  const pay = (debt: Debt, hasEnded: boolean): void => {
+    const { row, series, waitMillis, leftMillis } = debt;
+    const millis = Math.min(leftMillis, Math.max(0, sinceResultMillis - waitMillis));
+    // A hole in the results begins a little after the gap, and nothing else of the series counts in it.
+    const isWhole = millis === leftMillis || (hasEnded && 2 * millis >= leftMillis);
+    const share = isWhole ? 1 : millis / leftMillis;
+    const [part, histogram] = debt.histogram ? divide(debt.histogram, share) : [];
+    const paid = part?.count ?? shareOf(debt.increase, share);
+    if (part === undefined) accumulator.add(paid, 1, row, atMillis);
+    else accumulator.addHistogram?.(part, series);
+    if (share === 1) return;
+    const increase = debt.increase - paid;
+    if (hasEnded) return void (leftOut += increase);
+    const times = {
+      waitMillis: Math.max(0, waitMillis - sinceResultMillis),
+      leftMillis: leftMillis - millis,
+    };
+    debts.push({ row, increase, histogram, series, ...times });
+  };
+  for (const debt of before) pay(debt, false);
+  gaps?.forEach((row, increase, { histogram, series, fromMillis, toMillis, intervalMillis }) => {
+    const leftMillis = intervalMillis === 0 ? 0 : toMillis - fromMillis;
+    const debt = {
+      row,
+      increase,
+      histogram,
+      series,
+      waitMillis: busyMillis.get(row) ?? 0,
+      leftMillis,
+    };
+    pay(debt, Math.max(toMillis, period.startMillis) - fromMillis > lookbackMillis);
   });
-  // A count stays a whole number. Rounding up keeps a single error visible, and buckets in their order.
-  const sum = isWhole ? Math.ceil(totalOf(counted)) : totalOf(counted);
-  if (!context.isByRow) accumulator.add(sum, 1, 0, context.atMillis);
-  return Math.max(0, all - sum);
+  return { debts, leftOut };
 }
 
-/** The share of a gap's increase that counts, from 0 to 1. */
-function shareOf(gap: GapTimes, row: number, context: GapContext): number {
-  const { fromMillis, toMillis, intervalMillis, isLate } = gap;
-  const { atMillis, sinceResultMillis } = context;
-  // The series' last sample in the window is estimated, so that it does not matter whether later ones have arrived.
-  const lastMillis = isLate
-    ? Math.max(toMillis, Math.min(context.lastMillisOf(row), atMillis))
-    : toMillis + Math.floor((atMillis - toMillis) / intervalMillis) * intervalMillis;
-  const allowedMillis = Math.max(sinceResultMillis, intervalMillis);
-  // A sender that is often late delivers a sample more in one window and one less in the next.
-  const isUsual = isLate && context.isOftenLate;
-  const toleranceMillis = (isUsual ? overdueIntervals : overdueIntervals - 1) * intervalMillis;
-  if (lastMillis - fromMillis <= allowedMillis + toleranceMillis) return 1;
-  return Math.max(0, (toMillis - (lastMillis - allowedMillis)) / (toMillis - fromMillis));
+/** A share of an increase. Those of a whole number add up to it exactly, and keep its ratio to others. */
+function shareOf(increase: number, share: number): number {
+  const isExact = share < 1 && Number.isInteger(increase * fractions);
+  return isExact ? Math.round(share * increase * fractions) / fractions : share * increase;
 }
 
-/** A share of a histogram's observations. Whole counts stay whole. */
-function scaled(histogram: NativeHistogram, share: number): NativeHistogram {
-  if (share === 1) return histogram;
+/** Divides a histogram's observations into a share and the rest. Whole counts stay whole. */
+export function divide(
+  histogram: NativeHistogram,
+  share: number,
+): readonly [part: NativeHistogram, rest?: NativeHistogram] {
+  if (share === 1) return [histogram];
+  const partOf = (count: number): number =>
+    Number.isInteger(count) ? Math.round(count * share) : count * share;
+  return [mapCounts(histogram, partOf), mapCounts(histogram, (count) => count - partOf(count))];
+}
+
+function mapCounts(histogram: NativeHistogram, map: (count: number) => number): NativeHistogram {
   let count = 0;
   const scale = (observations: number): number => {
-    const part = observations * share;
-    const rounded = Number.isInteger(observations) ? Math.round(part) : part;
-    count += rounded;
-    return rounded;
+    count += map(observations);
+    return map(observations);
   };
   const scaleAll = ({ indexes, counts }: Buckets): Buckets => {
     const parts = counts.map(scale);

@@ -8,6 +8,9 @@
  * the output closes     12:01    -           -        12:09    12:19    12:33
  * ```
  *
+ * A sender that is merely slow gets the same. While there is one, an output that lacks a sample also waits if none
+ * of its inputs is on time, and stays a lateness behind the newest of them.
+ *
  * It stays one round behind the backlog, because a sender delivers its series side by side at different speeds.
  * A sample that is on time ends the lag at once. So does a cut-over, after which another output may have the series.
  */
@@ -25,6 +28,7 @@ interface Aggregation {
   readonly bindings: BindingTable;
   readonly binder: Binder;
   readonly options: {
+    readonly latenessMillis: number;
     readonly seriesTtlMillis: number;
     readonly ownership: Pick<Ownership, "owns" | "routedSince">;
   };
@@ -32,27 +36,35 @@ interface Aggregation {
 
 /** Prometheus and Mimir accept samples that are up to an hour old. */
 const acceptedMillis = 3_600_000;
+/** A sender that is on time has come this share of the lateness beyond the end of a window that is being closed. */
+const onTimeShare = 2 / 3;
 
 /** Finds the outputs that lag or begin to, when a group is about to close the window that ends at `endMillis`. */
 export function findLags(
   aggregation: Aggregation,
   group: WindowGroup,
   endMillis: number,
+  hasSlowSenders: boolean,
 ): ReadonlyMap<Output, CatchUp> {
-  const silent = countSilent(aggregation, group, endMillis);
+  const { silent, lacking } = countSilent(aggregation, group, endMillis);
+  const slow = findSlow(aggregation, hasSlowSenders ? lacking : new Set(), endMillis);
   const found = new Map<Output, CatchUp>();
   for (const output of group.levels[0] ?? []) {
     const [{ lag }, count] = [output, silent.get(output) ?? 0];
-    if (lag === undefined && (count === 0 || count !== output.liveSeries || !output.canLag))
-      continue;
+    const slowMillis = slow.get(output);
+    const isSilent = count > 0 && count === output.liveSeries;
+    if (lag === undefined && !((isSilent || slowMillis !== undefined) && output.canLag)) continue;
     const { closedMillis: fromMillis, lastKey } = output;
     const frontMillis = Math.max(fromMillis, output.lastEndMillis);
     const isOwn = [endMillis - group.windowMillis, endMillis].every((millis) =>
       aggregation.options.ownership.owns(lastKey, millis),
     );
-    if (count > 0 && frontMillis < endMillis && isOwn) {
+    if ((slowMillis !== undefined || (count > 0 && frontMillis < endMillis)) && isOwn) {
       const before = lag?.frontMillis ?? fromMillis;
-      const wholeMillis = before === frontMillis ? before : before - group.windowMillis;
+      const wholeMillis =
+        slowMillis === undefined
+          ? before - (before === frontMillis ? 0 : group.windowMillis)
+          : Math.floor(slowMillis / group.windowMillis) * group.windowMillis;
       const closedMillis = Math.max(fromMillis, wholeMillis);
       found.set(output, {
         fromMillis,
@@ -65,27 +77,59 @@ export function findLags(
   return found;
 }
 
-/** Counts for each output the input series that it may wait for. */
+/** Counts for each output the input series that it may wait for, and finds the outputs that lack any sample. */
 function countSilent(
   { table: { index, states }, bindings, binder, options }: Aggregation,
   group: WindowGroup,
   endMillis: number,
-): ReadonlyMap<Output, number> {
-  const counts = new Map<Output, number>();
-  if (options.ownership.routedSince(endMillis + 1) === endMillis) return counts;
+): { readonly silent: ReadonlyMap<Output, number>; readonly lacking: ReadonlySet<Output> } {
+  const [silent, lacking] = [new Map<Output, number>(), new Set<Output>()];
+  if (options.ownership.routedSince(endMillis + 1) === endMillis) return { silent, lacking };
   // The margin lets the last results go out before their series are forgotten, or they are too old.
   const maxAgeMillis = 0.75 * Math.min(acceptedMillis, options.seriesTtlMillis);
   const state = new SeriesState();
   for (let row = 0; row < index.end; row++) {
     const ageMillis = endMillis - states.lastMillisAt(row);
-    if (ageMillis <= group.windowMillis || ageMillis > maxAgeMillis) continue;
-    const binding = bindings.get(states.read(row, state).owner);
+    if (ageMillis <= 0 || ageMillis > maxAgeMillis) continue;
+    const isLacking = isOverdue(states.read(row, state), state.lastMillis, endMillis);
+    const isOld = ageMillis > group.windowMillis;
+    const binding = isOld || isLacking ? bindings.get(state.owner) : undefined;
     if (binding === undefined || (state.flags & seriesFlags.hasEnded) !== 0) continue;
     if (!binder.revalidate(binding, endMillis - 1) || binding.untilMillis <= endMillis) continue;
-    const isSilent = ageMillis <= lookbackMillis && isOverdue(state, state.lastMillis, endMillis);
-    for (const output of binding.outputs)
-      if (output.group === group && (isSilent || output.lag !== undefined))
-        counts.set(output, (counts.get(output) ?? 0) + 1);
+    for (const output of binding.outputs) {
+      const counts = output.lag !== undefined || (isLacking && ageMillis <= lookbackMillis);
+      if (output.group !== group || !counts) continue;
+      lacking.add(output);
+      if (isOld) silent.set(output, (silent.get(output) ?? 0) + 1);
+    }
   }
-  return counts;
+  return { silent, lacking };
+}
+
+/** Finds the outputs of which no input is on time, each with the time up to which its lateness is over. */
+function findSlow(
+  { table: { index, states }, bindings, options: { latenessMillis } }: Aggregation,
+  outputs: ReadonlySet<Output>,
+  endMillis: number,
+): ReadonlyMap<Output, number> {
+  const inputs = new Map([...outputs].map((each) => [each, { newest: 0, due: [] as number[] }]));
+  const state = new SeriesState();
+  for (let row = 0; row < index.end && inputs.size > 0; row++) {
+    if (!index.has(row)) continue;
+    const { owner, lastMillis, intervalMillis } = states.read(row, state);
+    for (const output of bindings.get(owner)?.outputs ?? []) {
+      const found = inputs.get(output);
+      if (found !== undefined) found.newest = Math.max(found.newest, lastMillis);
+      if (state.isRegular && !states.hasEndedAt(row)) found?.due.push(lastMillis + intervalMillis);
+    }
+  }
+  const slow = new Map<Output, number>();
+  for (const [output, { newest, due }] of inputs) {
+    // The sender has come no further than the first sample that is due after its newest one.
+    const next = due.reduce((min, each) => (each > newest && each < min ? each : min), Infinity);
+    const reachedMillis = next === Infinity ? newest : next;
+    if (reachedMillis < endMillis + onTimeShare * latenessMillis)
+      slow.set(output, Math.min(endMillis - 1, newest - latenessMillis));
+  }
+  return slow;
 }

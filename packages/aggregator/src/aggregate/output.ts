@@ -4,7 +4,8 @@ import { limitBuckets } from "@quorate/samples/internal";
 import { emptied } from "./counter.ts";
 import type { FeedContext, Feeder } from "./feeds/feeder.ts";
 import { feederOf } from "./feeds/index.ts";
-import { isOftenLate, noteLateness, breaksOffIn, settleGaps } from "./gaps.ts";
+import { cutGaps, noteLateness } from "./first-gaps.ts";
+import { breaksOffIn, type Debt, spreadGaps } from "./gaps.ts";
 import {
   addToTotal,
   type HistogramAdjustment,
@@ -50,6 +51,10 @@ export interface Results {
   nextOf(output: Output): Output;
   /** The context for the feeder of `output`, while it closes the window that ends at `endMillis`. */
   contextOf(output: Output, endMillis: number): FeedContext;
+  /** Whether gaps are cut as in `first-gaps.ts`. */
+  readonly cutsGaps: boolean;
+  /** Whether the rule that leads from a row to the output is in force in the window that ends at `endMillis`. */
+  feeds(row: number, output: Output, endMillis: number): boolean;
   /** The timestamp of the newest sample of the input series in a row. */
   lastMillisOf(row: number): number;
   /** Reports an increase that was left out of the output, because it built up in a gap. */
@@ -97,6 +102,7 @@ export interface SavedOutput extends OutputTotals {
   readonly isLive: boolean;
   readonly lag?: Lag | undefined;
   readonly isRenamed: boolean;
+  readonly debts?: readonly Debt[] | undefined;
   readonly feeder?: unknown;
 }
 
@@ -161,6 +167,10 @@ export class Output {
   totalStartMillis = 0;
   /** Defined while it waits for its inputs. */
   lag: Lag | undefined;
+  /** The end of the last window in which a feeder had series for it. */
+  fedMillis = 0;
+  /** What it has yet to count of gaps; undefined if nothing. */
+  #debts: readonly Debt[] | undefined;
   /** The open windows, oldest first. */
   #windows: Window[] = [];
   /** The window that was used last, which the next sample most likely needs too. */
@@ -207,6 +217,7 @@ export class Output {
       this.#isLive ||
       this.#openResults !== 0 ||
       this.lag !== undefined ||
+      this.#debts !== undefined ||
       this.feeder?.isActive === true
     );
   }
@@ -364,6 +375,7 @@ export class Output {
     this.#lateWindows = saved.lateWindows ?? 0;
     this.#liveSeries = saved.liveSeries ?? Number(saved.isLive);
     this.isRenamed = saved.isRenamed;
+    this.#debts = saved.debts;
     this.feeder = feederOf(this.plan, saved.feeder);
   }
 
@@ -391,6 +403,7 @@ export class Output {
       isLive: this.#isLive,
       lag: this.lag,
       isRenamed: this.isRenamed,
+      debts: this.#debts,
       feeder: this.feeder?.save(),
     };
   }
@@ -430,8 +443,9 @@ export class Output {
 
   /** @param isFilledIn - Whether the window was closed before, while the inputs were silent. */
   #close(endMillis: number, results: Results, isFilledIn: boolean): void {
-    const window = this.firstEndMillis <= endMillis ? this.#windows.shift() : undefined;
+    let window = this.firstEndMillis <= endMillis ? this.#windows.shift() : undefined;
     if (window === undefined && !this.isActive) return;
+    if (this.#keepsDebts(window, endMillis, results)) window ??= this.#createWindow(endMillis);
     this.#current = noWindow;
     this.#lateWindows = noteLateness(this.#lateWindows, window);
     if (this.feeder !== undefined) {
@@ -486,19 +500,37 @@ export class Output {
     return Math.min(endMillis, Math.max(window.newestMillis + 1, window.period.startMillis + 2));
   }
 
+  /** Whether results go on until the debts are paid, even if all inputs end. A cut-over gives the debts up. */
+  #keepsDebts(window: Window | undefined, endMillis: number, results: Results): boolean {
+    const debts = this.#debts;
+    if (debts === undefined) return false;
+    const isInForce =
+      hasSamples(window) ||
+      (window?.liveSeries ?? 0) > 0 ||
+      this.fedMillis === endMillis ||
+      debts.some(({ row }) => results.feeds(row, this, endMillis));
+    if (isInForce && !results.cutsGaps && results.wants(this, endMillis - this.plan.windowMillis))
+      return true;
+    for (const { increase } of debts) results.leaveOut(this, increase);
+    this.#debts = undefined;
+    return false;
+  }
+
   /** @returns Whether a total continues across a gap, with the increase of that time. */
   #settleGaps(window: Window | undefined, atMillis: number, results: Results): boolean {
-    if (window?.gaps === undefined || window.gaps.size === 0) return false;
+    const hasGaps = (window?.gaps?.size ?? 0) > 0;
+    if (window === undefined || (!hasGaps && this.#debts === undefined)) return false;
     const resumes = this.#resultMillis > -Infinity && this.hasTotals && this.keys.length > 0;
-    const leftOut = settleGaps(window, {
-      atMillis,
-      sinceResultMillis: atMillis - (resumes ? this.#resultMillis : window.period.startMillis),
-      isByRow: this.plan.kind === "growth-statistics",
-      isOftenLate: isOftenLate(this.#lateWindows),
-      lastMillisOf: results.lastMillisOf,
-    });
+    const sinceResultMillis = atMillis - (resumes ? this.#resultMillis : window.period.startMillis);
+    const context = { atMillis, sinceResultMillis };
+    const isByRow = this.plan.kind === "growth-statistics";
+    const first = { isByRow, lateWindows: this.#lateWindows, lastMillisOf: results.lastMillisOf };
+    const { debts, leftOut } = results.cutsGaps
+      ? { debts: [], leftOut: cutGaps(window, { ...context, ...first }) }
+      : spreadGaps(window, this.#debts ?? [], context);
+    this.#debts = debts.length > 0 ? debts : undefined;
     if (leftOut > 0) results.leaveOut(this, leftOut);
-    return resumes;
+    return resumes && hasGaps;
   }
 
   #finishAll(window: Window | undefined, closing: Closing, results: Results): void {

@@ -219,6 +219,16 @@ export class Tracker {
     }
   }
 
+  /** Whether the rules at a time lead from the series in a row to an output. */
+  feeds(row: number, output: Output, atMillis: number): boolean {
+    const { index, states } = this.#table;
+    const binding =
+      row >= 0 && index.has(row) ? this.#bindings.get(states.ownerAt(row)) : undefined;
+    return (
+      binding !== undefined && this.#bindingAt(row, binding, atMillis).outputs.includes(output)
+    );
+  }
+
   /**
    * Whether a series that first appears at `atMillis` is really new. Shortly after the first start, or
    * after a rule's cut-over at `sinceMillis`, old series appear for the first time too.

@@ -107,9 +107,9 @@ export class Budgets {
   }
 
   /** Reports that a request has arrived, so that series which it lacks count as silent. */
-  noteTraffic(isDirect: boolean): void {
+  noteTraffic(isEverywhere: boolean): void {
     this.#hasTraffic = true;
-    if (isDirect) this.directMillis = this.nowMillis;
+    if (isEverywhere) this.directMillis = this.nowMillis;
   }
 
   /** Frees the places of silent series when that is due. Call it every second or more often. */
@@ -137,7 +137,7 @@ export class Budgets {
     const state = at < 0 ? 0 : (places.slots[at + place.state] ?? 0);
     const isSame =
       (state & epochMask) === this.#epoch << epochShift &&
-      (kindOf(state) === kinds.direct) === candidate.isDirect;
+      (kindOf(state) === kinds.direct) === candidate.isEverywhere;
     const returns = candidate.hasValue && (state & endedFlag) !== 0;
     if (!isSame || returns || candidate.hasEnded) {
       const match = this.poolOf(candidate.series);

@@ -16,7 +16,7 @@ export class Candidate {
   high = 0;
   isOutput = false;
   /** Whether this is a pass-through series that did not come through a router. */
-  isDirect = false;
+  isEverywhere = false;
   /** Whether the series has a sample other than a staleness marker, and whether it ends with such a marker. */
   hasValue = false;
   hasEnded = false;
@@ -61,7 +61,7 @@ export class Candidate {
   locate(): readonly [kind: number, spread: number] {
     const { plan } = this;
     if (plan === undefined)
-      return [this.isDirect ? kinds.direct : kinds.spread, spreadOfLabels(this.#labelHash, 0)];
+      return [this.isEverywhere ? kinds.direct : kinds.spread, spreadOfLabels(this.#labelHash, 0)];
     const key = lastKeyOf(plan);
     const shardKey = this.keepsHistogramsWhole ? shardKeyOf(key) : withoutType(key);
     const isAlone = shardKey === withoutType(this.series.key());

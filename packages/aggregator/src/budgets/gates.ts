@@ -18,7 +18,7 @@ import type { Pool } from "./pool.ts";
 /** Where a batch has come from. */
 export interface BatchOrigin {
   readonly tenant: string;
-  readonly isRouted: boolean;
+  readonly isDivided: boolean;
 }
 
 /** Removes the series without a place from what a batch passes through, and reports them as rejected. */
@@ -27,14 +27,14 @@ export function gatePassThrough(
   budgets: Budgets,
   batch: SeriesBatch,
   ingested: IngestResult,
-  { tenant, isRouted }: BatchOrigin,
+  { tenant, isDivided }: BatchOrigin,
 ): IngestResult {
   if (!budgets.begin()) return ingested;
-  budgets.noteTraffic(!isRouted);
+  budgets.noteTraffic(!isDivided);
   const { passThrough } = ingested;
   const candidate = new Candidate();
   candidate.setTenant(tenant);
-  candidate.isDirect = !isRouted;
+  candidate.isEverywhere = !isDivided;
   const { numbers, histograms } = batch;
   let layout: Int32Array | undefined;
   let rejected: Rejected | undefined;

@@ -126,8 +126,11 @@ export class OtlpGrpcListener {
     } catch (error) {
       // OTLP senders retry a request after UNAVAILABLE, but not after INVALID_ARGUMENT.
       const message = messageOf(error);
-      if (error instanceof InputError) call.fail({ code: StatusCode.INVALID_ARGUMENT, message });
-      else call.fail({ code: StatusCode.UNAVAILABLE, message, details: retryDetails(message) });
+      if (error instanceof InputError)
+        return call.fail({ code: StatusCode.INVALID_ARGUMENT, message });
+      // A load balancer can move the sender only when it connects again.
+      call.drainConnection?.();
+      call.fail({ code: StatusCode.UNAVAILABLE, message, details: retryDetails(message) });
     }
   }
 }

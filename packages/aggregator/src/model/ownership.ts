@@ -29,7 +29,7 @@ const always: readonly PassThroughPeriod[] = [{ fromMillis: -Infinity, untilMill
  */
 export class Ownership {
   /** Whether routers send to this instance, so that it gets only the samples of its own output series. */
-  isRouted = false;
+  isDivided = false;
   #placement: Placement | undefined;
   #shardCount = 0;
   /** Windows that begin at or after this time are sharded by histogram, and earlier ones by series. */
@@ -79,7 +79,7 @@ export class Ownership {
   /** The shard sets that forwarded pass-through samples before this one, with or without routers. */
   get formerPassThroughOwners(): readonly FormerOwner[] {
     const direct = this.#periods.flatMap(({ former }) => former ?? []);
-    return this.isRouted ? [...direct, ...this.#formerOwners] : direct;
+    return this.isDivided ? [...direct, ...this.#formerOwners] : direct;
   }
 
   /** Adopts a new placement, if there is one, and the number of the own shard set in it. */
@@ -132,7 +132,7 @@ export class Ownership {
 
   /** This shard set's latest cut-over before `endMillis`, or 0. Undefined unless routers send here. */
   routedSince(endMillis: number): number | undefined {
-    if (!this.isRouted) return undefined;
+    if (!this.isDivided) return undefined;
     return Math.max(0, ...this.#cutoversMillis.filter((millis) => millis < endMillis));
   }
 

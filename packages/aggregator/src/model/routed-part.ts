@@ -36,18 +36,21 @@ export interface LinesId {
   readonly serial: number;
 }
 
-/** A request that a router has not confirmed, with the oldest timestamp in it. */
-export interface Held {
-  readonly source: string;
-  readonly oldestMillis: number;
-  /** Whether the router still waits for a shard set. If not, it has asked the sender to retry. */
-  readonly isWaiting?: boolean | undefined;
+/** What an entrance states in each message: it has passed on all requests that are older than `heldMillis`. */
+export interface Watermark {
+  /** The entrance's name, a slash, and a part that differs for each process. */
+  readonly entrance: string;
+  /** The time of the statement, on the entrance's own monotonic clock. */
+  readonly sentMillis: number;
+  readonly heldMillis: number;
+  /** Whether senders would deliver more if it could take more. */
+  readonly isOverloaded?: boolean | undefined;
 }
 
 /** The store's revisions at the last changes of the rules and of the placement that a process knows. */
 export type Revisions = readonly [rules: number, placement: number];
 
-/** One message to a shard set's leader, from a router or another replica. One without samples is a heartbeat. */
+/** One message to a shard set's leader, from an entrance. One without samples is a heartbeat. */
 export interface RoutedPart {
   /** The shard set that the part is meant for; 0 without a placement. */
   readonly shardSet: number | undefined;
@@ -58,14 +61,13 @@ export interface RoutedPart {
   readonly windowsMillis?: readonly number[] | undefined;
   /** The newest timestamp in the requests since the last heartbeat, for whichever shard set. */
   readonly newestMillis?: number | undefined;
-  readonly held?: Held | undefined;
+  /** Absent if the entrance is not ready, and only asks whether the shard set is. */
+  readonly watermark?: Watermark | undefined;
   readonly revisions?: Revisions | undefined;
   /** Whether a sender that reorders its requests, such as vmagent, has been seen lately. */
   readonly expectsDisorder?: boolean | undefined;
-  /** Whether a sender wrote to the replica itself, and not to a router. */
-  readonly isDirect?: boolean | undefined;
-  /** Whether another replica has passed the part on. It is not passed on again. */
-  readonly isForwarded?: boolean | undefined;
+  /** The replica that has passed the part on, if one has. It is not passed on again. */
+  readonly via?: string | undefined;
   /** Whether the shard set gets this part only once. If not, its other replicas may get the same samples. */
   readonly isSingle?: boolean | undefined;
   /** The identity of a batch of StatsD, and how long ago it arrived. */
@@ -90,6 +92,14 @@ export interface Refusal {
   readonly error: string;
   /** The value of `NotReadyError.isFinal`. */
   readonly isFinal?: boolean | undefined;
+}
+
+/** The bytes of a part without samples. */
+export const noSamples: Uint8Array = new Uint8Array();
+
+/** Whether a part's series are divided among the shard sets, or will be once there is a placement. */
+export function isDivided({ samples, isSingle }: RoutedPart): boolean {
+  return samples !== undefined && (samples.use !== "all" || isSingle === true);
 }
 
 /** A whole batch, compressed. */

@@ -5,7 +5,9 @@ import type { Tracer } from "@opentelemetry/api";
 import { findCollisions } from "../aggregate/collisions.ts";
 import { findIncomplete } from "../aggregate/completeness.ts";
 import { gateResults } from "../budgets/gates.ts";
+import { closingOf, type ClosingView } from "../decide/closing.ts";
 import { type FlushWindow, passThroughWindow, type PassThroughProgress } from "../model/flush.ts";
+import type { Watermark } from "../model/routed-part.ts";
 import { tickMillis } from "../model/times.ts";
 import type { Entry, Settings } from "../storage/entry.ts";
 import { RemoteWriteFlushBuilder } from "../storage/remote-write-flush-builder.ts";
@@ -26,6 +28,8 @@ export interface CloserDependencies extends Pick<Runtime, "timers"> {
   readonly tracer: Tracer | undefined;
   /** Why senders are asked to retry; undefined if they are not. */
   problem(): string | undefined;
+  /** The watermark of this process's own entrance, if senders use that. */
+  watermark(): Watermark | undefined;
 }
 
 /** Interval between progress records for pass-through samples. */
@@ -36,6 +40,8 @@ const searchMillis = 30_000;
 export class Closer {
   /** Warnings about output series with the same labels, as of the last search. */
   collisions: readonly string[] = [];
+  /** Why windows wait beyond the lateness, as of the last tick; undefined if they do not. */
+  reason: string | undefined;
   passThroughProgress: PassThroughProgress = { untilMillis: -Infinity, lastEndMillis: -Infinity };
   readonly #options: CloserOptions;
   readonly #dependencies: CloserDependencies;
@@ -69,26 +75,27 @@ export class Closer {
 
   /** Closes windows up to `endMillis`, whatever senders may still have for them. */
   async close({ windowMillis, endMillis }: FlushWindow): Promise<void> {
-    const { log, tracer } = this.#dependencies;
-    for (let next; (next = log.state.aggregation.nextEnd(windowMillis, endMillis));) {
+    const { log, senders, tracer } = this.#dependencies;
+    for (let next; (next = log.state.aggregation.nextEnd(windowMillis, endMillis)) !== undefined;) {
       const window = { windowMillis, endMillis: next };
-      await inSpan(tracer, "close windows", window, () => this.#run({ kind: "close", ...window }));
+      const hasSlowSenders = senders.deliveries.hasSlowSenders || undefined;
+      const close = (): Promise<void> => this.#run({ kind: "close", ...window, hasSlowSenders });
+      await inSpan(tracer, "close windows", window, close);
     }
   }
 
-  /** Works until the term ends. Ticks go on during long work, which `ClosingTimes` would take for an interruption. */
+  /** Works until the term ends. Ticks go on during long work, since the entrances are heard meanwhile. */
   async run(): Promise<void> {
-    const { log, term, senders, timers, problem } = this.#dependencies;
+    const { term, timers, problem } = this.#dependencies;
     const millis = Math.min(tickMillis, this.#options.latenessMillis / 4);
     let work: Promise<void> | undefined;
     let failure: { readonly error: unknown } | undefined;
     while (failure === undefined && (await sleep(timers, millis, term.signal))) {
       // Senders that are asked to retry, or that wait for a confirmation, still hold samples of open windows.
       if (problem() !== undefined) continue;
-      const hasWindows = log.state.aggregation.closed.length > 0;
-      const closableMillis = senders.closingTimes.closableMillis(hasWindows);
+      const [closableMillis, earlyMillis] = this.#decide();
       await term.committed("synced");
-      work ??= this.#work(closableMillis)
+      work ??= this.#work(closableMillis, earlyMillis)
         .catch((error: unknown) => void (failure = { error }))
         .finally(() => (work = undefined));
     }
@@ -96,13 +103,31 @@ export class Closer {
     if (failure !== undefined) throw failure.error;
   }
 
-  async #work(closableMillis: number): Promise<void> {
+  /** The times up to which all windows may be closed, and those that are complete. */
+  #decide(): readonly [closableMillis: number, earlyMillis: number] {
+    const { log, senders, watermark } = this.#dependencies;
+    const { clock, watermarks, deliveries } = senders;
+    const own = watermark();
+    if (own !== undefined) watermarks.hear(own);
+    const entrances = watermarks.view();
+    const view: ClosingView = {
+      ...entrances,
+      clockMillis: clock.wallMillis(),
+      latenessMillis: this.#options.latenessMillis,
+      senders: deliveries.view(log.state.closedMillis, watermarks.blockedMillis),
+    };
+    const { untilMillis, reason } = closingOf(view);
+    this.reason = reason;
+    return [untilMillis, closingOf(view, deliveries.delayMillis).untilMillis];
+  }
+
+  async #work(closableMillis: number, earlyMillis: number): Promise<void> {
     const { state, queue } = this.#dependencies.log;
     const untilMillis = Math.floor(closableMillis / passThroughStepMillis) * passThroughStepMillis;
     const lastEndMillis = queue.lastEndMillis(passThroughWindow);
     if (state.config?.settings.passesOriginals === true)
       this.passThroughProgress = { untilMillis, lastEndMillis };
-    const complete = await this.#completeWindows(closableMillis);
+    const complete = await this.#completeWindows(closableMillis, earlyMillis);
     const limitOf = (windowMillis: number): number => complete.get(windowMillis) ?? closableMillis;
     for (let due; (due = state.aggregation.nextDue(limitOf));) await this.close(due);
     if (closableMillis - this.#forgottenMillis > this.#options.seriesTtlMillis / 4) {
@@ -138,12 +163,13 @@ export class Closer {
   }
 
   /** The windows that are complete before their lateness is over: the end of the next one, by length. */
-  async #completeWindows(closableMillis: number): Promise<ReadonlyMap<number, number>> {
-    const { log, senders } = this.#dependencies;
-    const { aggregation } = log.state;
+  async #completeWindows(
+    closableMillis: number,
+    earlyMillis: number,
+  ): Promise<ReadonlyMap<number, number>> {
+    const { aggregation } = this.#dependencies.log.state;
     const complete = new Map<number, number>();
     if (this.#options.closesEarly !== true) return complete;
-    const earlyMillis = senders.closingTimes.earlyMillis();
     for (const [windowMillis, closedMillis] of aggregation.closed) {
       const endMillis = closedMillis + windowMillis;
       if (endMillis <= closableMillis || endMillis > earlyMillis) continue;

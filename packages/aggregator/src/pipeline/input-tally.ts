@@ -35,16 +35,16 @@ export class InputTally {
   readonly sources: Map<string, SourceCounts> = new Map();
 
   /**
-   * Counts a batch. @returns The counts for the sender's response, in which repeated samples count as
-   * written.
+   * Counts a batch, apart from what could not be parsed.
+   *
+   * @returns The counts for the sender's response, in which repeated samples count as written.
    */
   add(source: string, batch: SeriesBatch, ingested: IngestResult, atMillis: number): InputCounts {
     const { rejected, rejectedExemplars, newSeries } = ingested;
     const counts = this.#countsOf(source);
     counts.samples += batch.sampleCount;
     counts.newSeries += newSeries;
-    this.addSkipped(batch);
-    const skipped = [...batch.skipped];
+    const skipped: InputCounts["skipped"][number][] = [];
     let [all, histograms] = [batch.sampleCount, batch.histograms.size];
     this.samples += all;
     for (const [cause, each] of rejected) {

@@ -1,8 +1,9 @@
 import { patienceMillis } from "../model/times.ts";
 import type { RequestEntry } from "../storage/entry.ts";
-import { ClosingTimes } from "./closing-times.ts";
+import { Deliveries } from "./deliveries.ts";
 import { InputTally } from "./input-tally.ts";
 import type { SteadyClock } from "./steady-clock.ts";
+import { Watermarks } from "./watermarks.ts";
 
 /**
  * What the requests in the log show of their senders. No result depends on it but through a leader's entries.
@@ -11,14 +12,16 @@ import type { SteadyClock } from "./steady-clock.ts";
 export class Senders {
   readonly tally: InputTally = new InputTally();
   readonly clock: SteadyClock;
-  readonly closingTimes: ClosingTimes;
+  readonly deliveries: Deliveries;
+  readonly watermarks: Watermarks;
   /** The monotonic time of the last StatsD lines that other replicas may have got too. */
   linesMillis: number = -Infinity;
   #disorderMillis = -Infinity;
 
   constructor(latenessMillis: number, clock: SteadyClock) {
     this.clock = clock;
-    this.closingTimes = new ClosingTimes(latenessMillis, clock);
+    this.deliveries = new Deliveries(latenessMillis, clock);
+    this.watermarks = new Watermarks(latenessMillis, clock);
   }
 
   /** Whether a sender that reorders its requests, such as vmagent, has been seen lately. */
@@ -27,18 +30,16 @@ export class Senders {
   }
 
   note(request: RequestEntry): void {
-    const { clock, closingTimes } = this;
-    const { isRouted, source, samples, newestMillis, oldestMillis, heardMillis, held } = request;
+    const { clock, deliveries } = this;
+    const { source, samples, newestMillis, oldestMillis, heardMillis } = request;
     const nowMillis = clock.monotonicMillis();
     if (request.expectsDisorder === true) this.#disorderMillis = nowMillis;
     if (request.lines?.isSingle === false) this.linesMillis = nowMillis;
-    closingTimes.heardFrom(isRouted ? "router" : "sender");
-    if (heardMillis !== undefined) closingTimes.heardOf(heardMillis);
-    if (held !== undefined) closingTimes.hold(held);
+    if (heardMillis !== undefined) deliveries.note(heardMillis);
     if (newestMillis > -Infinity) {
       if (request.lines === undefined) clock.observe(newestMillis, samples);
-      closingTimes.received(source, newestMillis);
+      deliveries.note(newestMillis, source);
     }
-    if (oldestMillis < Infinity) closingTimes.observeDelay(oldestMillis);
+    if (oldestMillis < Infinity) deliveries.noteDelay(oldestMillis);
   }
 }

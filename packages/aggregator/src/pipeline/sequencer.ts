@@ -1,19 +1,25 @@
 /** Ingests requests on the leader, and makes an entry of each. All decisions about a request are made here, once. */
 import { type Timers, within } from "@quorate/platform";
 import { type InputCounts, rereadBatch, Scratch, type SeriesBatch } from "@quorate/samples";
+import { lookbackMillis } from "../aggregate/counter.ts";
 import type { MetricTypes } from "../aggregate/matching/series-type.ts";
 import { gatePassThrough } from "../budgets/gates.ts";
 import { InputGuard } from "../budgets/input-guard.ts";
 import { passThroughWindow } from "../model/flush.ts";
 import { NotReadyError } from "../model/not-ready-error.ts";
-import { compressedOf, type RoutedPart, type RoutedSamples } from "../model/routed-part.ts";
+import {
+  isDivided,
+  type Receipt,
+  type RoutedPart,
+  type RoutedSamples,
+} from "../model/routed-part.ts";
 import { patienceMillis, requestMillis } from "../model/times.ts";
 import type { PassThroughDelays } from "../remote-write/pass-through/pass-through-feed.ts";
 import {
   type PassThroughArrival,
   PassThroughWriter,
 } from "../remote-write/pass-through/pass-through-writer.ts";
-import type { RequestEntry } from "../storage/entry.ts";
+import { logVersion, type RequestEntry } from "../storage/entry.ts";
 import { uncompress } from "../storage/state-format.ts";
 import type { Log } from "./log.ts";
 import type { Senders } from "./senders.ts";
@@ -40,11 +46,6 @@ export interface SequencerDependencies {
   hasCurrentRules(): boolean;
 }
 
-/** Where a batch has come from. */
-type Origin = Omit<RoutedPart, "shardSet" | "compressed" | "samples"> & {
-  readonly samples: RoutedSamples;
-};
-
 /** Two replicas get copies of a StatsD line within this time, and hand them on within it. */
 const copyMillis = 200;
 /** The StatsD lines of another replica count once the one that is present has had none for this long. */
@@ -64,6 +65,8 @@ export class Sequencer {
   readonly #beforeMillis: number;
   /** The commit that a request has given up on, until it comes. */
   #overdue: Promise<unknown> | undefined;
+  /** All series that had ended by this time have given up their rows. */
+  #freedMillis = -Infinity;
 
   constructor(delays: PassThroughDelays, dependencies: SequencerDependencies) {
     const { latenessMillis, originalsDelayMillis = 0 } = delays;
@@ -93,48 +96,57 @@ export class Sequencer {
   }
 
   /**
-   * Ingests what a router or a follower has sent.
+   * Ingests a part at once. When the promise resolves, all replicas that are in sync have it.
    *
-   * @returns Undefined if there are no samples, or they are a copy.
+   * @param read - The part's samples, if this process has just read them.
    * @throws NotReadyError if the sender should retry.
    */
-  async writePart(part: RoutedPart): Promise<InputCounts | undefined> {
-    const { samples, compressed } = part;
-    this.#checkReady(samples?.canRepeat ?? true);
-    // A router that is not ready only asks whether the instance is.
-    const isProbe = part.windowsMillis === undefined && part.held === undefined;
-    if (samples === undefined && !isProbe) this.#append(this.#entryOf(part));
-    if (samples === undefined) return void (await this.#committed());
-    const batch = rereadBatch(uncompress(compressed, this.#scratch), this.#scratch);
-    if (this.#isCopy(part)) {
-      this.#dependencies.senders.tally.rejected.repeated += batch.sampleCount;
-      return void (await this.#committed());
-    }
-    const mayForward = samples.isPlain || samples.use === "results";
-    return await this.write(
-      mayForward ? { ...batch, compressed } : batch,
-      { ...part, samples },
-      compressed,
-    );
+  async write(part: RoutedPart, read?: SeriesBatch): Promise<Receipt> {
+    const { log, senders, term } = this.#dependencies;
+    const { samples, watermark } = part;
+    term.signal.throwIfAborted();
+    const problem = this.problem(samples?.canRepeat ?? true);
+    if (problem !== undefined) throw new NotReadyError(problem);
+    if (watermark !== undefined) senders.watermarks.hear(watermark);
+    let counts: InputCounts | undefined;
+    if (samples === undefined) {
+      if (part.windowsMillis !== undefined) this.#append(this.#entryOf(part));
+      await this.#committed();
+    } else counts = await this.#ingest(part, samples, read ?? this.#reread(part));
+    // The window of a shard set's very first sample is skipped, so any sample is of use until then.
+    const hasBegun = log.state.aggregation.tracker.beganMillis < Infinity;
+    const dropsOriginals = log.state.config?.settings.passesOriginals === false && hasBegun;
+    const receipt = { isLeading: true, isReplicated: true, dropsOriginals } as const;
+    return counts?.skipped.length ? { ...receipt, counts } : receipt;
   }
 
-  /**
-   * Ingests a batch at once. When the promise resolves, all replicas that are in sync have it.
-   *
-   * @param packed - The batch's bytes compressed with Snappy, if the caller has them.
-   * @throws NotReadyError if the sender should retry.
-   */
-  async write(batch: SeriesBatch, origin: Origin, packed?: Uint8Array): Promise<InputCounts> {
+  #reread({ samples, compressed }: RoutedPart): SeriesBatch {
+    const batch = rereadBatch(uncompress(compressed, this.#scratch), this.#scratch);
+    return samples?.isPlain === true || samples?.use === "results"
+      ? { ...batch, compressed }
+      : batch;
+  }
+
+  /** @returns Undefined if the samples are a copy. */
+  async #ingest(
+    part: RoutedPart,
+    samples: RoutedSamples,
+    batch: SeriesBatch,
+  ): Promise<InputCounts | undefined> {
     const { log, senders, taps } = this.#dependencies;
-    const { source, tenant, canRepeat } = origin.samples;
-    this.#checkReady(canRepeat);
+    const { source, tenant, canRepeat } = samples;
+    if (this.#isCopy(part)) {
+      senders.tally.rejected.repeated += batch.sampleCount;
+      return void (await this.#committed());
+    }
+    this.#makeRoom(batch.seriesCount);
     const { state } = log;
     const { types } = state.aggregation.binder;
-    const [entry, typesVersion] = [this.#entryOf(origin), types.version];
-    const { receivedMillis, isRouted } = entry;
-    state.ownership.isRouted ||= isRouted;
-    const path = origin.isSingle === true ? undefined : this.#pathOf(source);
-    const side = origin.isForwarded === true ? 1 : 0;
+    const [entry, typesVersion] = [this.#entryOf(part), types.version];
+    const { receivedMillis } = entry;
+    state.ownership.isDivided ||= entry.isDivided;
+    const path = part.isSingle === true ? undefined : this.#pathOf(source);
+    const side = part.via === undefined ? 0 : 1;
     const otherMillis = path?.[1 - side] ?? 0;
     const isBefore = (batch.numbers[0] ?? Infinity) <= Math.max(this.#beforeMillis, otherMillis);
     const mayBeCopy =
@@ -143,17 +155,16 @@ export class Sequencer {
     const aggregated = state.ingest(
       batch,
       { tenant, receivedMillis, canRepeat, mayBeCopy },
-      origin.samples,
+      samples,
       (series, index) => this.#guard.admits(series, index) || (refused.push(series.begin), false),
     );
-    const ingested = gatePassThrough(state.budgets, batch, aggregated, { tenant, isRouted });
+    const ingested = gatePassThrough(state.budgets, batch, aggregated, entry);
     const { newestMillis, oldestMillis, isWithoutEffect } = ingested;
     if (path !== undefined && newestMillis > -Infinity) path[side] = newestMillis;
     const { tally } = senders;
     const samplesBefore = tally.samples;
     const counts = tally.add(source, batch, ingested, receivedMillis);
     taps?.offer(tenant, batch, types);
-    const compressed = isWithoutEffect ? undefined : (packed ?? compressedOf(batch));
     const passing = ingested.passThrough.finish(this.#scratch);
     const nowMillis = senders.clock.wallMillis();
     const afterMillis = log.queue.lastEndMillis(passThroughWindow);
@@ -162,7 +173,7 @@ export class Sequencer {
       nowMillis,
       afterMillis,
       mayBeCopy,
-      movedMillis: this.#movesOf(origin),
+      movedMillis: this.#movesOf(samples),
     };
     const originals = passing && this.#passThrough.write(passing, arrival);
     const copies = (passing?.sampleCount ?? 0) - (originals?.samples ?? 0);
@@ -173,7 +184,7 @@ export class Sequencer {
       newestMillis,
       oldestMillis,
       beganMillis: state.aggregation.tracker.beganMillis,
-      batch: compressed,
+      batch: isWithoutEffect ? undefined : part.compressed,
       refused: refused.length > 0 && !isWithoutEffect ? refused : undefined,
       types: types.version === typesVersion ? undefined : types.exceptions,
       originals,
@@ -184,14 +195,32 @@ export class Sequencer {
     return counts;
   }
 
+  /** Frees the rows of ended series if new ones may need them: first those that cannot return from a gap any more. */
+  #makeRoom(count: number): void {
+    const { log, term } = this.#dependencies;
+    const { state } = log;
+    const isFull = (): boolean =>
+      state.aggregation.seriesCount + count > state.aggregation.options.maxSeries;
+    if (!isFull() || !log.isIdle || state.isBusy || state.config?.version !== logVersion) return;
+    const closedMillis = state.aggregation.openMillis;
+    if (closedMillis === this.#freedMillis) return;
+    for (const endedMillis of [closedMillis - lookbackMillis, closedMillis]) {
+      term.append({ kind: "forget", closedMillis: -Infinity, endedMillis });
+      while (state.hasSteps) term.append({ kind: "step" });
+      term.append({ kind: "done" });
+      if (!isFull()) return;
+    }
+    this.#freedMillis = closedMillis;
+  }
+
   /** An entry without samples. */
-  #entryOf(origin: Omit<RoutedPart, "shardSet" | "compressed">): RequestEntry {
+  #entryOf(origin: RoutedPart): RequestEntry {
     const { log, senders } = this.#dependencies;
     const { samples, lines, isSingle = false } = origin;
     const steadyMillis = senders.clock.wallMillis();
     return {
       kind: "request",
-      isRouted: origin.isDirect !== true,
+      isDivided: isDivided(origin),
       source: samples?.source ?? "",
       tenant: samples?.tenant ?? "",
       // After a jump of the system clock, it is not known at first whether the old or the new time is
@@ -203,7 +232,6 @@ export class Sequencer {
       heardMillis: origin.newestMillis,
       beganMillis: log.state.aggregation.tracker.beganMillis,
       windowsMillis: origin.windowsMillis,
-      held: origin.held,
       expectsDisorder: origin.expectsDisorder,
       lines: lines && { entrance: lines.entrance, serial: lines.serial, isSingle },
     };
@@ -224,12 +252,6 @@ export class Sequencer {
     // Further requests would only pile up in memory.
     this.#overdue ??= committed.catch(() => undefined).finally(() => (this.#overdue = undefined));
     throw new NotReadyError(unconfirmed);
-  }
-
-  #checkReady(canRepeat: boolean): void {
-    this.#dependencies.term.signal.throwIfAborted();
-    const problem = this.problem(canRepeat);
-    if (problem !== undefined) throw new NotReadyError(problem);
   }
 
   /**
@@ -253,7 +275,7 @@ export class Sequencer {
     return path;
   }
 
-  #movesOf({ samples: { use } }: Origin): PassThroughArrival["movedMillis"] {
+  #movesOf({ use }: RoutedSamples): PassThroughArrival["movedMillis"] {
     const { log, senders } = this.#dependencies;
     const { ownership } = log.state;
     const sinceMillis = senders.clock.wallMillis() - patienceMillis;

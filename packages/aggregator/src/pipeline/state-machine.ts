@@ -36,7 +36,15 @@ import { decodeQueued } from "../model/queued-request.ts";
 import type { Share } from "../model/routed-part.ts";
 import type { SavedPlaces } from "../model/saved-places.ts";
 import { SeriesOrder } from "../remote-write/pass-through/series-order.ts";
-import type { Config, Entry, RequestEntry, Sending, Sent, Settings } from "../storage/entry.ts";
+import {
+  type Config,
+  type Entry,
+  logVersion,
+  type RequestEntry,
+  type Sending,
+  type Sent,
+  type Settings,
+} from "../storage/entry.ts";
 import type { FlushQueue } from "../storage/flush-queue.ts";
 import { Restorer } from "../storage/restorer.ts";
 import type { SavedLog, TransferredState } from "../storage/saved-state.ts";
@@ -168,13 +176,15 @@ export class StateMachine {
         const beforeMillis = this.#aggregation.outputs.scheduleOf(windowMillis).closedMillis;
         const window = { windowMillis, endMillis, beforeMillis };
         const operation: Operation = { steps: undefined, window, results: [] };
-        operation.steps = this.#close(window, operation.results);
+        operation.steps = this.#close(window, operation.results, entry.hasSlowSenders);
         this.#operation = operation;
         return this.#step();
       }
-      case "forget":
-        this.#operation = { steps: this.#aggregation.forget(entry.closedMillis), results: [] };
+      case "forget": {
+        const steps = this.#aggregation.forget(entry.closedMillis, entry.endedMillis);
+        this.#operation = { steps, results: [] };
         return this.#step();
+      }
       case "step":
         return this.#step();
       case "done":
@@ -224,7 +234,9 @@ export class StateMachine {
       this.inheritedMillis = Math.max(this.closedMillis, this.closing?.endMillis ?? -Infinity);
     this.#rules = rulesOf(config, this.config, this.#rules);
     [this.config, this.shardSet] = [config, config.shardSet];
-    Object.assign(this.#options, config.settings);
+    Object.assign(this.#options, config.settings, {
+      isFirstVersion: config.version !== logVersion,
+    });
     const placement =
       config.placement === undefined ? undefined : decodePlacement(config.placement);
     this.ownership.update(placement, config.shardSet);
@@ -248,7 +260,7 @@ export class StateMachine {
     const log: SavedLog = {
       ...head,
       config,
-      isRouted: this.ownership.isRouted,
+      isDivided: this.ownership.isDivided,
       inheritedMillis,
       sent: new Map(this.sent),
       ahead: this.ahead,
@@ -298,7 +310,7 @@ export class StateMachine {
     [this.shardSet, this.receivedMillis] = [shardSet, receivedMillis];
     this.budgets.ledger.adopt(places, () => true);
     if (log === undefined) return undefined;
-    [this.ownership.isRouted, this.inheritedMillis] = [log.isRouted, log.inheritedMillis];
+    [this.ownership.isDivided, this.inheritedMillis] = [log.isDivided, log.inheritedMillis];
     [this.entrance, this.ahead] = [log.entrance, log.ahead];
     for (const [entrance, serial] of log.serials) this.serials.set(entrance, serial);
     for (const sending of log.sending) this.sending.set(sending.receiver, sending);
@@ -327,8 +339,8 @@ export class StateMachine {
   }
 
   #noteRequest(entry: RequestEntry): void {
-    const { isRouted, windowsMillis = [], lines, samples, originals } = entry;
-    this.ownership.isRouted ||= isRouted;
+    const { isDivided, windowsMillis = [], lines, samples, originals } = entry;
+    this.ownership.isDivided ||= isDivided;
     for (const windowMillis of windowsMillis) this.#aggregation.outputs.scheduleOf(windowMillis);
     if (samples > 0) this.receivedMillis = entry.receivedMillis;
     if (lines !== undefined) this.serials.set(lines.entrance, lines.serial);
@@ -341,6 +353,7 @@ export class StateMachine {
   *#close(
     window: { readonly windowMillis: number; endMillis: number },
     results: Result[],
+    hasSlowSenders: boolean | undefined,
   ): Generator<undefined> {
     const aggregation = this.#aggregation;
     const { windowMillis, endMillis } = window;
@@ -354,6 +367,7 @@ export class StateMachine {
         const isMarker = typeof value === "number" && isStaleMarker(value);
         results.push([key, atMillis, isMarker ? undefined : value, plan, start ?? 0]);
       },
+      hasSlowSenders,
     );
   }
 

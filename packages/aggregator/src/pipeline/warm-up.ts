@@ -78,10 +78,8 @@ export async function warmUp(
         bytes: undefined,
       } as const;
       const batch = readBatch({ ...input, compressed }, { scratch });
-      await sequencer.write(counter?.add(String(left), batch) ?? batch, {
-        samples,
-        isDirect: true,
-      });
+      const part = { shardSet: 0, samples, compressed };
+      await sequencer.write(part, counter?.add(String(left), batch) ?? batch);
       await nextTurn(timers);
     }
   }

@@ -110,6 +110,7 @@ export class Delivery {
     this.freshness = new Freshness(options, {
       log: dependencies.log,
       clock: dependencies.senders.clock,
+      deliveries: dependencies.senders.deliveries,
       awaitedBy: (lane) =>
         this.#unfinished(lane.windowMillis, progressId(lane.windowMillis, lane.receiver)).find(
           ({ cutoverMillis }) =>

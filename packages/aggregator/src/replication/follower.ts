@@ -9,12 +9,14 @@ import {
   type Timers,
   within,
 } from "@quorate/platform";
+import { idOf } from "../decide/election.ts";
 import { connectionMillis, lagMillis, silenceMillis, tickMillis } from "../model/times.ts";
 import type { Log } from "../pipeline/log.ts";
 import type { Senders } from "../pipeline/senders.ts";
+import { logVersion } from "../storage/entry.ts";
 import type { TransferredState } from "../storage/saved-state.ts";
 import { decodeState } from "../storage/state-format.ts";
-import { idOf, type InSyncSet } from "./in-sync.ts";
+import type { InSyncSet } from "./in-sync.ts";
 import { Link } from "./link.ts";
 import type { LeaderMessage, Peer, Peers, Report } from "./peers.ts";
 import type { StoreWatch } from "./store-watch.ts";
@@ -141,8 +143,8 @@ export class Follower {
         arrived = batch.value.toReversed();
       }
     };
-    const { shardSet } = this.#leader;
-    connection.write({ kind: "hello", leaderTerm: this.term, shardSet, ...reportOf(log) });
+    const hello = { leaderTerm: this.term, shardSet: this.#leader.shardSet, version: logVersion };
+    connection.write({ kind: "hello", ...hello, ...reportOf(log) });
     log.onProgress = report;
     this.#report = () => {
       report();
@@ -174,12 +176,7 @@ export class Follower {
     } else if (message.kind === "heartbeat") {
       [this.problem, this.#matchedMillis] = [undefined, senders.clock.monotonicMillis()];
       log.tail.trim(message.baseIndex);
-      senders.closingTimes.restored(
-        log.state.closedMillis,
-        log.state.receivedMillis,
-        log.state.ownership.isRouted,
-      );
-      if (message.waking !== undefined) senders.closingTimes.follow(message.waking);
+      senders.watermarks.adopt(message.watermarks);
     }
   }
 }

@@ -1,10 +1,12 @@
 /**
- * Measures how fresh the data of each receiver are, on the leader. The age of the newest accepted sample also grows
- * while there is nothing to send, so alerts go by how long something is overdue.
+ * Measures how fresh the data of each receiver are, on the leader, in two ways. The newest accepted timestamp lets
+ * whoever alerts judge by another clock, and shows samples that have not even arrived. What is overdue in the queue
+ * shows a single tenant that fails.
  */
 import type { FreshnessStatus } from "@quorate/placement/internal";
 import type { Clock } from "@quorate/platform";
 import { passThroughWindow, progressId } from "../model/flush.ts";
+import type { Deliveries } from "../pipeline/deliveries.ts";
 import type { Log } from "../pipeline/log.ts";
 import type { PassThroughDelays } from "../remote-write/pass-through/pass-through-feed.ts";
 import type { SendResult } from "../remote-write/remote-writer.ts";
@@ -13,6 +15,7 @@ import { type Lane, lanesOf } from "./lane.ts";
 interface FreshnessDependencies {
   readonly log: Pick<Log, "state">;
   readonly clock: Clock;
+  readonly deliveries: Pick<Deliveries, "newestMillis" | "pauseMillis">;
   /** The shard set whose last samples a lane waits for, if any. */
   awaitedBy(lane: Lane): number | undefined;
 }
@@ -46,7 +49,7 @@ export class Freshness {
   }
 
   /** @param windowsWaitFor - Why windows are not closed, if that is known. */
-  of(receiver: string, windowsWaitFor: string = "windows close late"): readonly FreshnessStatus[] {
+  of(receiver: string, windowsWaitFor?: string): readonly FreshnessStatus[] {
     const { log, clock } = this.#dependencies;
     const nowMillis = clock.wallMillis();
     const kinds = [
@@ -57,12 +60,46 @@ export class Freshness {
       const newest = lengths.map((each) => this.#newest.get(progressId(each, receiver)) ?? 0);
       const newestMillis = Math.max(...newest);
       const [millis, cause] = lengths
-        .flatMap((each) => [...this.#overdue(receiver, each, windowsWaitFor)])
+        .flatMap((each) => [
+          ...this.#overdue(receiver, each, windowsWaitFor ?? "windows close late"),
+        ])
         .reduce((worst, each) => (each[0] > worst[0] ? each : worst), [0]);
       const ageSeconds =
         newestMillis > 0 ? Math.max(0, nowMillis - newestMillis) / 1_000 : undefined;
-      return { kind, ageSeconds, overdueSeconds: millis / 1_000, cause };
+      const expected = this.#expected(receiver, lengths, newestMillis);
+      const isOld = nowMillis - expected.newestMillis > 1_000 * expected.usualAgeSeconds;
+      const otherCause = isOld
+        ? (windowsWaitFor ?? "their senders are silent or behind")
+        : undefined;
+      const overdueSeconds = millis / 1_000;
+      const times = expected.newestMillis > 0 && expected;
+      return { kind, ageSeconds, ...times, overdueSeconds, cause: cause ?? otherCause };
     });
+  }
+
+  /** @param acceptedMillis - The newest timestamp that this leader has sent; an earlier one has left its progress. */
+  #expected(
+    receiver: string,
+    lengths: readonly number[],
+    acceptedMillis: number,
+  ): { readonly newestMillis: number; readonly usualAgeSeconds: number } {
+    const { log, deliveries } = this.#dependencies;
+    const { sent, finished, aggregation } = log.state;
+    const { latenessMillis, originalsDelayMillis = 0 } = this.#delays;
+    const newestMillis =
+      acceptedMillis ||
+      Math.max(0, ...lengths.map((each) => sent.get(progressId(each, receiver)) ?? 0));
+    const isPassThrough = lengths[0] === passThroughWindow;
+    const usualMillis = isPassThrough
+      ? Math.max(latenessMillis, originalsDelayMillis) + deliveries.pauseMillis
+      : latenessMillis + Math.min(...lengths);
+    // A kind is idle, and not old, as far as the senders or the windows have come without samples of it.
+    const reachedMillis = isPassThrough
+      ? deliveries.newestMillis
+      : Math.max(...finished.map(([, endMillis]) => endMillis));
+    const isIdle = reachedMillis > newestMillis && (isPassThrough || !aggregation.hasLag);
+    const idleMillis = isIdle ? reachedMillis - newestMillis : 0;
+    return { newestMillis, usualAgeSeconds: (usualMillis + idleMillis) / 1_000 };
   }
 
   *#overdue(

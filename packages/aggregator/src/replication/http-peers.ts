@@ -16,7 +16,7 @@ import type { ConnectionOptions } from "node:tls";
 import type { Client } from "@quorate/client";
 import { type Access, type Call, HttpError, type Route, route } from "@quorate/http";
 import { createTicket, shardSetPrefix } from "@quorate/placement";
-import { messageOf, parseFields } from "@quorate/platform";
+import { type Clock, messageOf, parseFields } from "@quorate/platform";
 import { NotReadyError } from "../model/not-ready-error.ts";
 import type { Receipt, Refusal, RoutedPart } from "../model/routed-part.ts";
 import { patienceMillis } from "../model/times.ts";
@@ -39,6 +39,7 @@ import type {
   Peers,
   StateQuery,
 } from "./peers.ts";
+import { encodeHead, headReader } from "./stored-part.ts";
 
 const partsPath = "/api/v1/routed";
 const logPath = "/api/v1/log";
@@ -138,7 +139,7 @@ class PartStream implements Connection<RoutedPart, Receipt | Refusal> {
   }
 
   write({ compressed, ...rest }: RoutedPart): void {
-    const head = Buffer.from(`00000000${JSON.stringify(rest)}`);
+    const head = Buffer.from(`00000000${encodeHead(rest)}`);
     head.writeUInt32LE(head.length - 4 + compressed.length, 0);
     head.writeUInt32LE(head.length - 8, 4);
     this.#waiting.push(head, compressed);
@@ -186,7 +187,11 @@ export interface PeerService {
 }
 
 /** The routes at which an instance accepts parts, and streams its log. @param peer - From {@link peerAccess}. */
-export function peerRoutes(peer: Access<unknown>, service: PeerService): readonly Route[] {
+export function peerRoutes(
+  peer: Access<unknown>,
+  service: PeerService,
+  clock: Clock,
+): readonly Route[] {
   // Only tickets are admitted: parts skip the checks of a sender's credentials and of its labels.
   const access: Access<unknown> = {
     name: "router",
@@ -203,13 +208,18 @@ export function peerRoutes(peer: Access<unknown>, service: PeerService): readonl
       methods: ["POST"],
       path: partsPath,
       access,
-      handle: (call) => serveParts(call, service),
+      handle: (call) => serveParts(call, service, clock),
     }),
     route({ methods: ["POST"], path: logPath, access, handle: (call) => serveLog(call, service) }),
   ];
 }
 
-async function serveParts({ request, response }: Call, service: PeerService): Promise<void> {
+async function serveParts(
+  { request, response }: Call,
+  service: PeerService,
+  clock: Clock,
+): Promise<void> {
+  const toHead = headReader(request.socket.remoteAddress ?? "", clock);
   response.writeHead(200, { "content-type": "application/x-ndjson" }).flushHeaders();
   let responded: Promise<void> = Promise.resolve();
   try {
@@ -305,12 +315,6 @@ export function peerAccess(
 
 function isTicket(authorization = ""): boolean {
   return /^Ticket \w+$/.test(authorization);
-}
-
-function toHead(fields: object): Omit<RoutedPart, "compressed"> {
-  if (!Number.isInteger(Reflect.get(fields, "shardSet")))
-    throw new TypeError("The part names no shard set");
-  return fields as Omit<RoutedPart, "compressed">;
 }
 
 function toResponse(fields: object): Receipt | Refusal {

@@ -56,11 +56,6 @@ export interface SetKeysOptions {
 
 const deadlineMillis = 2_000;
 
-/** The id of the instance that a replica's name belongs to. */
-export function idOf(replica: string): string {
-  return replica.slice(0, replica.lastIndexOf("/"));
-}
-
 /** The URLs of a shard set's running replicas, the leader's first. @throws The store's error. */
 export async function candidateUrls(
   client: Client,

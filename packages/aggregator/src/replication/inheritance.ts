@@ -74,8 +74,8 @@ export class Inheritance {
     if (nowMillis - this.#directMillis < pauseMillis && !isUrgent) return;
     const parts = await this.#fetch(ledger.held.passingSet, "direct", signal);
     if (parts === undefined || ledger.held.passesDirect) return;
-    const isDirect = (_: Pool, kind: number): boolean => kind === kinds.direct;
-    ledger.adopt(parts, isDirect, isDirect);
+    const isCopied = (_: Pool, kind: number): boolean => kind === kinds.direct;
+    ledger.adopt(parts, isCopied, isCopied);
     this.#directMillis = nowMillis;
   }
 

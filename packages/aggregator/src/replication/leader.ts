@@ -20,15 +20,16 @@ import {
   type Timers,
   within,
 } from "@quorate/platform";
+import { idOf } from "../decide/election.ts";
 import { Fifo } from "../model/fifo.ts";
 import { NotReadyError } from "../model/not-ready-error.ts";
 import { lagMillis, tickMillis } from "../model/times.ts";
-import type { Waking } from "../pipeline/closing-times.ts";
 import type { Log } from "../pipeline/log.ts";
 import type { Term } from "../pipeline/term.ts";
-import type { Entry } from "../storage/entry.ts";
+import type { Watermarks } from "../pipeline/watermarks.ts";
+import { type Entry, firstLogVersion, logVersion } from "../storage/entry.ts";
 import { transferSilenceMillis } from "../storage/state-transfer.ts";
-import { idOf, type InSyncSet, type SetKeys } from "./in-sync.ts";
+import type { InSyncSet, SetKeys } from "./in-sync.ts";
 import type { FollowerMessage, LeaderMessage, Report } from "./peers.ts";
 import type { StoreWatch } from "./store-watch.ts";
 
@@ -41,16 +42,17 @@ export interface LeaderDependencies {
   readonly watch: Pick<StoreWatch, "hear" | "isAway">;
   /** The term of the entries, if this leader resumes an earlier one without the store. It then changes no members. */
   readonly resumedTerm?: number | undefined;
-  /** How long windows wait for senders; undefined while senders are asked to retry. */
-  waking(): Waking | undefined;
-  /** Called when a follower that was in sync falls silent. It may hold requests of senders. */
-  onSilence(): void;
+  readonly watermarks: Pick<Watermarks, "save">;
+  /** Called when {@link Leader.version} has changed. */
+  onVersion(): void;
 }
 
 /** What the leader knows of one follower. */
 interface Progress {
   replica: string;
   state: "copying" | "catching up" | "joining" | "in sync";
+  /** The newest version of the log that it can apply; undefined until it has connected. */
+  version?: number;
   /** What it has confirmed in this term; -1 before that. */
   written: number;
   synced: number;
@@ -80,6 +82,8 @@ const maxWriteBytes = 1024 * 1024;
 
 export class Leader implements Term {
   readonly term: number;
+  /** The version of the log that all followers can apply. */
+  version: number;
   readonly #set: InSyncSet;
   readonly #dependencies: LeaderDependencies;
   readonly #ended = new AbortController();
@@ -101,6 +105,8 @@ export class Leader implements Term {
     this.#members = new Set(set.members.filter((replica) => replica !== log.replica));
     for (const replica of new Set([...this.#members, previous ?? log.replica]))
       if (replica !== log.replica) this.#add(replica);
+    this.version = log.state.config?.version ?? firstLogVersion;
+    this.version = this.#commonVersion();
     log.onProgress = () => this.#advance();
     log.state.budgets.ledger.changed = [];
   }
@@ -202,8 +208,8 @@ export class Leader implements Term {
         const next: LeaderMessage[] = entries.map(({ encoded }) => ({ kind: "entry", encoded }));
         index += entries.length;
         if (follower.isHeartbeatDue) {
-          const waking = this.#dependencies.waking();
-          next.push({ kind: "heartbeat", baseIndex: tail.baseIndex, waking });
+          const watermarks = this.#dependencies.watermarks.save();
+          next.push({ kind: "heartbeat", baseIndex: tail.baseIndex, watermarks });
           follower.isHeartbeatDue = false;
         }
         if (next.length > 0) yield next;
@@ -234,7 +240,7 @@ export class Leader implements Term {
     return follower;
   }
 
-  #connect(hello: Report, connection: AbortController): Progress {
+  #connect(hello: Report & { readonly version?: number }, connection: AbortController): Progress {
     const { log } = this.#dependencies;
     const known = [...this.#followers].find(({ replica }) => replica === hello.replica);
     const follower = known ?? this.#add(hello.replica);
@@ -245,7 +251,11 @@ export class Leader implements Term {
     follower.connection?.abort();
     follower.woken?.resolve();
     Object.assign(follower, { connection, silentTicks: 0, isHeartbeatDue: true });
-    if (log.tail.continues(hello)) {
+    follower.version = hello.version ?? firstLogVersion;
+    // A follower of an earlier release would make other totals of the entries so far.
+    const isEarlier = follower.version < this.version;
+    this.#agreeOnVersion();
+    if (log.tail.continues(hello) && !isEarlier) {
       follower.keptIndex = hello.index;
       if (follower.state === "copying") follower.state = "catching up";
     } else {
@@ -253,6 +263,19 @@ export class Leader implements Term {
       this.#changed.resolve();
     }
     return follower;
+  }
+
+  #commonVersion(): number {
+    const versions = [...this.#followers]
+      .filter(({ replica, connection }) => connection !== undefined || this.#members.has(replica))
+      .map(({ version }) => version ?? this.version);
+    return Math.min(logVersion, ...versions);
+  }
+
+  #agreeOnVersion(): void {
+    const before = this.version;
+    this.version = this.#commonVersion();
+    if (this.version !== before) this.#dependencies.onVersion();
   }
 
   async #listen(
@@ -342,7 +365,8 @@ export class Leader implements Term {
   }
 
   #tick(): void {
-    const { log, logger, onSilence } = this.#dependencies;
+    const { log, logger } = this.#dependencies;
+    this.#agreeOnVersion();
     for (const follower of this.#followers) {
       const { replica, state, connection } = follower;
       follower.isHeartbeatDue = true;
@@ -352,7 +376,6 @@ export class Leader implements Term {
       const problem = connection === undefined ? "it is not connected" : "it does not keep pace";
       if (state === "in sync")
         logger.warn("A follower is out of sync", { id: idOf(replica), problem });
-      if (connection !== undefined) onSilence();
       follower.state = "catching up";
       this.#changed.resolve();
     }

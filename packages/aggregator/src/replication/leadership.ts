@@ -3,7 +3,7 @@ import { type Client, EtcdError } from "@quorate/client";
 import { type Logger, sleep, within } from "@quorate/platform";
 import { passThroughWindow, progressId } from "../model/flush.ts";
 import { requestMillis, tickMillis } from "../model/times.ts";
-import { Closer, type CloserOptions } from "../pipeline/closer.ts";
+import { Closer, type CloserDependencies, type CloserOptions } from "../pipeline/closer.ts";
 import type { Log } from "../pipeline/log.ts";
 import type { Senders } from "../pipeline/senders.ts";
 import { Sequencer, type SequencerDependencies } from "../pipeline/sequencer.ts";
@@ -39,6 +39,7 @@ export interface LeadershipDependencies extends Pick<
   readonly receivers: readonly ResultReceiver[];
   /** The present rules, and the last placement in which this instance has the leader's shard set. */
   config(): Config;
+  watermark: CloserDependencies["watermark"];
 }
 
 /** The part of a shard set that is in the store. */
@@ -49,6 +50,9 @@ export interface Membership {
 
 /** How long a leader that resigns waits for the requests that are on their way to receivers. */
 const drainMillis = 1_000;
+/** Senders that are behind are not to blame for this long after an overload. */
+const overloadMillis = 30_000;
+const overloaded = "the aggregator takes samples more slowly than senders offer them";
 
 export class Leadership {
   readonly leader: Leader;
@@ -79,8 +83,8 @@ export class Leadership {
       ...dependencies,
       timers,
       keys: membership?.keys,
-      waking: () => (problem() === undefined ? senders.closingTimes.waking : undefined),
-      onSilence: () => senders.closingTimes.interrupt(),
+      watermarks: senders.watermarks,
+      onVersion: () => this.configure(),
     }));
     this.#sequencer = new Sequencer(options, { ...dependencies, term, timers });
     this.closer = new Closer(options, { ...dependencies, term, timers, tracer, problem });
@@ -93,7 +97,14 @@ export class Leadership {
 
   /** Why windows wait beyond the lateness; undefined if they do not. */
   get waitsFor(): string | undefined {
-    return this.#sequencer.problem() ?? this.#dependencies.senders.closingTimes.reason;
+    const { reason } = this.closer;
+    return this.#sequencer.problem() ?? (reason && this.isOverloaded ? overloaded : reason);
+  }
+
+  /** Whether an entrance has lately been slower than its senders. */
+  get isOverloaded(): boolean {
+    const { clock, watermarks } = this.#dependencies.senders;
+    return clock.monotonicMillis() - watermarks.overloadedMillis < overloadMillis;
   }
 
   /** The freshness of the receivers' data; undefined unless this leader sends. */
@@ -115,7 +126,8 @@ export class Leadership {
   /** Appends the present rules and placement. The caller must call it after each change of those. */
   configure(): void {
     if (this.leader.signal.aborted) return;
-    this.leader.append({ kind: "config", config: this.#dependencies.config() });
+    const config = { ...this.#dependencies.config(), version: this.leader.version };
+    this.leader.append({ kind: "config", config });
   }
 
   /**
@@ -166,11 +178,7 @@ export class Leadership {
     this.configure();
     await closer.finish();
     if (membership !== undefined) await this.#continueFrom(membership.keys, origin);
-    senders.closingTimes.restored(
-      state.closedMillis,
-      state.receivedMillis,
-      state.ownership.isRouted,
-    );
+    senders.watermarks.begin(state.receivedMillis);
     this.#state = "leading";
     const tasks = [closer.run()];
     if (membership !== undefined) {

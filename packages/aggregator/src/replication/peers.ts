@@ -1,6 +1,6 @@
 /** How an instance or a router talks to instances. `http-peers.ts` does it over HTTP. */
 import type { Receipt, Refusal, Revisions, RoutedPart } from "../model/routed-part.ts";
-import type { Waking } from "../pipeline/closing-times.ts";
+import type { SavedWatermarks } from "../pipeline/watermarks.ts";
 import type { Position } from "../storage/entry.ts";
 import type { TransferredState } from "../storage/saved-state.ts";
 
@@ -27,8 +27,13 @@ export interface Report extends Position {
 
 /** What a follower says. It begins with `hello`, and sends `confirm` only once its log is the leader's. */
 export type FollowerMessage =
-  /** `leaderTerm` and `shardSet` are those of the leader that it means to follow. Earlier releases name no shard set. */
-  | ({ readonly kind: "hello"; readonly leaderTerm: number; readonly shardSet?: number } & Report)
+  /** `leaderTerm` and `shardSet` are those of the leader that it means to follow. Earlier releases name no shard set, and no version of the log. */
+  | ({
+      readonly kind: "hello";
+      readonly leaderTerm: number;
+      readonly shardSet?: number;
+      readonly version?: number;
+    } & Report)
   | ({ readonly kind: "confirm" } & Report)
   | { readonly kind: "revisions"; readonly revisions: Revisions }
   | { readonly kind: "waiting" };
@@ -43,8 +48,7 @@ export type LeaderMessage =
       readonly kind: "heartbeat";
       /** No follower needs the entries up to this index any more. */
       readonly baseIndex: number;
-      /** How long windows wait for senders; absent while senders are asked to retry. */
-      readonly waking?: Waking | undefined;
+      readonly watermarks?: SavedWatermarks | undefined;
     }
   | { readonly kind: "refused"; readonly reason: string };
 

@@ -11,15 +11,17 @@ import type { Client } from "@quorate/client";
 import type { StoredPlacement } from "@quorate/placement";
 import { type FileSystem, type Logger, sleep, within } from "@quorate/platform";
 import type { Matcher } from "@quorate/rule-store";
-import { type InputCounts, type PackedInput, readBatch, Scratch } from "@quorate/samples";
+import type { InputCounts, PackedInput, SeriesBatch } from "@quorate/samples";
 import { kinds } from "../budgets/places.ts";
+import { Entrance, type Request } from "../entrance/entrance.ts";
 import { NotReadyError } from "../model/not-ready-error.ts";
 import {
   compressedOf,
   countsOf,
+  noSamples,
   type Receipt,
   type RoutedPart,
-  withoutRejected,
+  type Watermark,
 } from "../model/routed-part.ts";
 import { requestMillis, retryMillis, tickMillis } from "../model/times.ts";
 import { configOf } from "../pipeline/config.ts";
@@ -79,7 +81,7 @@ export class Replica {
   readonly #options: ReplicaOptions;
   readonly #dependencies: ReplicaDependencies;
   readonly #closed = new AbortController();
-  readonly #scratch = new Scratch();
+  readonly #entrance: Entrance;
   readonly #setFile: KeptFields;
   #url = "";
   /** The shard set that this instance works in, and the last placement that gives it that one. */
@@ -103,6 +105,12 @@ export class Replica {
     const clock = new SteadyClock(dependencies.client.runtime.clock);
     this.senders = new Senders(options.latenessMillis, clock);
     this.watch = new StoreWatch(options, { ...dependencies, clock });
+    this.#entrance = new Entrance(options.id, {
+      ...dependencies.client.runtime,
+      clock,
+      counter: dependencies.counter,
+      passOn: (request) => this.#passOn(request),
+    });
   }
 
   /** Whether the instance is in sync and accepts samples. */
@@ -186,34 +194,10 @@ export class Replica {
     this.leadership?.configure();
   }
 
-  /**
-   * Ingests a sender's request. When the promise resolves, all replicas that are in sync have the accepted samples.
-   *
-   * @throws NotReadyError if the sender should retry later; InputError if the request is malformed.
-   */
+  /** See {@link Entrance.write}. */
   async write(input: PackedInput): Promise<InputCounts> {
-    const { counter, taps, expectsDisorder } = this.#dependencies;
-    const { source, tenant = "" } = input;
-    const canRepeat = input.format !== "statsd";
     if (this.log === undefined) throw new NotReadyError(this.watch.problem ?? starting);
-    const receivedMillis = input.receivedMillis - this.senders.clock.stepMillis();
-    const read = readBatch({ ...input, receivedMillis }, { scratch: this.#scratch });
-    const batch = counter?.add(tenant, read) ?? read;
-    const isPlain = batch.compressed !== undefined;
-    const samples = { use: "all", source, tenant, canRepeat, isPlain } as const;
-    const origin = { samples, isDirect: true, expectsDisorder: expectsDisorder?.() || undefined };
-    const sequencer = this.leadership?.sequencer;
-    if (sequencer !== undefined && (canRepeat || this.#alone !== undefined))
-      return await sequencer.write(batch, origin);
-    if (sequencer === undefined)
-      taps?.offer(tenant, batch, this.log.state.aggregation.binder.types);
-    const counts = countsOf(batch);
-    this.senders.tally.addSkipped(batch);
-    const part = { ...origin, shardSet: this.#place.shardSet, compressed: compressedOf(batch) };
-    // No sender waits for StatsD lines, so they can wait for the next leader.
-    const waitMillis = requestMillis + (canRepeat ? 0 : this.#options.ttlSeconds * 1_000);
-    const receipt = await this.#submit(part, waitMillis);
-    return withoutRejected(counts, [receipt.counts]);
+    return await this.#entrance.write(input);
   }
 
   /** Ingests what a router or a follower has sent, with the promises of {@link Replica.write}. */
@@ -221,6 +205,8 @@ export class Replica {
     this.watch.hear(part.revisions);
     if (part.shardSet !== this.#place.shardSet)
       throw new NotReadyError(`this instance is not in shard set ${part.shardSet}`);
+    // A follower of 0.3.0 states no watermark, so this entrance stands in for it.
+    if (part.watermark === undefined && part.samples !== undefined) this.#entrance.isUsed = true;
     const receipt = await this.#submit(part, requestMillis);
     return part.revisions === undefined ? receipt : { ...receipt, revisions: this.watch.revisions };
   }
@@ -272,12 +258,36 @@ export class Replica {
     await this.log?.close(leader === this.log.replica && members.length > 1);
   }
 
-  async #submit(part: RoutedPart, waitMillis: number): Promise<Receipt> {
+  /** Hands a whole request to the own shard set. */
+  async #passOn({ batch, samples }: Request): Promise<InputCounts> {
+    const { taps, expectsDisorder } = this.#dependencies;
+    const types = this.log?.state.aggregation.binder.types;
+    if (this.leadership?.sequencer === undefined && types)
+      taps?.offer(samples.tenant, batch, types);
+    const counts = countsOf(batch);
+    this.senders.tally.addSkipped(batch);
+    const part: RoutedPart = {
+      shardSet: this.#place.shardSet,
+      samples: { ...samples, use: "all" },
+      compressed: compressedOf(batch),
+      watermark: this.#entrance.watermark,
+      expectsDisorder: expectsDisorder?.() || undefined,
+    };
+    // No sender waits for StatsD lines, so they can wait for the next leader.
+    const waitMillis = requestMillis + (samples.canRepeat ? 0 : this.#options.ttlSeconds * 1_000);
+    const { counts: left } = await this.#submit(part, waitMillis, batch);
+    return left ? { ...left, skipped: [...counts.skipped, ...left.skipped] } : counts;
+  }
+
+  /** @param batch - The part's samples, if they have just been read here. */
+  async #submit(part: RoutedPart, waitMillis: number, batch?: SeriesBatch): Promise<Receipt> {
     const { clock, random } = this.#dependencies.client.runtime;
-    const submit = (make: () => RoutedPart, millis: number): Promise<Receipt> =>
-      this.shardSet?.submit(make, millis) ?? Promise.reject(new NotReadyError(starting));
+    const submit = (make: () => RoutedPart, millis: number, read?: SeriesBatch): Promise<Receipt> =>
+      this.shardSet?.submit(make, millis, read) ??
+      this.#alone?.leadership.sequencer?.write(make(), read) ??
+      Promise.reject(new NotReadyError(starting));
     if (part.samples?.canRepeat !== false || part.lines !== undefined)
-      return await submit(() => part, waitMillis);
+      return await submit(() => part, waitMillis, batch);
     const arrivedMillis = clock.monotonicMillis();
     const id = { entrance: this.#options.id, serial: Number(random.nextBigUint64() >> 11n) };
     const ageMillis = (): number => clock.monotonicMillis() - arrivedMillis;
@@ -307,7 +317,15 @@ export class Replica {
     while (await sleep(this.#dependencies.client.runtime.timers, tickMillis, this.#closed.signal)) {
       this.watch.tick();
       log.maintain();
+      const watermark = this.#watermark();
+      if (watermark !== undefined)
+        this.shardSet?.notify({ shardSet: this.#place.shardSet, watermark, compressed: noSamples });
     }
+  }
+
+  /** A replica to which no sender writes is no way in for those of a silent router. */
+  #watermark(): Watermark | undefined {
+    return this.#entrance.isUsed ? this.#entrance.watermark : undefined;
   }
 
   #takePlace(): void {
@@ -348,6 +366,7 @@ export class Replica {
       watch: this.watch,
       hasCurrentRules: () => this.watch.isCurrent(),
       config: () => this.#config(),
+      watermark: () => this.#watermark(),
     };
     if (shardSet === undefined) {
       const { id } = this.#options;

@@ -1,27 +1,21 @@
 /**
- * One replica's part in its shard set: it follows the leader, and begins a term of its own when it may.
- *
- * ```text
- * this replica                                    begins a term
- * is in sync                                      when the leader resigns, dies, is silent or has lost the store
- * is not in sync                                  never: receivers may have results that its state lacks
- * has a state, and the shard set is new           at once, if it was in sync in the set that it comes from
- * has no state                                    with nothing, once all that had one are gone for a minute
- * ```
+ * One replica's part in its shard set: it follows the leader, and begins a term of its own when `election.ts` says so.
  *
  * No term begins without the store. But a leader that restarts meanwhile resumes its own: it commits nothing
  * unless all members still follow it.
  */
 import { EtcdError } from "@quorate/client";
 import { deferred, messageOf, onAbort, sleep, within } from "@quorate/platform";
+import type { SeriesBatch } from "@quorate/samples";
+import { type Action, type ElectionView, idOf, nextAction, othersOf } from "../decide/election.ts";
 import { passThroughWindow } from "../model/flush.ts";
 import { NotReadyError } from "../model/not-ready-error.ts";
 import type { Receipt, RoutedPart } from "../model/routed-part.ts";
-import { lostMillis, requestMillis, tickMillis } from "../model/times.ts";
+import { requestMillis, tickMillis } from "../model/times.ts";
 import type { TransferredState } from "../storage/saved-state.ts";
 import { Candidacy, type CandidacyOptions } from "./candidacy.ts";
 import { Follower } from "./follower.ts";
-import { idOf, type InSyncSet, SetKeys, type SetKeysOptions } from "./in-sync.ts";
+import { type InSyncSet, SetKeys, type SetKeysOptions } from "./in-sync.ts";
 import { Leadership, type LeadershipDependencies, type LeadershipOptions } from "./leadership.ts";
 
 export interface ShardSetOptions extends LeadershipOptions, CandidacyOptions, SetKeysOptions {
@@ -104,30 +98,35 @@ export class ShardSet {
   /**
    * Hands a part to the leader, and waits for the next one if there is none just now.
    *
+   * @param batch - The part's samples, if this process has just read them.
    * @throws NotReadyError if the sender should retry.
    */
-  async submit(part: () => RoutedPart, waitMillis: number): Promise<Receipt> {
+  async submit(part: () => RoutedPart, waitMillis: number, batch?: SeriesBatch): Promise<Receipt> {
     const { clock, timers } = this.#dependencies.client.runtime;
     const endMillis = clock.monotonicMillis() + waitMillis;
-    // A leader that this replica cannot find closes its windows meanwhile, so the sender must try elsewhere in time.
+    // A leader that this replica cannot find waits for it only so long, so the sender must try elsewhere in time.
     // That time runs from the loss of the leader: a balancer may send the sender here several times in a row.
     const hasLeader = this.isFollowing || this.leadership !== undefined;
-    const releaseMillis =
-      (hasLeader ? clock.monotonicMillis() : this.#ledMillis) + this.#options.latenessMillis / 2;
-    for (;;) {
+    const releaseMillis = hasLeader ? endMillis : this.#ledMillis + requestMillis;
+    for (let read = batch; ; read = undefined) {
       const next = part();
-      const canMove = next.isDirect === true && next.samples?.canRepeat === true;
-      const lastMillis = canMove ? Math.min(endMillis, releaseMillis) : endMillis;
+      const lastMillis = next.samples?.canRepeat === false ? endMillis : releaseMillis;
       try {
-        return await this.#attempt(next, endMillis - clock.monotonicMillis());
+        const sequencer = this.leadership?.sequencer;
+        if (sequencer !== undefined) return await sequencer.write(next, read);
+        return await this.#forward(next, endMillis - clock.monotonicMillis());
       } catch (error) {
-        const mayWait =
-          error instanceof NotReadyError && !error.isFinal && next.isForwarded !== true;
+        const mayWait = error instanceof NotReadyError && !error.isFinal && next.via === undefined;
         const hasTime = clock.monotonicMillis() + resendMillis < lastMillis;
         if (!mayWait || !hasTime || !(await sleep(timers, resendMillis, this.#closed.signal)))
           throw error;
       }
     }
+  }
+
+  /** Sends a heartbeat to the leader, if that is another replica. */
+  notify(part: RoutedPart): void {
+    this.#follower?.link.send({ ...part, via: this.#options.id }).catch(() => undefined);
   }
 
   /** Leaves the shard set. @param resigns - Whether a leader first hands over to a follower. */
@@ -139,22 +138,13 @@ export class ShardSet {
     await this.#done;
   }
 
-  async #attempt(part: RoutedPart, leftMillis: number): Promise<Receipt> {
-    const { client, log } = this.#dependencies;
-    const [sequencer, follower] = [this.leadership?.sequencer, this.#follower];
-    if (sequencer !== undefined) {
-      const counts = await sequencer.writePart(part);
-      // The window of a shard set's very first sample is skipped, so any sample is of use until then.
-      const hasBegun = log.state.aggregation.tracker.beganMillis < Infinity;
-      const dropsOriginals = log.state.config?.settings.passesOriginals === false && hasBegun;
-      const receipt = { isLeading: true, isReplicated: true, dropsOriginals } as const;
-      return counts?.skipped.length ? { ...receipt, counts } : receipt;
-    }
-    if (follower === undefined || part.isForwarded === true || this.#obstacle !== undefined) {
+  async #forward(part: RoutedPart, leftMillis: number): Promise<Receipt> {
+    const [{ client }, follower] = [this.#dependencies, this.#follower];
+    if (follower === undefined || part.via !== undefined || this.#obstacle !== undefined) {
       const problem = this.#obstacle ?? "the shard set has no leader just now";
       throw new NotReadyError(problem, { isFinal: this.#obstacle !== undefined });
     }
-    const sent = follower.link.send({ ...part, isForwarded: true });
+    const sent = follower.link.send({ ...part, via: this.#options.id });
     const response = await within(client.runtime.timers, Math.min(leftMillis, requestMillis), sent);
     if (response === undefined)
       throw new NotReadyError("the leader does not respond", { isFinal: false });
@@ -251,96 +241,103 @@ export class ShardSet {
 
   /** Begins a term if this replica may. @throws The store's error, or that of a transfer. */
   async #tryClaim(): Promise<InSyncSet | undefined> {
-    const { client, log, watch } = this.#dependencies;
-    const { known, candidates } = this.keys;
+    const { log, watch } = this.#dependencies;
     if (this.candidacy.own === undefined || watch.isAway || log.diskProblem !== undefined)
       return undefined;
+    const past = this.keys.known === undefined ? await this.#readPast() : undefined;
+    return await this.#carryOut(nextAction({ ...this.#view(), past }));
+  }
+
+  #view(): ElectionView {
+    const { client, log } = this.#dependencies;
+    const { id, url, shardSet, ttlSeconds } = this.#options;
+    const [{ known: set, candidates }, { replica, isEmpty, isIdle }] = [this.keys, log];
     const nowMillis = client.runtime.clock.monotonicMillis();
-    const running = new Set(candidates.map(({ replica }) => replica));
-    const others = known?.members.filter((each) => each !== log.replica && running.has(each)) ?? [];
-    if (others.length > 0) [this.#heldMillis, this.#obstacle] = [nowMillis, undefined];
-    if (known === undefined) return await this.#found();
-    if (!this.#isMember || (log.isIdle && this.#isBehind())) {
-      if (others.length > 0 || !log.isIdle) return undefined;
-      const ids = known.members.map(idOf);
-      const hasOthers = ids.some((id) => id !== this.#options.id);
-      if (this.#isMember || !hasOthers || log.state.shardSet !== this.#options.shardSet)
-        return await this.#beginEmpty(hasOthers);
-      this.#obstacle = `this replica is out of sync, and waits for ${ids.join(" or ")}`;
-      return undefined;
-    }
-    if (known.leader !== log.replica) {
-      const silentMillis = nowMillis - (this.#follower?.heardMillis ?? this.#termMillis);
-      const ttlMillis = this.#options.ttlSeconds * 1_000;
-      // After an outage of the store, the leader needs a moment to write its key again.
-      const hasKey = running.has(known.leader) || nowMillis - this.#silentMillis < ttlMillis;
-      if (hasKey && silentMillis < ttlMillis && this.#follower?.isGone !== true) return undefined;
-      return await this.#claim(others.filter((each) => each !== known.leader));
-    }
-    const successor = candidates.find(({ replica }) => replica === others[0]);
-    if (known.isOffered === true || this.#hasClaimed || successor?.replica === undefined)
-      return await this.#claim(known.members.filter((each) => each !== log.replica));
-    // This process has taken over from one that led. A power cut may have taken entries that only others have now.
-    const offer = {
-      term: known.term + 1,
-      leader: successor.replica,
-      url: successor.url,
-      isOffered: true,
-    };
-    return void (await this.keys.write({ ...known, ...offer }, this.#closed.signal));
-  }
-
-  /** Begins the first term of a shard set, or the first one after an upgrade or the loss of the store's data. */
-  async #found(): Promise<InSyncSet | undefined> {
-    const { log, peers } = this.#dependencies;
-    const { id, url, shardSet, ids, formerSet } = this.#options;
-    const { signal } = this.#closed;
-    const earlier = this.keys.candidates.find(
-      (each) => each.replica === undefined && (each.id !== id || each.url !== url),
-    );
-    if (earlier !== undefined) {
-      const state = peers.fetch({ url: earlier.url, shardSet }, { kind: "state" }, signal);
-      const parts = await begun(state);
-      // An earlier release leads by the oldest key. It must send no window that the copy lacks.
-      await this.keys.delete(
-        this.keys.candidates.filter(({ replica }) => replica === undefined),
-        signal,
-      );
-      await log.replace(parts);
-      return this.keys.known === undefined ? await this.#claim([]) : undefined;
-    }
+    const running = candidates.flatMap((each) => each.replica ?? []);
+    if (othersOf({ replica, set, running }).length > 0)
+      [this.#heldMillis, this.#obstacle] = [nowMillis, undefined];
+    const silentMillis = nowMillis - (this.#follower?.heardMillis ?? this.#termMillis);
     const from = log.state.shardSet;
-    const before =
-      from === shardSet ? undefined : ((await this.keys.read(from ?? 0, signal)) ?? formerSet);
-    if (this.keys.known !== undefined) return undefined;
-    const wasInSync = before?.members.includes(log.replica) ?? true;
-    if (from !== undefined && wasInSync && !this.#isBehind()) return await this.#claim([]);
-    const hasHeir = before?.members.some((each) => idOf(each) !== id && ids.includes(idOf(each)));
-    if (hasHeir === true || this.keys.sent.size > 0) return await this.#beginEmpty(true);
-    // An instance that the placement did not list has the last values of its counters, and no totals.
-    return from === undefined ? await this.#claim([]) : await this.#beginEmpty(false);
+    const origin = from === undefined ? "unplaced" : from === shardSet ? "own" : "other";
+    return {
+      replica,
+      set,
+      running,
+      earlierUrl: candidates.find(
+        (each) => each.replica === undefined && (each.id !== id || each.url !== url),
+      )?.url,
+      isLeaderLost: silentMillis >= ttlSeconds * 1_000 || this.#follower?.isGone === true,
+      wasStoreSilent: nowMillis - this.#silentMillis < ttlSeconds * 1_000,
+      aloneMillis: nowMillis - this.#heldMillis,
+      hasClaimed: this.#hasClaimed,
+      log: {
+        origin: isEmpty ? "empty" : origin,
+        isEarlier: log.term === 0 && !isEmpty,
+        isIdle,
+        isBehind: this.#isBehind(),
+      },
+    };
   }
 
-  /** @param waits - Whether another instance may still have the state. */
-  async #beginEmpty(waits: boolean): Promise<InSyncSet | undefined> {
+  /** @throws The store's error. */
+  async #readPast(): Promise<ElectionView["past"]> {
+    const { replica, state } = this.#dependencies.log;
+    const { id, shardSet, ids, formerSet } = this.#options;
+    const read = (): ReturnType<SetKeys["read"]> =>
+      this.keys.read(state.shardSet ?? 0, this.#closed.signal);
+    const members =
+      state.shardSet === shardSet ? undefined : ((await read()) ?? formerSet)?.members;
+    const hasHeir = members?.some((each) => idOf(each) !== id && ids.includes(idOf(each))) === true;
+    return {
+      wasInSync: members?.includes(replica) ?? true,
+      hasHeir: hasHeir || this.keys.sent.size > 0,
+    };
+  }
+
+  async #carryOut(action: Action): Promise<InSyncSet | undefined> {
     const { client, log, logger } = this.#dependencies;
-    const { clock } = client.runtime;
-    if (waits && clock.monotonicMillis() - this.#heldMillis < lostMillis) {
-      if (this.#obstacle === undefined) logger.info("Waiting for the state of another replica");
-      this.#obstacle = "this instance waits for the state of another replica";
-      return undefined;
+    const { known, candidates, sent } = this.keys;
+    switch (action.kind) {
+      case "wait":
+        if (action.obstacle !== undefined && this.#obstacle === undefined)
+          logger.info("Waiting for the state of another replica");
+        return void (this.#obstacle = action.obstacle ?? this.#obstacle);
+      case "claim": {
+        const set = await this.#claim(action.followers);
+        if (set === undefined || !action.isEmpty || (!known && sent.size === 0)) return set;
+        this.lostStateMillis = client.runtime.clock.wallMillis();
+        logger.warn("No replica that was in sync has the state of the shard set", {
+          outcome: "its open windows and unsent samples are lost, and totals restart from 0",
+        });
+        return set;
+      }
+      case "offer": {
+        const { successor: leader } = action;
+        const url = candidates.find(({ replica }) => replica === leader)?.url;
+        if (known === undefined || url === undefined) return undefined;
+        const offer = { ...known, term: known.term + 1, leader, url, isOffered: true };
+        return void (await this.keys.write(offer, this.#closed.signal));
+      }
+      case "clear":
+        await this.#follow(undefined);
+        await log.replace();
+        return void (await this.#follow(known));
+      case "adopt":
+        return await this.#adopt(action.url);
     }
-    const [{ known }, hadResults] = [this.keys, this.keys.sent.size > 0];
-    // Its key has to show the new name of the log first.
-    if (!log.isEmpty)
-      return void (await this.#follow(undefined), await log.replace(), await this.#follow(known));
-    const set = await this.#claim([]);
-    if (set === undefined || (known === undefined && !hadResults)) return set;
-    this.lostStateMillis = clock.wallMillis();
-    logger.warn("No replica that was in sync has the state of the shard set", {
-      outcome: "its open windows and unsent samples are lost, and totals restart from 0",
-    });
-    return set;
+  }
+
+  /** Copies the state of an instance of an earlier release, and begins a term with it. */
+  async #adopt(url: string): Promise<InSyncSet | undefined> {
+    const { log, peers } = this.#dependencies;
+    const [{ shardSet }, { signal }, { known }] = [this.#options, this.#closed, this.keys];
+    const parts = await begun(peers.fetch({ url, shardSet }, { kind: "state" }, signal));
+    // An earlier release leads by the oldest key. It must send no window that the copy lacks.
+    const earlier = this.keys.candidates.filter(({ replica }) => replica === undefined);
+    await this.keys.delete(earlier, signal);
+    await this.#follow(undefined);
+    await log.replace(parts).finally(() => this.#follow(known));
+    return this.keys.known?.term === known?.term ? await this.#claim([]) : undefined;
   }
 
   /** Whether receivers have results of a window that this state has not closed, as with an old copy of a disk. */

@@ -12,22 +12,11 @@ import type { Placement } from "@quorate/placement";
 import { presencePrefix, type RouteStatus } from "@quorate/placement/internal";
 import { type Logger, messageOf, parseFields, sleep } from "@quorate/platform";
 import type { Matcher } from "@quorate/rule-store";
-import {
-  type InputCounts,
-  type PackedInput,
-  readBatch,
-  Scratch,
-  type SeriesBatch,
-} from "@quorate/samples";
+import type { InputCounts, PackedInput, SeriesBatch } from "@quorate/samples";
 import { MetricTypes } from "../aggregate/matching/series-type.ts";
+import { Entrance, type Request } from "../entrance/entrance.ts";
 import { NotReadyError } from "../model/not-ready-error.ts";
-import {
-  compressedOf,
-  countsOf,
-  type Held,
-  type RoutedPart,
-  withoutRejected,
-} from "../model/routed-part.ts";
+import { compressedOf, countsOf, noSamples, withoutRejected } from "../model/routed-part.ts";
 import { heartbeatMillis, lostMillis, retryMillis, tickMillis } from "../model/times.ts";
 import type { Counter, Taps } from "../pipeline/sequencer.ts";
 import { SteadyClock } from "../pipeline/steady-clock.ts";
@@ -53,16 +42,14 @@ export interface RouterDependencies extends Pick<Peers, "connect"> {
 }
 
 export interface RouterOptions extends StoreWatchOptions {
+  readonly id: string;
   /** What happens to a request with samples for a shard set that is down. @default "retry" */
   readonly downShardSet?: "retry" | "drop" | undefined;
 }
 
 const heartbeatTicks = heartbeatMillis / tickMillis;
-/** A request that waits for a shard set for this long is reported to all others. */
-const slowMillis = 500;
 /** A silent leader is noticed after five seconds, and by default replaced within ten more. */
 const failoverMillis = 10_000;
-const noBytes = new Uint8Array();
 
 export class Router {
   readonly watch: StoreWatch;
@@ -72,13 +59,11 @@ export class Router {
   readonly #dependencies: RouterDependencies;
   readonly #clock: SteadyClock;
   readonly #closed = new AbortController();
-  readonly #scratch = new Scratch();
+  readonly #entrance: Entrance;
   readonly #types = new MetricTypes();
   readonly #sets = new Map<number, ReplicaSet>();
   /** The URLs of the instances that have registered in the store, by id; undefined until they are read. */
   #present: ReadonlyMap<string, string> | undefined;
-  /** The requests that wait for shard sets, each with the monotonic time of its arrival. */
-  readonly #waiting = new Set<Held & { readonly sinceMillis: number }>();
   #gone: readonly number[] = [];
   /** When the store was last silent. */
   #silentMillis = 0;
@@ -92,6 +77,12 @@ export class Router {
     this.#dependencies = dependencies;
     this.#clock = new SteadyClock(dependencies.client.runtime.clock);
     this.watch = new StoreWatch(options, { ...dependencies, clock: this.#clock });
+    this.#entrance = new Entrance(`router ${options.id}`, {
+      ...dependencies.client.runtime,
+      clock: this.#clock,
+      counter: dependencies.counter,
+      passOn: (request) => this.#route(request),
+    });
   }
 
   /** Why this router accepts no samples at all; undefined if it does, as far as the instances take them. */
@@ -144,66 +135,13 @@ export class Router {
     this.#splitter = undefined;
   }
 
-  /**
-   * Routes a request. When the promise resolves, each shard set has its part safely.
-   *
-   * @throws NotReadyError if the sender should retry later; InputError if the request is malformed.
-   */
+  /** See {@link Entrance.write}. */
   async write(input: PackedInput): Promise<InputCounts> {
-    const { source, tenant = "" } = input;
-    const canRepeat = input.format !== "statsd";
-    const receivedMillis = input.receivedMillis - this.#clock.stepMillis();
-    const read = readBatch({ ...input, receivedMillis }, { scratch: this.#scratch });
-    const batch = this.#dependencies.counter?.add(tenant, read) ?? read;
-    // The batch is valid only until the next request is read, so all that is needed of it is read at once.
-    const { oldestMillis, newestMillis } = timesOf(batch);
-    if (canRepeat && batch.sampleCount > 0) this.#clock.observe(newestMillis, batch.sampleCount);
-    const counts = countsOf(batch);
-    const isPlain = batch.compressed !== undefined;
-    // A request that has only metadata holds back its sender's samples too.
-    const heldMillis = oldestMillis < Infinity ? oldestMillis : receivedMillis;
-    const waiting = {
-      source,
-      oldestMillis: heldMillis,
-      sinceMillis: this.#clock.monotonicMillis(),
-    };
-    // Senders write to the workers of every machine.
-    const isSingle = this.#options.fixedPlacement === undefined;
-    // A leader without the store must not accept parts that were split by a placement which it lacks.
-    const { revisions } = this.watch;
     try {
-      const splits = this.#split(batch, canRepeat, receivedMillis);
-      this.#dependencies.taps?.offer(tenant, batch, this.#types);
-      if (canRepeat) this.#waiting.add(waiting);
-      const sent = splits.map((split) => {
-        const { shardSet, isEarly: _, compressed, samples: count, ...share } = split;
-        const samples = { ...share, tenant, source, canRepeat, isPlain };
-        if (this.#isDropped(shardSet)) return Promise.resolve(undefined);
-        const confirmed = this.#setOf(shardSet).send(
-          { shardSet, samples, compressed, isSingle, revisions },
-          count,
-        );
-        if (this.#isNeeded(split)) return confirmed;
-        confirmed.catch(() => undefined);
-        return Promise.resolve(undefined);
-      });
-      const dropped = splits.filter(
-        (each) => this.#isDropped(each.shardSet) && each.isEarly !== true,
-      );
-      const outcomes = await Promise.all(sent);
-      for (const { samples } of dropped) this.tally.droppedSamples += samples;
-      this.tally.samples += counts.samples + counts.histograms;
-      if (newestMillis > (this.#newestMillis ?? -Infinity)) this.#newestMillis = newestMillis;
-      return withoutRejected(counts, outcomes);
+      return await this.#entrance.write(input);
     } catch (error) {
-      this.tally.retriedRequests += 1;
-      // The sender holds back the samples of all shard sets now, so their windows must wait for it.
-      // Samples of any age may wait behind a request that has only metadata.
-      const held = { source, oldestMillis: oldestMillis < Infinity ? oldestMillis : 0 };
-      if (canRepeat) this.#notifyAll({ held });
+      if (error instanceof NotReadyError) this.tally.retriedRequests += 1;
       throw error;
-    } finally {
-      this.#waiting.delete(waiting);
     }
   }
 
@@ -211,6 +149,36 @@ export class Router {
     this.#closed.abort();
     await Promise.all(this.#tasks);
     for (const { link } of this.#routes()) link.close();
+  }
+
+  async #route({ batch, samples, receivedMillis, newestMillis }: Request): Promise<InputCounts> {
+    const { canRepeat, tenant } = samples;
+    if (canRepeat && batch.sampleCount > 0) this.#clock.observe(newestMillis, batch.sampleCount);
+    const counts = countsOf(batch);
+    const splits = this.#split(batch, canRepeat, receivedMillis);
+    this.#dependencies.taps?.offer(tenant, batch, this.#types);
+    const head = {
+      // Senders write to the workers of every machine.
+      isSingle: this.#options.fixedPlacement === undefined,
+      // A leader without the store must not accept parts that were split by a placement which it lacks.
+      revisions: this.watch.revisions,
+      watermark: this.#entrance.watermark,
+    };
+    const sent = splits.map((split) => {
+      const { shardSet, isEarly: _, compressed, samples: count, ...share } = split;
+      if (this.#isDropped(shardSet)) return Promise.resolve(undefined);
+      const part = { ...head, shardSet, samples: { ...share, ...samples }, compressed };
+      const confirmed = this.#setOf(shardSet).send(part, count);
+      if (this.#isNeeded(split)) return confirmed;
+      confirmed.catch(() => undefined);
+      return Promise.resolve(undefined);
+    });
+    const dropped = splits.filter((each) => this.#isDropped(each.shardSet) && !each.isEarly);
+    const outcomes = await Promise.all(sent);
+    for (const each of dropped) this.tally.droppedSamples += each.samples;
+    this.tally.samples += counts.samples + counts.histograms;
+    if (newestMillis > (this.#newestMillis ?? -Infinity)) this.#newestMillis = newestMillis;
+    return withoutRejected(counts, outcomes);
   }
 
   /** @throws NotReadyError before anything is sent, so that each retry does not repeat the other parts. */
@@ -294,11 +262,6 @@ export class Router {
     return [...this.#sets.values()].flatMap(({ routes }) => routes);
   }
 
-  #notifyAll(news: Omit<RoutedPart, "shardSet" | "compressed">): void {
-    for (const route of this.#routes())
-      route.notify({ ...news, shardSet: route.link.target.shardSet, compressed: noBytes });
-  }
-
   async #follow(first: Promise<unknown>, placements: AsyncIterable<unknown>): Promise<void> {
     await first;
     this.#onPlacement();
@@ -353,18 +316,6 @@ export class Router {
     } while (!client.closed.aborted && (await sleep(client.runtime.timers, retryMillis, signal)));
   }
 
-  /** Reports the oldest slow request of each sender, the oldest of all first. */
-  #reportSlow(): void {
-    const reported = new Set<string>();
-    const waiting = [...this.#waiting].sort((one, other) => one.oldestMillis - other.oldestMillis);
-    for (const { source, oldestMillis, sinceMillis } of waiting) {
-      if (reported.has(source) || this.#clock.monotonicMillis() - sinceMillis <= slowMillis)
-        continue;
-      reported.add(source);
-      this.#notifyAll({ held: { source, oldestMillis, isWaiting: true } });
-    }
-  }
-
   async #tick(): Promise<void> {
     const { client, expectsDisorder } = this.#dependencies;
     for (
@@ -376,29 +327,17 @@ export class Router {
       this.watch.tick();
       if (ticks % heartbeatTicks !== 0) continue;
       this.#findGone();
-      // An instance that was down gets only the first message, and each one lets its windows go on.
-      this.#reportSlow();
       const windowsMillis = [...(this.#splitter?.windowsMillis ?? [])];
       const newestMillis =
         this.#newestMillis && Math.min(this.#newestMillis, this.#clock.wallMillis());
       this.#newestMillis = undefined;
       const { revisions } = this.watch;
-      const news = { windowsMillis, newestMillis, expectsDisorder: expectsDisorder?.() };
+      const { watermark } = this.#entrance;
+      const news = { windowsMillis, newestMillis, watermark, expectsDisorder: expectsDisorder?.() };
       // A load balancer keeps senders away from a router that is not ready, so windows must not count on it.
-      this.#notifyAll(this.problem === undefined ? { ...news, revisions } : { revisions });
+      const part = { ...(this.problem === undefined && news), revisions, compressed: noSamples };
+      for (const route of this.#routes())
+        route.notify({ ...part, shardSet: route.link.target.shardSet });
     }
   }
-}
-
-function timesOf({ numbers, sampleCount }: SeriesBatch): {
-  readonly oldestMillis: number;
-  readonly newestMillis: number;
-} {
-  let [oldestMillis, newestMillis] = [Infinity, -Infinity];
-  for (let at = 0; at < sampleCount; at++) {
-    const atMillis = numbers[2 * at] ?? 0;
-    if (atMillis < oldestMillis) oldestMillis = atMillis;
-    if (atMillis > newestMillis) newestMillis = atMillis;
-  }
-  return { oldestMillis, newestMillis };
 }

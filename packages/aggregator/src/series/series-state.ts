@@ -129,6 +129,10 @@ export class StateArray {
     return this.#numbers[4 * at] ?? -Infinity;
   }
 
+  hasEndedAt(at: number): boolean {
+    return ((this.#integers[8 * at + 6] ?? 0) & seriesFlags.hasEnded) !== 0;
+  }
+
   ownerAt(at: number): number {
     return (this.#integers[8 * at + 6] ?? 0) >> 4;
   }

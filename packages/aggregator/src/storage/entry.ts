@@ -16,8 +16,15 @@ import {
   text,
   union,
 } from "../model/record-codec.ts";
-import type { Held, LinesId, Revisions, RoutedPart } from "../model/routed-part.ts";
+import type { LinesId, Revisions, RoutedPart } from "../model/routed-part.ts";
 import type { SavedPlaces } from "../model/saved-places.ts";
+
+/**
+ * What replicas make of entries. 0.3.0 has the first version. The second spreads gaps, lets outputs wait for slow
+ * senders, and frees the rows of ended series. A leader uses it only while all its followers have it.
+ */
+export const logVersion = 2;
+export const firstLogVersion = 1;
 
 /** The flags that decide what a state makes of its samples. All replicas use those of their leader. */
 export type Settings = Pick<
@@ -39,6 +46,8 @@ export interface StoredRules {
 
 /** Everything but samples that results depend on. */
 export interface Config {
+  /** See {@link logVersion}; absent for the first. */
+  readonly version?: number | undefined;
   readonly settings: Settings;
   readonly rules: readonly StoredRules[];
   /** The placement as JSON, if there is one. */
@@ -51,12 +60,10 @@ export interface Config {
 }
 
 /** A request, or a router's heartbeat, and what the leader has decided about it. */
-export interface RequestEntry extends Pick<
-  RoutedPart,
-  "windowsMillis" | "held" | "expectsDisorder"
-> {
+export interface RequestEntry extends Pick<RoutedPart, "windowsMillis" | "expectsDisorder"> {
   readonly kind: "request";
-  readonly isRouted: boolean;
+  /** The value of `isDivided` for its part. */
+  readonly isDivided: boolean;
   readonly source: string;
   readonly tenant: string;
   readonly receivedMillis: number;
@@ -113,8 +120,13 @@ export type Entry =
   | RequestEntry
   /** The metrics whose names suggest the wrong type, with those of another shard set. */
   | { readonly kind: "types"; readonly types: readonly TypeException[] }
-  | ({ readonly kind: "close" } & FlushWindow)
-  | { readonly kind: "forget"; readonly closedMillis: number }
+  | ({ readonly kind: "close"; readonly hasSlowSenders?: boolean | undefined } & FlushWindow)
+  /** `endedMillis`: the series with a staleness marker before that time go too. */
+  | {
+      readonly kind: "forget";
+      readonly closedMillis: number;
+      readonly endedMillis?: number | undefined;
+    }
   | { readonly kind: "step" }
   | { readonly kind: "done"; readonly results?: Flush | undefined }
   /** The series that budgets have admitted or freed. */
@@ -159,6 +171,7 @@ export const sendingFields: Fields<Sending> = {
 };
 
 export const configCodec: Codec<Config> = record<Config>({
+  version: ["logVersion", optional(number)],
   settings: [
     "settings",
     record<Settings>({
@@ -190,7 +203,7 @@ const numberList = optional<readonly number[]>(list(number));
 
 const request = record<RequestEntry>({
   kind: ["kind", oneOf("request")],
-  isRouted: ["isRouted", boolean],
+  isDivided: ["isRouted", boolean],
   source: ["source", text],
   tenant: ["tenant", text],
   receivedMillis: ["receivedMillis", number],
@@ -200,16 +213,6 @@ const request = record<RequestEntry>({
   heardMillis: ["heardMillis", optional(number)],
   beganMillis: ["beganMillis", number],
   windowsMillis: ["windowsMillis", numberList],
-  held: [
-    "held",
-    optional(
-      record<Held>({
-        source: ["source", text],
-        oldestMillis: ["oldestMillis", number],
-        isWaiting: ["isWaiting", optional(boolean)],
-      }),
-    ),
-  ],
   expectsDisorder: ["expectsDisorder", optional(boolean)],
   lines: [
     "lines",
@@ -247,8 +250,16 @@ export const recordCodec: Codec<LogRecord> = record<LogRecord>({
       config: record({ kind: ["kind", oneOf("config")], config: ["config", configCodec] }),
       request,
       types: record({ kind: ["kind", oneOf("types")], types: ["types", typesCodec] }),
-      close: record({ kind: ["kind", oneOf("close")], ...window }),
-      forget: record({ kind: ["kind", oneOf("forget")], closedMillis: ["closedMillis", number] }),
+      close: record({
+        kind: ["kind", oneOf("close")],
+        ...window,
+        hasSlowSenders: ["hasSlowSenders", optional(boolean)],
+      }),
+      forget: record({
+        kind: ["kind", oneOf("forget")],
+        closedMillis: ["closedMillis", number],
+        endedMillis: ["endedMillis", optional(number)],
+      }),
       step: record({ kind: ["kind", oneOf("step")] }),
       done: record({ kind: ["kind", oneOf("done")], results: ["results", optional(flushCodec)] }),
       admissions: record({ kind: ["kind", oneOf("admissions")], ...placesFields }),

@@ -4,6 +4,7 @@
  * The strings and the order of the columns in this file are the stored format: keep them.
  */
 import { type Gap, GapTable } from "../aggregate/gap-table.ts";
+import type { Debt } from "../aggregate/gaps.ts";
 import { histogramCodec } from "../aggregate/value-codecs.ts";
 import { type Codec, list, map, number, optional, record, text } from "../model/record-codec.ts";
 
@@ -59,6 +60,18 @@ export const gapsCodec: Codec<GapTable> = {
     return gaps;
   },
 };
+
+/** The codec of an output's debts. */
+export const debtsCodec: Codec<readonly Debt[]> = list(
+  record<Debt>({
+    row: ["row", number],
+    increase: ["increase", number],
+    histogram: ["histogram", optional(histogramCodec)],
+    series: ["series", text],
+    waitMillis: ["waitMillis", number],
+    leftMillis: ["leftMillis", number],
+  }),
+);
 
 /** The codec of `Window.missed`. A row holds a time, and how many series have missed a sample then. */
 export const missedCodec: Codec<number[]> = {

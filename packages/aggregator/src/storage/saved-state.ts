@@ -49,7 +49,7 @@ export interface SavedLog extends Position {
   /** Names this copy of the log. A replica that loses or replaces its state gets another name. */
   readonly replica: string;
   readonly config: Config | undefined;
-  readonly isRouted: boolean;
+  readonly isDivided: boolean;
   /** Results up to this time were computed for another shard set, and may have series that this one does not own. */
   readonly inheritedMillis: number;
   /** The end of the last flush that each receiver has, by `progressId`. */

@@ -32,7 +32,7 @@ import {
   typesCodec,
 } from "./entry.ts";
 import { oldPartCodec } from "./format-1.ts";
-import { gapsCodec, missedCodec } from "./gap-codecs.ts";
+import { debtsCodec, gapsCodec, missedCodec } from "./gap-codecs.ts";
 import { planCodec } from "./plan-codec.ts";
 import {
   boolean,
@@ -227,6 +227,7 @@ const output = record<SavedOutput>({
     ),
   ],
   isRenamed: ["isRenamed", boolean],
+  debts: ["debts", optional(debtsCodec)],
   feeder: ["feeder", optional(checkedLater)],
 });
 
@@ -254,7 +255,7 @@ const log = record<SavedLog>({
   term: ["term", number],
   index: ["index", number],
   config: ["config", optional(configCodec)],
-  isRouted: ["isRouted", boolean],
+  isDivided: ["isRouted", boolean],
   inheritedMillis: ["inheritedMillis", number],
   sent: ["sent", map<string, number>(text, number)],
   ahead: ["ahead", list(record<Sent>(sentFields))],

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { NativeHistogram } from "@quorate/samples";
 import { findIncomplete } from "../../src/aggregate/completeness.ts";
 import { type Given, Harness } from "./harness.ts";
 import { rulesOf } from "./rules-of.ts";
@@ -24,31 +25,102 @@ function begun(...pods: string[]): Harness {
   return it;
 }
 
-test("a pod that returns beside others adds one window's increase, and the rest is counted as left out", () => {
-  const it = begun("a", "b");
-  it.add([...scrapes("a", 45, 135), ['x_total{pod="b"}', 45, "stale"], ...scrapes("b", 105, 135)]);
-  it.restart();
-  assert.deepEqual(it.close(140), totals({ 60: 80, 80: 100, 100: 120, 120: 160, 140: 200 }));
-  assert.deepEqual([...it.aggregation.leftOut], [["x_total", 60]]);
-  assert.ok(Number.isFinite(it.aggregation.leftOutMillis.get("x_total")));
+/** The increases from one result to the next. */
+const steps = (results: Record<string, unknown>) =>
+  (Object.values(results) as number[]).flatMap((value, at, all) =>
+    at ? value - (all[at - 1] ?? 0) : [],
+  );
+
+test("a pod that returns beside others loses nothing, and counts for at most twice its rate", () => {
+  const stale = (at: number): Given => ['x_total{pod="b"}', at, "stale"];
+  for (const markers of [[stale(45)], [stale(85), stale(95)], []]) {
+    const it = begun("a", "b");
+    it.add([...scrapes("a", 45, 215), ...markers, ...scrapes("b", 105, 215)]);
+    assert.deepEqual(it.close(120), totals({ 60: 80, 80: 100, 100: 120, 120: 170 }));
+    it.restart();
+    assert.deepEqual(it.close(200), totals({ 140: 230, 160: 290, 180: 340, 200: 380 }));
+    assert.equal(it.aggregation.leftOut.size, 0);
+  }
 });
 
 test("a pod that was scraped only once before it was away makes no spike either", () => {
   const it = begun("a");
   it.add([...scrapes("a", 45, 135), ...scrapes("b", 45, 45), ['x_total{pod="b"}', 55, "stale"]]);
   it.add(scrapes("b", 105, 135));
-  assert.deepEqual(it.close(140), totals({ 60: 50, 80: 70, 100: 90, 120: 130, 140: 170 }));
-  assert.deepEqual([...it.aggregation.leftOut], [["x_total", 50]]);
+  assert.deepEqual(it.close(140), totals({ 60: 50, 80: 70, 100: 90, 120: 140, 140: 200 }));
 });
 
-test("samples that were lost before a staleness marker are part of the gap", () => {
-  const it = begun("a", "b");
-  it.add([...scrapes("a", 45, 135), ['x_total{pod="b"}', 85, "stale"]]);
-  it.add([['x_total{pod="b"}', 95, "stale"]]);
-  it.restart();
-  it.add(scrapes("b", 105, 135));
-  assert.deepEqual(it.close(140), totals({ 60: 80, 80: 100, 100: 120, 120: 160, 140: 200 }));
+test("gaps that follow each other are spread one after the other, also with deduplication", () => {
+  for (const more of ["", ", dedupInterval: 1s"]) {
+    const it = new Harness(rules.replace("20s", `20s${more}`));
+    const times = [
+      [5, 35],
+      [195, 225],
+      [285, 595],
+    ] as const;
+    it.add([...scrapes("a", 5, 595), ...times.flatMap(([from, to]) => scrapes("b", from, to))]);
+    const results = it.close(600);
+    assert.equal(Math.max(...steps(results)), 20 + 2 * 20, more);
+    assert.equal(results["x_total @600"], 2 * 590, more);
+  }
+});
+
+test("a total goes on until it has counted a gap, even if all its inputs end", () => {
+  for (const more of ["", ", dedupInterval: 1s"]) {
+    const it = new Harness(rules.replace("20s", `20s${more}`));
+    it.add([...scrapes("a", 5, 115), ...scrapes("b", 5, 35), ...scrapes("b", 115, 115)]);
+    it.add(["a", "b"].map((pod): Given => [`x_total{pod="${pod}"}`, 118, "stale"]));
+    it.close(120);
+    assert.deepEqual(it.close(300), totals({ 140: 180, 160: 200, 180: 220, 200: "stale" }), more);
+  }
+});
+
+test("what is still owed when the rule ends is counted as left out", () => {
+  const it = new Harness(rulesOf("rules: []", rulesOf(rules), 140));
+  it.add([...scrapes("a", 5, 195), ...scrapes("b", 5, 35), ...scrapes("b", 115, 195)]);
+  it.close(140);
+  assert.deepEqual(it.close(200), totals({ 160: "stale" }));
+  assert.deepEqual([...it.aggregation.leftOut], [["x_total", 40]]);
+});
+
+test("a counter that stays away for more than five minutes has ended, and its gap is left out", () => {
+  for (const [back, leftOut] of [
+    [335, []],
+    [345, [["x_total", 290]]],
+  ] as const) {
+    const it = begun("a", "b");
+    it.add([...scrapes("a", 45, 795), ...scrapes("b", back, 795)]);
+    assert.equal(it.close(800)["x_total @800"], 2 * 790 - (leftOut[0]?.[1] ?? 0));
+    assert.deepEqual([...it.aggregation.leftOut], leftOut);
+  }
+});
+
+test("the first version of the log leaves all but one window's share of a gap out", () => {
+  const it = new Harness(rules, { isFirstVersion: true });
+  it.add([...scrapes("a", 5, 135), ...scrapes("b", 5, 35), ...scrapes("b", 105, 135)]);
+  it.close(100);
+  assert.deepEqual(it.close(140), totals({ 120: 160, 140: 200 }));
   assert.deepEqual([...it.aggregation.leftOut], [["x_total", 60]]);
+});
+
+test("the gap of a native histogram is spread in whole observations", () => {
+  const it = new Harness("rules: [{ match: h, without: [pod], interval: 20s }]");
+  const histograms = (pod: string, from: number, to: number) =>
+    scrapes(pod, from, to, "h").map(([series, at]): Given => {
+      const positive = { indexes: [0, 1], counts: [at, 2 * at] };
+      const empty = { zeroThreshold: 0, zeroCount: 0, negative: { indexes: [], counts: [] } };
+      const histogram = { ...empty, schema: 0, count: 3 * at, sum: at, positive, hasReset: false };
+      return [series, at, { ...histogram, kind: "counter" }];
+    });
+  it.add([...histograms("a", 5, 215), ...histograms("b", 5, 35), ...histograms("b", 105, 215)]);
+  it.close(120);
+  it.restart();
+  const results = Object.values(it.close(200)) as NativeHistogram[];
+  const expected = [230, 290, 340, 380].map((count) => [count, 2 * count]);
+  assert.deepEqual(
+    results.map(({ positive }) => positive.counts),
+    expected,
+  );
 });
 
 test("if all pods were away, their increase goes into the hole, and nothing is left out", () => {
@@ -90,24 +162,51 @@ test("a backlog that arrives after a cut-over counts at the new owner alone", ()
     return [it.close(120), [...it.aggregation.leftOut]];
   });
   assert.deepEqual(former, [{}, []]);
-  assert.deepEqual(next, [totals({ 100.001: 0, 120: 20 }), [["x_total", 50]]]);
+  assert.deepEqual(next, [totals({ 100.001: 0, 120: 40 }), []]);
 });
 
 test("the backlog of one sender among others makes no spike", () => {
   const it = begun("a", "b");
-  it.add(scrapes("a", 45, 115));
+  it.add(scrapes("a", 45, 175));
   assert.deepEqual(it.close(100), totals({ 60: 80, 80: 100, 100: 120 }));
-  it.add(scrapes("b", 45, 115));
-  assert.deepEqual(it.close(120), totals({ 120: 160 }));
-  assert.deepEqual([...it.aggregation.leftOut], [["x_total", 60]]);
+  it.add(scrapes("b", 45, 175));
+  assert.deepEqual(it.close(180), totals({ 120: 180, 140: 240, 160: 300, 180: 340 }));
 });
 
-test("a backlog of a single scrape makes no spike either", () => {
+test("a slow sender with two queues delays only its own outputs, and they lose nothing", () => {
+  const file = "rules: [{ match: [x_total, g], by: [site], interval: 20s }]";
+  for (const name of ["x_total", "g"]) {
+    const [timely, slow] = [new Harness(file), new Harness(file)];
+    const far = (pod: string, from: number, to: number) =>
+      scrapes(`${pod}",site="far`, 5, 1_000, name).filter(([, at]) => from <= at && at < to);
+    // It falls behind at half speed from 100 s to 300 s, and one queue trails by up to 10 s.
+    const reach = (now: number, trail: number) =>
+      Math.min(now, Math.max(100 + (now - 100) / 2, 200 + 4 * (now - 300)) - trail);
+    const [expected, found] = [{}, {}];
+    for (let now = 5; now <= 500; now += 5) {
+      for (const it of [timely, slow]) it.add(scrapes('n",site="near', now, now, name));
+      for (const [pod, trail] of [
+        ["a", 0],
+        ["b", 10],
+      ] as const) {
+        timely.add(far(pod, now - 5, now));
+        assert.deepEqual(slow.add(far(pod, reach(now - 5, trail), reach(now, trail))), {});
+      }
+      const [all, some] = [timely.close(now - 15), slow.close(now - 15, true)];
+      for (const key of Object.keys(all)) assert.ok(key.includes("far") || key in some, key);
+      Object.assign(expected, all);
+      Object.assign(found, some);
+    }
+    assert.deepEqual(found, expected);
+  }
+});
+
+test("a backlog of a single scrape counts in the next window", () => {
   const it = begun("a", "b");
   it.add([...scrapes("a", 45, 45), ...scrapes("a", 57, 87), ...scrapes("b", 45, 45)]);
   assert.deepEqual(it.close(60), totals({ 60: 92 }));
   it.add(scrapes("b", 55, 75));
-  assert.deepEqual(it.close(80), totals({ 80: 132 }));
+  assert.deepEqual(it.close(80), totals({ 80: 142 }));
 });
 
 test("the time in which no rule aggregated a series never counts, even if its samples were missed", () => {
@@ -116,6 +215,17 @@ test("the time in which no rule aggregated a series never counts, even if its sa
   whole.add(scrapes("a", 5, 135));
   lacking.add([...scrapes("a", 5, 35), ...scrapes("a", 105, 135)]);
   assert.deepEqual(lacking.close(140), whole.close(140));
+});
+
+test("a rule that ends leaves the series to its successor, even if that waits for a sender", () => {
+  const rule = (output: string) =>
+    `rules: [{ match: g, by: [], record: r, outputs: [${output}], interval: 20s }]`;
+  const it = new Harness(rulesOf(rule("max"), rulesOf(rule("sum")), 40));
+  it.add([...scrapes("a", 5, 35, "g"), ...scrapes("b", 5, 45, "g")]);
+  it.close(40);
+  assert.deepEqual(it.close(60, true), {});
+  it.add(["a", "b"].flatMap((pod) => scrapes(pod, 45, 95, "g")));
+  assert.deepEqual(it.close(80, true), { "r @60": 1_055, "r @80": 1_075 });
 });
 
 test("a sender that is always late loses nothing", () => {

@@ -109,16 +109,20 @@ export class Harness {
   }
 
   /** Closes all windows that end by `seconds`, and returns their results. */
-  close(seconds: number): Record<string, Value> {
+  close(seconds: number, hasSlowSenders = false): Record<string, Value> {
     const results: Record<string, Value> = {};
     for (let due; (due = this.aggregation.nextDue(() => seconds * 1_000));) {
       const { windowMillis, endMillis } = due;
       for (const _ of this.aggregation.prepareClose(windowMillis, endMillis));
-      const steps = this.aggregation.close(windowMillis, endMillis, (key, millis, value, to) =>
-        put(results, key, millis, value, [
-          to.tenant,
-          ...to.storagePolicies.filter((each) => each !== "originals"),
-        ]),
+      const steps = this.aggregation.close(
+        windowMillis,
+        endMillis,
+        (key, millis, value, to) =>
+          put(results, key, millis, value, [
+            to.tenant,
+            ...to.storagePolicies.filter((each) => each !== "originals"),
+          ]),
+        hasSlowSenders,
       );
       for (const _ of steps);
     }

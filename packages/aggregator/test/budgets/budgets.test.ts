@@ -39,7 +39,7 @@ function instance(
   ): string[] => {
     const batch = batchOf(series.map((each) => [each, at, value]));
     const arrival = { tenant, receivedMillis: 1_000 * seconds, canRepeat: true };
-    const origin = { tenant, isRouted: placement !== undefined };
+    const origin = { tenant, isDivided: placement !== undefined };
     const ingested = gatePassThrough(budgets, batch, ingester.ingest(batch, arrival), origin);
     const bytes = ingested.passThrough.finish()?.bytes ?? new Uint8Array();
     const passed: string[] = [];

@@ -1,6 +1,8 @@
 /** The tests send with OpenTelemetry's SDK, or with grpc-js when they check the response. */
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
+import { connect } from "node:http2";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
@@ -13,6 +15,7 @@ import type { ListenTls } from "@quorate/program";
 import { prometheusMetric } from "@quorate/rules";
 import { decodeLabels, type Input, maxInputBytes, readInput } from "@quorate/samples";
 import { issue, save } from "../../../../test/support/certificates.ts";
+import { within } from "../../../../test/support/deadline.ts";
 import { encode } from "../../../samples/test/messages.ts";
 import { OtlpGrpcListener } from "../../src/input/otlp-grpc-listener.ts";
 
@@ -152,4 +155,23 @@ test("a response reports rejected data points, and whether to retry", async (con
   // The response is a `partial_success` whose `rejected_data_points` is 1.
   assert.match(await call(address, partial), /^\n.\x08\x01\x12.A native histogram has schema -5/s);
   assert.equal(state.inputs.length, 2);
+});
+
+test("a refusal ends the connection, so that a load balancer can move the sender", async (context) => {
+  const { state, address } = await listen(context);
+  const session = connect(`http://${address}`);
+  context.after(() => session.destroy());
+  state.failures = 1;
+  const path = "/opentelemetry.proto.collector.metrics.v1.MetricsService/Export";
+  const head = {
+    ":method": "POST",
+    ":path": path,
+    "content-type": "application/grpc",
+    te: "trailers",
+  };
+  session
+    .request({ ...head, authorization })
+    .resume()
+    .end(Buffer.alloc(5));
+  await within(10_000, "GOAWAY", once(session, "goaway"));
 });

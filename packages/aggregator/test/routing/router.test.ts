@@ -13,7 +13,7 @@ test("Router.isConfirmed holds only while every worker confirms its parts", asyn
   const [a, b] = [new PassThrough({ objectMode: true }), new PassThrough({ objectMode: true })];
   const fixedPlacement = workerPlacement(["a", "b"].map((id) => ({ id, url: `http://${id}` })));
   const router = new Router(
-    { prefix: "p/", fixedPlacement },
+    { id: "r", prefix: "p/", fixedPlacement },
     {
       ...{ client, logger, matcher: new Matcher(client) },
       connect: async ({ url }) => ({ messages: url === "http://a" ? a : b, write: () => {} }),
@@ -45,7 +45,7 @@ test("an idle router holds a window back for at most half a second", async () =>
     messages.write({ isLeading: true, isReplicated: true });
   };
   const router = new Router(
-    { prefix: "p/", fixedPlacement: workerPlacement([{ id: "a", url: "http://a" }]) },
+    { id: "r", prefix: "p/", fixedPlacement: workerPlacement([{ id: "a", url: "http://a" }]) },
     { client, logger, matcher: new Matcher(client), connect: async () => ({ messages, write }) },
   );
   await world.settle(router.start());

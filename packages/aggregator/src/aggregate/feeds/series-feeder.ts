@@ -1,3 +1,4 @@
+import { createHash } from "node:crypto";
 import { type Plan, type SeriesFeed } from "@quorate/planner";
 import { decodeLabels, encodeLabels, type SeriesKey } from "@quorate/samples";
 import { type Cadence, isOverdue, noteInterval, seriesFlags } from "../../series/series-state.ts";
@@ -88,12 +89,18 @@ export class SeriesFeeder implements Feeder {
     return this.#tracks.size > 0;
   }
 
+  /** Whether its target spreads the increases of gaps. */
+  get #hasGaps(): boolean {
+    return outputKinds[this.#feed.kind].consumes === "increase" && this.#plan.keepsTotal !== true;
+  }
+
   close(window: Window | undefined, endMillis: number, context: FeedContext): void {
     const { rangeMillis, dedupMillis, rule, sinceMillis } = this.#feed;
     // Once the rule is no longer in force, its series get no more samples. They are dropped, or they
     // would look active until the lookback delta has passed.
     if (!context.isInForce(rule, sinceMillis)) return this.#tracks.clear();
     const arrived = this.#copiesOf(window);
+    if (this.#hasGaps && this.#tracks.size > 0) context.keepTarget();
     for (const id of arrived.keys()) if (!this.#tracks.has(id)) this.#tracks.set(id, createTrack());
     // A range that reaches back before the rule's first samples would give too low a result.
     const startMillis = endMillis - rangeMillis;
@@ -104,7 +111,7 @@ export class SeriesFeeder implements Feeder {
         endMillis,
         dedupMillis,
       });
-      const made = this.#follow(track, samples, endMillis, context);
+      const made = this.#follow([id, track], samples, endMillis, context);
       const value = rangeMillis > 0 ? this.#evaluate(track, startMillis, endMillis) : made;
       if (rangeMillis > 0 ? isCovered && value !== undefined : isLive(track, endMillis)) {
         const wasDue = rangeMillis === 0 && isOverdue(track, track.lastMillis, endMillis);
@@ -155,7 +162,7 @@ export class SeriesFeeder implements Feeder {
    * one.
    */
   #follow(
-    track: Track,
+    [id, track]: readonly [string, Track],
     samples: readonly Copy[],
     endMillis: number,
     context: FeedContext,
@@ -189,7 +196,7 @@ export class SeriesFeeder implements Feeder {
       if (consumes === "samples") context.target().accumulator.add(value, 1, 0, atMillis);
       if (isCounter && Number.isFinite(value)) {
         const step = this.#increase(track, value, atMillis, context);
-        if (!this.#setAside(track, step, atMillis, context)) increase += step;
+        if (!this.#setAside([id, track], step, atMillis, context)) increase += step;
       }
       if (consumes === "increase" || countsAfterEnd) context.target().newestMillis = atMillis;
       if (!isDelta && !hadEnded && track.lastMillis > -Infinity && atMillis > track.lastMillis)
@@ -222,14 +229,12 @@ export class SeriesFeeder implements Feeder {
 
   /** Hands an increase that built up in a gap to `gaps.ts`. @returns False if there was no gap. */
   #setAside(
-    { lastMillis: fromMillis, intervalMillis, isRegular }: Track,
+    [id, { lastMillis: fromMillis, intervalMillis, isRegular }]: readonly [string, Track],
     increase: number,
     toMillis: number,
     context: FeedContext,
   ): boolean {
-    const isTotal =
-      outputKinds[this.#feed.kind].consumes === "increase" && this.#plan.keepsTotal !== true;
-    if (!isTotal || !isRegular || !isGap(toMillis - fromMillis, intervalMillis)) return false;
+    if (!this.#hasGaps || !isRegular || !isGap(toMillis - fromMillis, intervalMillis)) return false;
     const window = context.target();
     if (fromMillis >= window.period.startMillis) return false;
     const gap = {
@@ -241,7 +246,7 @@ export class SeriesFeeder implements Feeder {
       intervalMillis,
       isLate: false,
     };
-    addGap(window, window.gaps?.size ?? 0, gap, 1);
+    addGap(window, rowOf(id), gap, 1);
     return true;
   }
 
@@ -254,6 +259,11 @@ export class SeriesFeeder implements Feeder {
       return undefined;
     return evaluateRange(quantity, track, startMillis, endMillis);
   }
+}
+
+/** Stands in for the row of a series, which a track lacks. It is negative, and the same on all replicas. */
+function rowOf(id: string): number {
+  return -1 - createHash("sha256").update(id).digest().readUIntLE(0, 6);
 }
 
 function isLive(track: Track, endMillis: number): boolean {

@@ -1,0 +1,138 @@
+/**
+ * Decides whether a replica begins a term. It has no clock and no state: a view goes in, and one action comes out.
+ *
+ * ```text
+ * this replica                                    begins a term
+ * is in sync                                      when the leader resigns, dies, is silent or has lost the store
+ * is not in sync                                  never: receivers may have results that its state lacks
+ * has a state, and the shard set is new           at once, if it was in sync in the set that it comes from
+ * has the state of a release without a log        at once, unless a replica that is in sync runs
+ * has no state                                    with nothing, once all that had one are gone for a minute
+ * ```
+ */
+import { lostMillis } from "../model/times.ts";
+
+/** What a replica knows at one moment. Replicas appear with the name of their log, which is `<id>/<random>`. */
+export interface ElectionView {
+  readonly replica: string;
+  /** The in-sync set; undefined if the shard set has never had one. */
+  readonly set:
+    | {
+        readonly leader: string;
+        readonly members: readonly string[];
+        readonly isOffered?: boolean | undefined;
+      }
+    | undefined;
+  /** The replicas that have a key in the store. */
+  readonly running: readonly string[];
+  /** The URL of a running instance of a release without a log, if there is one. */
+  readonly earlierUrl?: string | undefined;
+  /** Whether the leader has been silent for its TTL, or nothing listens at its address. */
+  readonly isLeaderLost: boolean;
+  /** Whether the store has lately been silent, so that a leader may still be about to write its key again. */
+  readonly wasStoreSilent: boolean;
+  /** How long ago another member was last seen running. */
+  readonly aloneMillis: number;
+  /** Whether this process has all committed entries of the terms that its log has led. */
+  readonly hasClaimed: boolean;
+  readonly log: {
+    /** Whose state it holds: nobody's, this shard set's, another one's, or that of an instance in no shard set. */
+    readonly origin: "empty" | "own" | "other" | "unplaced";
+    /** Whether a release without a log has written it. */
+    readonly isEarlier: boolean;
+    /** Whether no checkpoint is being made, so that all entries are applied. */
+    readonly isIdle: boolean;
+    /** Whether receivers have results of a window that it has not closed, as with an old copy of a disk. */
+    readonly isBehind: boolean;
+  };
+  /** For a shard set without an in-sync set: what is known of the one that this replica comes from. */
+  readonly past?:
+    | {
+        readonly wasInSync: boolean;
+        /** Whether another replica of this shard set was in sync there, or receivers have results of this one. */
+        readonly hasHeir: boolean;
+      }
+    | undefined;
+}
+
+export type Action =
+  /** Go on following, or waiting. `obstacle` says why this replica does not lead although nobody does. */
+  | { readonly kind: "wait"; readonly obstacle?: string }
+  /** Begin a term. `isEmpty` if that gives up the state of the earlier ones. */
+  | { readonly kind: "claim"; readonly followers: readonly string[]; readonly isEmpty?: true }
+  | { readonly kind: "offer"; readonly successor: string }
+  /** Give up the own state, so that the key can show the new name of the log. */
+  | { readonly kind: "clear" }
+  /** Copy the state of an instance of an earlier release, and begin a term with it. */
+  | { readonly kind: "adopt"; readonly url: string };
+
+const wait: Action = { kind: "wait" };
+
+/** The id of the instance that a replica's name belongs to. */
+export function idOf(replica: string): string {
+  return replica.slice(0, replica.lastIndexOf("/"));
+}
+
+/** The members other than the replica itself that run. */
+export function othersOf({
+  replica,
+  set,
+  running,
+}: Pick<ElectionView, "replica" | "set" | "running">): readonly string[] {
+  return set?.members.filter((each) => each !== replica && running.includes(each)) ?? [];
+}
+
+export function nextAction(view: ElectionView): Action {
+  const { replica, set, log } = view;
+  if (set === undefined) return founding(view);
+  const others = othersOf(view);
+  if (!set.members.includes(replica) || (log.isIdle && log.isBehind))
+    return others.length > 0 || !log.isIdle ? wait : outOfSync(view, set.members);
+  if (set.leader !== replica) {
+    const hasKey = view.running.includes(set.leader) || view.wasStoreSilent;
+    if (hasKey && !view.isLeaderLost) return wait;
+    return { kind: "claim", followers: others.filter((each) => each !== set.leader) };
+  }
+  const [successor] = others;
+  if (set.isOffered === true || view.hasClaimed || successor === undefined)
+    return { kind: "claim", followers: set.members.filter((each) => each !== replica) };
+  // This process has taken over from one that led. A power cut may have taken entries that only others have now.
+  return { kind: "offer", successor };
+}
+
+/** The first term of a shard set, or the first one after an upgrade or the loss of the store's data. */
+function founding(view: ElectionView): Action {
+  const { earlierUrl, log, past: { wasInSync = true, hasHeir = false } = {} } = view;
+  if (earlierUrl !== undefined) return { kind: "adopt", url: earlierUrl };
+  const hasSet = log.origin === "own" || log.origin === "other";
+  if (hasSet && wasInSync && !log.isBehind) return { kind: "claim", followers: [] };
+  if (hasHeir) return withNothing(view, true);
+  // An instance that the placement did not list has the last values of its counters, and no totals.
+  return hasSet ? withNothing(view, false) : { kind: "claim", followers: [] };
+}
+
+/** No member runs, and this replica is none, or has lost entries. */
+function outOfSync(view: ElectionView, members: readonly string[]): Action {
+  const { replica, earlierUrl, log } = view;
+  const isMember = members.includes(replica);
+  // The set is left over from before a downgrade, and an earlier release has led since.
+  if (!isMember && earlierUrl !== undefined) return { kind: "adopt", url: earlierUrl };
+  if (log.isEarlier && log.origin === "own" && !log.isBehind)
+    return { kind: "claim", followers: [] };
+  const ids = members.map(idOf);
+  const hasOthers = ids.some((id) => id !== idOf(replica));
+  if (isMember || !hasOthers || log.origin !== "own") return withNothing(view, hasOthers);
+  return {
+    kind: "wait",
+    obstacle: `this replica is out of sync, and waits for ${ids.join(" or ")}`,
+  };
+}
+
+/** @param waits - Whether another instance may still have the state. */
+function withNothing({ aloneMillis, log }: ElectionView, waits: boolean): Action {
+  if (waits && aloneMillis < lostMillis)
+    return { kind: "wait", obstacle: "this instance waits for the state of another replica" };
+  return log.origin === "empty"
+    ? { kind: "claim", followers: [], isEmpty: true }
+    : { kind: "clear" };
+}

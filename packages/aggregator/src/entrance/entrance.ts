@@ -1,0 +1,135 @@
+/**
+ * The one way in for samples. Every process that takes them has an entrance: a router, a worker, a follower and a
+ * leader. It admits and reads a request, has it passed on, and knows up to when it has done so.
+ *
+ * ```text
+ * sender ─► entrance ─► parts, each with the watermark ─► a link, or a call ─► the leader's sequencer
+ * ```
+ */
+import type { Runtime } from "@quorate/platform";
+import {
+  type InputCounts,
+  type PackedInput,
+  readBatch,
+  Scratch,
+  type SeriesBatch,
+} from "@quorate/samples";
+import { NotReadyError } from "../model/not-ready-error.ts";
+import type { RoutedSamples, Watermark } from "../model/routed-part.ts";
+import { patienceMillis } from "../model/times.ts";
+import type { Counter } from "../pipeline/sequencer.ts";
+import type { SteadyClock } from "../pipeline/steady-clock.ts";
+import { Admission, horizonMillis } from "./admission.ts";
+import { Refusals } from "./refusals.ts";
+
+export interface EntranceDependencies extends Pick<Runtime, "timers" | "random"> {
+  readonly clock: SteadyClock;
+  /** Counts the series that senders write. */
+  readonly counter?: Counter | undefined;
+  /** Hands a request to the shard sets. Resolves when they have it safely. */
+  passOn(request: Request): Promise<InputCounts>;
+}
+
+/** A request that has been read. Its batch is valid only until the next one is, so all of it must be used at once. */
+export interface Request {
+  readonly batch: SeriesBatch;
+  readonly samples: Omit<RoutedSamples, "use">;
+  readonly receivedMillis: number;
+  readonly newestMillis: number;
+}
+
+/** A request that is not confirmed yet, with the monotonic times of its arrival and of its oldest sample. */
+interface Held {
+  readonly arrivedMillis: number;
+  oldestMillis: number;
+}
+
+export class Entrance {
+  /** Whether a sender has ever written here. */
+  isUsed = false;
+  readonly #name: string;
+  readonly #dependencies: EntranceDependencies;
+  readonly #admission: Admission;
+  readonly #refusals = new Refusals();
+  readonly #scratch = new Scratch();
+  /** In the order of their arrival. */
+  readonly #held = new Set<Held>();
+  /** The time that reading and ingesting have taken in the present period, and their share of the one before. */
+  #work = { sinceMillis: 0, millis: 0, share: 0 };
+
+  constructor(name: string, dependencies: EntranceDependencies) {
+    this.#name = `${name}/${dependencies.random.nextBigUint64().toString(36)}`;
+    this.#dependencies = dependencies;
+    this.#admission = new Admission(dependencies.clock, dependencies.timers);
+  }
+
+  get watermark(): Watermark {
+    const nowMillis = this.#dependencies.clock.monotonicMillis();
+    const [{ arrivedMillis = nowMillis } = {}] = this.#held;
+    const { sinceMillis, millis } = this.#work;
+    if (nowMillis - sinceMillis > 4 * horizonMillis)
+      this.#work = { sinceMillis: nowMillis, millis: 0, share: millis / (nowMillis - sinceMillis) };
+    return {
+      entrance: this.#name,
+      sentMillis: nowMillis,
+      heldMillis: nowMillis - Math.min(arrivedMillis, this.#refusals.oldestMillis(nowMillis)),
+      isOverloaded:
+        nowMillis - arrivedMillis > horizonMillis || this.#work.share > 0.5 || undefined,
+    };
+  }
+
+  /**
+   * Takes a sender's request. When the promise resolves, all replicas that are in sync have the accepted samples.
+   *
+   * @throws NotReadyError if the sender should retry later; InputError if the request is malformed.
+   */
+  async write(input: PackedInput): Promise<InputCounts> {
+    const { clock } = this.#dependencies;
+    const arrivedMillis = clock.monotonicMillis();
+    const held = { arrivedMillis, oldestMillis: arrivedMillis };
+    this.isUsed = true;
+    // StatsD senders never retry, so their lines are neither refused nor waited for. Their listener bounds them.
+    if (input.format === "statsd") return await this.#passOn(input, held);
+    this.#held.add(held);
+    try {
+      const sizeBytes = (input.compressed ?? input.bytes)?.length ?? 0;
+      return await this.#admission.run(sizeBytes, () => this.#passOn(input, held));
+    } catch (error) {
+      if (error instanceof NotReadyError)
+        this.#refusals.add(clock.monotonicMillis(), held.oldestMillis);
+      throw error;
+    } finally {
+      this.#held.delete(held);
+    }
+  }
+
+  #passOn(input: PackedInput, held: Held): Promise<InputCounts> {
+    const { clock, counter, passOn } = this.#dependencies;
+    const { source, tenant = "" } = input;
+    const [beganMillis, canRepeat] = [clock.monotonicMillis(), input.format !== "statsd"];
+    const receivedMillis = input.receivedMillis - clock.stepMillis();
+    const read = readBatch({ ...input, receivedMillis }, { scratch: this.#scratch });
+    const batch = counter?.add(tenant, read) ?? read;
+    const { oldestMillis, newestMillis } = timesOf(batch);
+    // A retry may come at another entrance, and only its timestamps show how long it has been on its way.
+    held.oldestMillis -= Math.min(patienceMillis, Math.max(0, receivedMillis - oldestMillis));
+    const samples = { source, tenant, canRepeat, isPlain: batch.compressed !== undefined };
+    const passed = passOn({ batch, samples, receivedMillis, newestMillis });
+    this.#work.millis += clock.monotonicMillis() - beganMillis;
+    return passed;
+  }
+}
+
+/** The oldest and the newest timestamp in a batch. Samples of any age may wait behind one that has only metadata. */
+function timesOf({ numbers, sampleCount }: SeriesBatch): {
+  readonly oldestMillis: number;
+  readonly newestMillis: number;
+} {
+  let [oldestMillis, newestMillis] = [sampleCount === 0 ? 0 : Infinity, -Infinity];
+  for (let at = 0; at < sampleCount; at++) {
+    const atMillis = numbers[2 * at] ?? 0;
+    if (atMillis < oldestMillis) oldestMillis = atMillis;
+    if (atMillis > newestMillis) newestMillis = atMillis;
+  }
+  return { oldestMillis, newestMillis };
+}

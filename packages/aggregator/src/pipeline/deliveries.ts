@@ -1,0 +1,184 @@
+/** How far senders have delivered. They state no watermark, so this is an estimate from their requests. */
+import type { Clock } from "@quorate/platform";
+import type { SendersView } from "../decide/closing.ts";
+import { maxDrift, patienceMillis, patientLatenesses } from "../model/times.ts";
+
+/** A sender whose samples are older than the lateness. All times but `newestMillis` are monotonic. */
+interface Late {
+  readonly sinceMillis: number;
+  /** Its last late request, and the lag of that. */
+  seenMillis: number;
+  lagMillis: number;
+  /** When its lag last shrank by at least the lateness, and its lag at that time. */
+  gainedMillis: number;
+  gainedLagMillis: number;
+  newestMillis: number;
+  /** Whether its address has had a request on time since. */
+  isOvertaken: boolean;
+}
+
+/** A sender that is silent this long is gone, and one whose lag does not shrink for this long is not catching up. */
+const goneMillis = 30_000;
+const maxSenders = 100_000;
+/** The senders' rhythm is known after this time. */
+const minObservedMillis = 60_000;
+
+export class Deliveries {
+  readonly #latenessMillis: number;
+  readonly #clock: Clock;
+  readonly #late = new Map<string, Late>();
+  /** The longest pause between two requests, and the longest time that an aggregated sample took to arrive. */
+  readonly #pauses: RecentMax;
+  readonly #delays: RecentMax;
+  /** The newest timestamp, with the monotonic time of its arrival, and the least lag that senders have lately had. */
+  #front = { newestMillis: -Infinity, arrivedMillis: -Infinity, bestLagMillis: Infinity };
+  /** Monotonic times: the last request, and the last one that had used half its lateness. */
+  #lastMillis = Infinity;
+  #slowMillis = -Infinity;
+
+  /** @param clock - A clock whose wall time never jumps, such as `SteadyClock`. */
+  constructor(latenessMillis: number, clock: Clock) {
+    [this.#latenessMillis, this.#clock] = [latenessMillis, clock];
+    this.#pauses = new RecentMax(patientLatenesses * latenessMillis);
+    this.#delays = new RecentMax(patientLatenesses * latenessMillis);
+  }
+
+  /** The senders that have lately sent samples later than the lateness, the latest first. */
+  get lateSenders(): readonly { readonly sender: string; readonly behindSeconds: number }[] {
+    const nowMillis = this.#clock.monotonicMillis();
+    return [...this.#late]
+      .filter(([, { seenMillis }]) => nowMillis - seenMillis <= goneMillis)
+      .map(([sender, { lagMillis }]) => ({ sender, behindSeconds: Math.round(lagMillis / 1_000) }))
+      .sort((one, other) => other.behindSeconds - one.behindSeconds)
+      .slice(0, 10);
+  }
+
+  /** The newest timestamp that any sender has delivered. */
+  get newestMillis(): number {
+    return this.#front.newestMillis;
+  }
+
+  /** Whether some sender is late, or about to be. */
+  get hasSlowSenders(): boolean {
+    return this.#clock.monotonicMillis() - this.#slowMillis <= goneMillis;
+  }
+
+  /** The longest usual pause between two requests; a minute until there has been one. */
+  get pauseMillis(): number {
+    return this.#pauses.value || minObservedMillis;
+  }
+
+  /** Somewhat more than the time that any recent sample has needed; Infinity until that is known. */
+  get delayMillis(): number {
+    const observedMillis = this.#clock.monotonicMillis() - this.#delays.firstMillis;
+    if (observedMillis < 4 * this.#latenessMillis) return Infinity;
+    return 1.2 * this.#delays.value + this.#latenessMillis / 20;
+  }
+
+  /** Reports the newest timestamp in a request. @param source - Undefined if its samples went to other shard sets. */
+  note(newestMillis: number, source?: string): void {
+    const nowMillis = this.#clock.monotonicMillis();
+    const lagMillis = Math.max(0, this.#clock.wallMillis() - newestMillis);
+    // An outage lengthens the usual pause only a little, and a slower sender does so step by step.
+    const limitMillis = 0.6 * this.#silenceMillis(nowMillis);
+    this.#pauses.add(nowMillis, Math.min(nowMillis - this.#lastMillis, limitMillis));
+    this.#lastMillis = nowMillis;
+    const front = this.#front;
+    const reachedMillis = Math.min(newestMillis, this.#clock.wallMillis());
+    if (reachedMillis > front.newestMillis) {
+      const driftMillis = maxDrift * (nowMillis - front.arrivedMillis);
+      const bestLagMillis = Math.min(lagMillis, front.bestLagMillis + driftMillis);
+      this.#front = { newestMillis: reachedMillis, arrivedMillis: nowMillis, bestLagMillis };
+    }
+    if (lagMillis > this.#latenessMillis / 2) this.#slowMillis = nowMillis;
+    if (source !== undefined) this.#noteSender(source, newestMillis, lagMillis);
+  }
+
+  /** Reports the oldest timestamp in a request, of the samples that rules aggregate. */
+  noteDelay(oldestMillis: number): void {
+    this.#delays.add(this.#clock.monotonicMillis(), this.#clock.wallMillis() - oldestMillis);
+  }
+
+  /**
+   * @param closedMillis - A sender whose backlog is older delays only its own outputs; see `lags.ts`.
+   * @param blockedMillis - When senders were last held up on our side. Patience with them begins then.
+   */
+  view(closedMillis: number, blockedMillis: number): SendersView {
+    const nowMillis = this.#clock.monotonicMillis();
+    const backlogs = [];
+    for (const [source, late] of this.#late) {
+      const { sinceMillis, seenMillis, gainedMillis, newestMillis, isOvertaken } = late;
+      if (nowMillis - Math.max(seenMillis, blockedMillis) > goneMillis) this.#late.delete(source);
+      // A queue that is on time may be ahead of the sender's others, for a moment.
+      else if (isOvertaken && nowMillis - seenMillis > this.#latenessMillis / 5) continue;
+      else if (newestMillis < closedMillis || nowMillis - sinceMillis >= patienceMillis) continue;
+      else if (nowMillis - Math.max(gainedMillis, blockedMillis) < goneMillis)
+        backlogs.push({ source, newestMillis });
+    }
+    const { newestMillis, arrivedMillis } = this.#front;
+    const sinceMillis = nowMillis - arrivedMillis;
+    return { newestMillis, sinceMillis, pace: this.#paceAt(nowMillis), backlogs };
+  }
+
+  #paceAt(nowMillis: number): SendersView["pace"] {
+    const { newestMillis, arrivedMillis, bestLagMillis } = this.#front;
+    if (nowMillis - arrivedMillis > patientLatenesses * this.#latenessMillis) return "steady";
+    const lagMillis = this.#clock.wallMillis() - (nowMillis - arrivedMillis) - newestMillis;
+    if (lagMillis - bestLagMillis > this.#latenessMillis / 2) return "slow";
+    const isSilent = nowMillis - this.#lastMillis > this.#silenceMillis(this.#lastMillis);
+    return isSilent ? "silent" : "steady";
+  }
+
+  #noteSender(source: string, newestMillis: number, lagMillis: number): void {
+    const nowMillis = this.#clock.monotonicMillis();
+    const known = this.#late.get(source);
+    if (lagMillis <= this.#latenessMillis) {
+      if (known !== undefined) known.isOvertaken = true;
+      return;
+    }
+    const quietMillis = nowMillis - (known?.seenMillis ?? -Infinity);
+    const hadCaughtUp = known?.isOvertaken === true && quietMillis > this.#latenessMillis;
+    const seen = { seenMillis: nowMillis, lagMillis, isOvertaken: false };
+    const gained = { gainedMillis: nowMillis, gainedLagMillis: lagMillis };
+    if (known === undefined || quietMillis > goneMillis || hadCaughtUp) {
+      if (this.#late.size >= maxSenders) this.#late.clear();
+      this.#late.set(source, { ...seen, ...gained, sinceMillis: nowMillis, newestMillis });
+      return;
+    }
+    Object.assign(known, seen, lagMillis <= known.gainedLagMillis - this.#latenessMillis && gained);
+    // A sender that was held up gains from the worst of its lags.
+    known.gainedLagMillis = Math.max(known.gainedLagMillis, lagMillis);
+    known.newestMillis = Math.max(known.newestMillis, newestMillis);
+  }
+
+  /** The pause from which on the senders count as silent; Infinity until their rhythm is known. */
+  #silenceMillis(nowMillis: number): number {
+    const { value, firstMillis } = this.#pauses;
+    const isKnown = nowMillis - firstMillis >= Math.max(minObservedMillis, 4 * value);
+    return isKnown ? Math.max(2 * value, this.#latenessMillis / 2) : Infinity;
+  }
+}
+
+/** The greatest value of the present period and of the one before. */
+class RecentMax {
+  /** The time of the first value. */
+  firstMillis = Infinity;
+  readonly #periodMillis: number;
+  #period = { sinceMillis: -Infinity, present: 0, previous: 0 };
+
+  constructor(periodMillis: number) {
+    this.#periodMillis = periodMillis;
+  }
+
+  get value(): number {
+    return Math.max(this.#period.present, this.#period.previous);
+  }
+
+  add(nowMillis: number, value: number): void {
+    const { sinceMillis, present } = this.#period;
+    if (nowMillis - sinceMillis > this.#periodMillis)
+      this.#period = { sinceMillis: nowMillis, present: 0, previous: present };
+    this.#period.present = Math.max(this.#period.present, value);
+    this.firstMillis = Math.min(this.firstMillis, nowMillis);
+  }
+}

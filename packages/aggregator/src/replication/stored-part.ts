@@ -1,0 +1,41 @@
+/** The head of a part as it travels, in a form that 0.3.0 and this release both understand. */
+import type { Clock } from "@quorate/platform";
+import { Refusals } from "../entrance/refusals.ts";
+import type { RoutedPart } from "../model/routed-part.ts";
+
+type Head = Omit<RoutedPart, "compressed">;
+
+/** The fields that only 0.3.0 goes by. */
+interface StoredHead extends Head {
+  readonly isDirect?: boolean | undefined;
+  readonly isForwarded?: boolean | undefined;
+  readonly held?: { readonly oldestMillis: number } | undefined;
+}
+
+export function encodeHead(head: Head): string {
+  const isDirect = head.revisions === undefined || undefined;
+  const stored: StoredHead = {
+    ...head,
+    isDirect,
+    isForwarded: head.via !== undefined || undefined,
+  };
+  return JSON.stringify(stored);
+}
+
+/** Reads the heads of one connection. A router of 0.3.0 reports single requests, which become its watermark. */
+export function headReader(address: string, clock: Clock): (fields: object) => Head {
+  const refusals = new Refusals();
+  return (fields) => {
+    if (!Number.isInteger(Reflect.get(fields, "shardSet")))
+      throw new TypeError("The part names no shard set");
+    const { isDirect: _, isForwarded, held, ...head } = fields as StoredHead;
+    const via = head.via ?? (isForwarded === true ? "" : undefined);
+    const nowMillis = clock.monotonicMillis();
+    if (held) refusals.add(nowMillis, nowMillis - (clock.wallMillis() - held.oldestMillis));
+    if (head.watermark !== undefined || head.windowsMillis === undefined) return { ...head, via };
+    const heldMillis = Math.max(0, nowMillis - refusals.oldestMillis(nowMillis));
+    // The time of this process means nothing to another, so the entrance has a name of its own here.
+    const entrance = `the router at ${address}/${process.pid}`;
+    return { ...head, via, watermark: { entrance, sentMillis: nowMillis, heldMillis } };
+  };
+}

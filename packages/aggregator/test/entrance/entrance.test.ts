@@ -1,0 +1,77 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { sleep } from "@quorate/platform";
+import { SeededRandom, SimClock, SimScheduler, SimTimers } from "@quorate/platform/sim";
+import { Entrance } from "../../src/entrance/entrance.ts";
+import { NotReadyError } from "../../src/model/not-ready-error.ts";
+import { countsOf } from "../../src/model/routed-part.ts";
+import { SteadyClock } from "../../src/pipeline/steady-clock.ts";
+import { batchOf } from "../aggregate/harness.ts";
+
+function createEntrance(confirm: (timers: SimTimers) => Promise<unknown>) {
+  const scheduler = new SimScheduler();
+  const [clock, timers] = [new SteadyClock(new SimClock(scheduler)), new SimTimers(scheduler)];
+  const entrance = new Entrance("a", {
+    ...{ clock, timers, random: new SeededRandom(1n) },
+    passOn: async ({ batch }) => (await confirm(timers), countsOf(batch)),
+  });
+  const write = (ageSeconds = 0): Promise<boolean> => {
+    const receivedMillis = Math.floor(clock.wallMillis());
+    const { bytes } = batchOf([["up", receivedMillis / 1_000 - ageSeconds, 1]]);
+    return entrance.write({ format: "prometheus-1", source: "p", receivedMillis, bytes }).then(
+      () => true,
+      (error: unknown) => (assert.ok(error instanceof NotReadyError), false),
+    );
+  };
+  const heldAfter = async (seconds: number): Promise<number> => {
+    await scheduler.advanceAndDrain(1_000 * seconds);
+    return entrance.watermark.heldMillis / 1_000;
+  };
+  return { entrance, clock, write, heldAfter };
+}
+
+test("the watermark stays at a request's arrival until it is confirmed", async () => {
+  const { write, heldAfter } = createEntrance((timers) => sleep(timers, 3_000));
+  void write(5);
+  assert.deepEqual([await heldAfter(2), await heldAfter(2)], [2, 0]);
+});
+
+test("after a refusal it stays at the oldest sample until the sender can have retried, for ten minutes at most", async () => {
+  const { write, heldAfter } = createEntrance(() => Promise.reject(new NotReadyError("no")));
+  void write(5);
+  assert.deepEqual([await heldAfter(6), await heldAfter(1)], [11, 0]);
+  const held = [];
+  for (let second = 0; second <= 600; second += 5)
+    held.push((void write(second), await heldAfter(5)));
+  assert.deepEqual(held.slice(-3), [595, 600, 0]);
+});
+
+test("under overload the work goes on at full speed, is confirmed soon, and none is spent on refused requests", async () => {
+  const work = { begun: 0, longestMillis: 0, untilMillis: 0 };
+  // The shard set does one request after the other, in 50 ms each.
+  const { entrance, clock, write, heldAfter } = createEntrance((timers) => {
+    const nowMillis = clock.monotonicMillis();
+    work.untilMillis = Math.max(work.untilMillis, nowMillis) + 50;
+    work.longestMillis = Math.max(work.longestMillis, work.untilMillis - nowMillis);
+    work.begun += 1;
+    return sleep(timers, work.untilMillis - nowMillis);
+  });
+  const outcomes: boolean[] = [];
+  for (let sender = 0; sender < 200; sender++)
+    void (async () => {
+      while (clock.monotonicMillis() < 20_000) outcomes.push(await write());
+    })();
+  await heldAfter(20);
+  assert.equal(entrance.watermark.isOverloaded, true);
+  await heldAfter(10);
+  assert.equal(outcomes.filter(Boolean).length, work.begun);
+  assert.ok(outcomes.includes(false) && work.begun >= 400, `${work.begun} of ${outcomes.length}`);
+  assert.ok(work.longestMillis <= 600, String(work.longestMillis));
+});
+
+test("a shard set that is far away, but idle, gets many requests at a time", async () => {
+  const { write, heldAfter } = createEntrance((timers) => sleep(timers, 100));
+  const all = Promise.all(Array.from({ length: 100 }, () => write()));
+  assert.equal(await heldAfter(0.8), 0);
+  assert.ok((await all).every(Boolean));
+});

@@ -1,0 +1,181 @@
+/** What the leader's records of entrances and senders make of their messages, as seen in the closing of windows. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { closingOf } from "../src/decide/closing.ts";
+import { Senders } from "../src/pipeline/senders.ts";
+import { SteadyClock } from "../src/pipeline/steady-clock.ts";
+
+const start = 1_800_000_000;
+
+/** A number for each second of a run, by the name of a sender or an entrance. */
+type Course = Readonly<Record<string, (second: number) => number>>;
+
+const sound: Course = { a: () => 0 };
+
+/** A leader with a lateness of 10 s, whose wall clock is off by `wrongBy` seconds. */
+function createLeader(wrongBy = 0) {
+  const clock = { now: 0, wrongBy };
+  const steady = new SteadyClock({
+    monotonicMillis: () => clock.now * 1_000,
+    wallMillis: () => (start + clock.now + clock.wrongBy) * 1_000,
+  });
+  const { deliveries, watermarks } = new Senders(10_000, steady);
+  const seen = { closedMillis: -Infinity, reason: "", early: 0 };
+  /**
+   * Advances time. Each sender writes a sample a second that is ahead by its number, and each entrance states how long
+   * it has held a request. @returns By how many seconds closing was behind the true time: at least, and in the end.
+   */
+  const run = (seconds: number, senders: Course, entrances = sound) => {
+    const lags = Array.from({ length: seconds }, (_, second) => {
+      const sentMillis = 1_000 * ++clock.now;
+      for (const [name, heldOf] of Object.entries(entrances))
+        watermarks.hear({ entrance: `${name}/1`, sentMillis, heldMillis: 1_000 * heldOf(second) });
+      for (const [source, aheadOf] of Object.entries(senders)) {
+        const newestMillis = (start + clock.now + aheadOf(second)) * 1_000;
+        steady.observe(newestMillis, 1);
+        deliveries.note(newestMillis, source);
+      }
+      const view = {
+        ...{ ...watermarks.view(), clockMillis: steady.wallMillis(), latenessMillis: 10_000 },
+        senders: deliveries.view(seen.closedMillis, watermarks.blockedMillis),
+      };
+      const { untilMillis, reason = "" } = closingOf(view);
+      const early = start + clock.now - closingOf(view, Infinity).untilMillis / 1_000;
+      Object.assign(seen, {
+        reason,
+        early,
+        closedMillis: Math.max(seen.closedMillis, untilMillis),
+      });
+      return start + clock.now - untilMillis / 1_000;
+    });
+    return [Math.min(...lags), lags.at(-1)];
+  };
+  return { clock, run, seen, deliveries, watermarks };
+}
+
+test("after an outage, windows wait for senders to back off and catch up, and complete ones only briefly", () => {
+  const { clock, run, seen } = createLeader();
+  assert.deepEqual(run(20, sound), [10, 10]);
+  clock.now += 300;
+  assert.deepEqual([run(6, sound), seen.early], [[311, 316], 316]);
+  assert.deepEqual([run(59, sound), seen.early], [[317, 375], 10]);
+  assert.deepEqual(run(100, { ...sound, b: (second) => -300 + 2 * second }), [112, 112]);
+  assert.equal(seen.reason, "b catches up");
+  assert.deepEqual(run(3, { ...sound, b: () => 0 }), [10, 10]);
+});
+
+test("a second outage extends the wait for the senders of the first", () => {
+  const { clock, run } = createLeader();
+  run(20, sound);
+  clock.now += 60;
+  run(2, sound);
+  run(100, {}, {});
+  assert.deepEqual(run(1, sound), [173, 173]);
+});
+
+test("after long refusals, windows wait as long again, and after a single one no longer than the entrance", () => {
+  const { run, seen } = createLeader();
+  run(20, sound);
+  assert.deepEqual(run(6, sound, { a: (second) => 2 + second }), [12, 17]);
+  assert.deepEqual(run(1, sound), [10, 10]);
+  run(46, sound, { a: (second) => 2 + second });
+  assert.deepEqual([run(37, sound).at(-1), seen.early], [94, 10]);
+  assert.equal(run(2, sound).at(-1), 10);
+});
+
+test("a message that was held up or overtaken does not count as fresh", () => {
+  const { run, watermarks, clock } = createLeader();
+  run(20, sound, { ...sound, b: () => 0 });
+  run(4, sound);
+  for (const ago of [3, 20])
+    watermarks.hear({ entrance: "b/1", sentMillis: 1_000 * (clock.now - ago), heldMillis: 0 });
+  assert.equal(Math.round(run(1, sound).at(-1) ?? 0), 14);
+});
+
+test("a new leader waits for the entrances of its predecessor, or for any if it knows none", () => {
+  const [former, next, restarted] = [createLeader(), createLeader(), createLeader()];
+  former.run(20, sound, { ...sound, b: () => 3 });
+  next.clock.now = 20;
+  next.watermarks.adopt(JSON.parse(JSON.stringify(former.watermarks.save())));
+  next.watermarks.begin(start * 1_000);
+  assert.deepEqual([next.run(10, sound), next.seen.reason], [[14, 23], "b is silent"]);
+  assert.deepEqual(next.run(1, sound), [10, 10]);
+  restarted.watermarks.begin((start - 3_600) * 1_000);
+  assert.equal(restarted.run(60, {}, {}).at(-1), 3_670);
+});
+
+test("a sender that falls behind is waited for as long as it is the only one, or the fault is ours", () => {
+  const slow = (second: number): number => -second / 2;
+  const [alone, beside, overloaded] = [createLeader(), createLeader(), createLeader()];
+  for (const { run } of [alone, beside, overloaded]) run(20, sound);
+  assert.deepEqual(
+    [alone.run(2_001, { a: slow }).at(-1), alone.seen.reason],
+    [1_010, "all senders are behind"],
+  );
+  assert.equal(beside.run(61, { ...sound, b: slow }).at(-1), 10);
+  assert.equal(overloaded.run(201, { ...sound, b: slow }, { a: () => 2 }).at(-1), 110);
+});
+
+test("no window waits for a backlog of closed windows, and its sender is named for half a minute", () => {
+  const { run, deliveries } = createLeader();
+  run(20, sound);
+  for (let behind = 1_800; behind >= 900; behind -= 3)
+    assert.deepEqual(run(1, { ...sound, b: () => -behind }), [10, 10]);
+  run(30, { b: () => 0 });
+  assert.deepEqual(deliveries.lateSenders, [{ sender: "b", behindSeconds: 900 }]);
+  run(1, sound);
+  assert.deepEqual(deliveries.lateSenders, []);
+});
+
+test("while all senders are silent, windows wait for twenty latenesses", () => {
+  const { run } = createLeader();
+  run(70, sound);
+  assert.deepEqual(run(60, {}), [10, 70]);
+  assert.deepEqual(run(30, { a: (second) => Math.min(0, -60 + 3 * second) }).at(-1), 10);
+  assert.equal(run(200, {}).at(-1), 210);
+  assert.equal(run(1, {}).at(-1), 10);
+});
+
+test("one long pause, as in a failover, does not hide the next silence", () => {
+  const { run } = createLeader();
+  for (const pause of [...Array.from({ length: 20 }, () => 4), 7, 4]) {
+    run(pause - 1, {});
+    run(1, sound);
+  }
+  assert.deepEqual(run(12, {}), [10, 22]);
+});
+
+test("a new series gets somewhat more time than recent samples have needed, once that is known", () => {
+  const { clock, deliveries } = createLeader();
+  const after = (seconds: number): number => {
+    clock.now += seconds;
+    deliveries.noteDelay((start + clock.now - 1) * 1_000);
+    return deliveries.delayMillis;
+  };
+  assert.deepEqual([after(0), after(39), after(1)], [Infinity, Infinity, 1_700]);
+});
+
+test("a sender with a wrong clock neither delays windows nor closes them early", () => {
+  const { run } = createLeader();
+  run(20, sound);
+  const senders = { ...sound, behind: (second: number) => -300 - (second % 5), ahead: () => 500 };
+  for (let second = 0; second < 60; second++) assert.deepEqual(run(1, senders), [10, 10]);
+});
+
+test("a step of our clock is not followed while senders disagree", () => {
+  const { clock, run } = createLeader();
+  run(20, sound);
+  for (clock.wrongBy of [3_660, -3_660, 0]) assert.deepEqual(run(1_000, sound), [10, 10]);
+});
+
+test("a clock that is wrong from the start closes no window early, and its correction is followed", () => {
+  for (const [wrongBy, lag] of [
+    [3_600, 10],
+    [-200, 210],
+  ] as const) {
+    const { clock, run } = createLeader(wrongBy);
+    assert.deepEqual(run(60, sound), [lag, lag]);
+    clock.wrongBy = 0;
+    assert.deepEqual(run(20, sound), [10, 10]);
+  }
+});
