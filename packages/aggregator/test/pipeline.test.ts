@@ -195,3 +195,17 @@ test("a flipped bit in a checkpoint or journal is logged, and the log begins emp
     assert.notEqual(replica, log.replica);
   }
 });
+
+test("the event loop turns while many silent series are closed, and a request then waits for its turn", async () => {
+  const bed = await begin({ maxSeries: 50_000 });
+  const { log, clock, scheduler, settle, writePart } = bed;
+  const round = () =>
+    Array.from({ length: 45_000 }, (_, at) => [pod(at), clock.wallMillis() / 1_000, 1] as const);
+  await settle(writePart(batchOf(round()), "all"));
+  await scheduler.drainUntil(() => log.state.aggregation.isScanning);
+  const written = writePart(batchOf([[pod(-1), Math.floor(clock.wallMillis() / 1_000), 1]]), "all");
+  assert.equal(log.state.aggregation.isScanning, true);
+  await settle(written);
+  assert.equal(log.state.aggregation.seriesCount, 45_001);
+  assert.deepEqual(standOf(await bed.recover()), standOf(log));
+});

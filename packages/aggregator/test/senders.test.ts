@@ -37,7 +37,7 @@ function createLeader(wrongBy = 0) {
       }
       const view = {
         ...{ ...watermarks.view(), clockMillis: steady.wallMillis(), latenessMillis: 10_000 },
-        senders: deliveries.view(seen.closedMillis, watermarks.blockedMillis),
+        senders: deliveries.view(seen.closedMillis, watermarks),
       };
       const { untilMillis, reason = "" } = closingOf(view);
       const early = start + clock.now - closingOf(view, Infinity).untilMillis / 1_000;
@@ -59,7 +59,8 @@ test("after an outage, windows wait for senders to back off and catch up, and co
   clock.now += 300;
   assert.deepEqual([run(6, sound), seen.early], [[311, 316], 316]);
   assert.deepEqual([run(59, sound), seen.early], [[317, 375], 10]);
-  assert.deepEqual(run(100, { ...sound, b: (second) => -300 + 2 * second }), [112, 112]);
+  // A sender has come as far as the oldest of its recent requests, which is up to 12 s old.
+  assert.deepEqual(run(100, { ...sound, b: (second) => -300 + 2 * second }), [135, 136]);
   assert.equal(seen.reason, "b catches up");
   assert.deepEqual(run(3, { ...sound, b: () => 0 }), [10, 10]);
 });
@@ -113,7 +114,20 @@ test("a sender that falls behind is waited for as long as it is the only one, or
     [1_010, "all senders are behind"],
   );
   assert.equal(beside.run(61, { ...sound, b: slow }).at(-1), 10);
-  assert.equal(overloaded.run(201, { ...sound, b: slow }, { a: () => 2 }).at(-1), 110);
+  assert.equal(overloaded.run(201, { ...sound, b: slow }, { a: () => 2 }).at(-1), 115.5);
+});
+
+test("windows wait for the slowest queue of a sender that is behind, however far that trails", () => {
+  const { run, clock, deliveries } = createLeader();
+  run(20, sound);
+  clock.now += 100;
+  deliveries.note((start + 25) * 1_000, "a");
+  deliveries.note((start + 65) * 1_000, "a");
+  run(1, {}, {});
+  const ours = { blockedMillis: 0, overloadedMillis: 0 };
+  assert.deepEqual(deliveries.view(0, ours).backlogs, [
+    { source: "a", reachedMillis: (start + 25) * 1_000 },
+  ]);
 });
 
 test("no window waits for a backlog of closed windows, and its sender is named for half a minute", () => {
@@ -149,7 +163,7 @@ test("a new series gets somewhat more time than recent samples have needed, once
   const { clock, deliveries } = createLeader();
   const after = (seconds: number): number => {
     clock.now += seconds;
-    deliveries.noteDelay((start + clock.now - 1) * 1_000);
+    deliveries.note((start + clock.now) * 1_000, "a", (start + clock.now - 1) * 1_000);
     return deliveries.delayMillis;
   };
   assert.deepEqual([after(0), after(39), after(1)], [Infinity, Infinity, 1_700]);

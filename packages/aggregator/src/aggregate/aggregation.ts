@@ -77,6 +77,8 @@ export class Aggregation {
     mixed_buckets: 0,
     restart: 0,
   };
+  /** Whether {@link Aggregation.close} is reading the input series. They must not change between those steps. */
+  isScanning = false;
 
   /** @param parts - The series table and outputs of a restored state, if there is one. */
   constructor(
@@ -176,15 +178,18 @@ export class Aggregation {
   ): Generator<undefined> {
     this.bindings.pending.settleAll();
     const schedule = this.outputs.scheduleOf(windowMillis);
-    const due = schedule.groups.flatMap((group) =>
-      endsOf(group, schedule.closedMillis, endMillis).map((end) => {
-        const lags = findLags(this, group, end, hasSlowSenders && !this.options.isFirstVersion);
-        this.tracker.carryInto(group, end, lags, this.options.ownership.routedSince(end));
+    const due = [];
+    this.isScanning = true;
+    for (const group of schedule.groups)
+      for (const end of endsOf(group, schedule.closedMillis, endMillis)) {
+        const waits = hasSlowSenders && !this.options.isFirstVersion;
+        const lags = yield* findLags(this, group, end, waits);
+        yield* this.tracker.carryInto(group, end, lags, this.options.ownership.routedSince(end));
         for (const [output, { lag }] of lags) output.lag = lag;
         group.closedMillis = end;
-        return { group, end, lags };
-      }),
-    );
+        due.push({ group, end, lags });
+      }
+    this.isScanning = false;
     schedule.closedMillis = endMillis;
     this.noteClosed();
     let left = outputsPerSlice;

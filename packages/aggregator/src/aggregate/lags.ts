@@ -21,6 +21,7 @@ import { lookbackMillis } from "./counter.ts";
 import type { Binder } from "./matching/binder.ts";
 import type { BindingTable } from "./matching/binding.ts";
 import type { CatchUp, Output, WindowGroup } from "./output.ts";
+import { rowsPerStep } from "./tracker.ts";
 
 /** The parts of an aggregation that show which inputs are silent. */
 interface Aggregation {
@@ -40,14 +41,14 @@ const acceptedMillis = 3_600_000;
 const onTimeShare = 2 / 3;
 
 /** Finds the outputs that lag or begin to, when a group is about to close the window that ends at `endMillis`. */
-export function findLags(
+export function* findLags(
   aggregation: Aggregation,
   group: WindowGroup,
   endMillis: number,
   hasSlowSenders: boolean,
-): ReadonlyMap<Output, CatchUp> {
-  const { silent, lacking } = countSilent(aggregation, group, endMillis);
-  const slow = findSlow(aggregation, hasSlowSenders ? lacking : new Set(), endMillis);
+): Generator<undefined, ReadonlyMap<Output, CatchUp>> {
+  const { silent, lacking } = yield* countSilent(aggregation, group, endMillis);
+  const slow = yield* findSlow(aggregation, hasSlowSenders ? lacking : new Set(), endMillis);
   const found = new Map<Output, CatchUp>();
   for (const output of group.levels[0] ?? []) {
     const [{ lag }, count] = [output, silent.get(output) ?? 0];
@@ -78,19 +79,20 @@ export function findLags(
 }
 
 /** Counts for each output the input series that it may wait for, and finds the outputs that lack any sample. */
-function countSilent(
+function* countSilent(
   { table: { index, states }, bindings, binder, options }: Aggregation,
   group: WindowGroup,
   endMillis: number,
-): { readonly silent: ReadonlyMap<Output, number>; readonly lacking: ReadonlySet<Output> } {
+): Generator<undefined, { silent: ReadonlyMap<Output, number>; lacking: ReadonlySet<Output> }> {
   const [silent, lacking] = [new Map<Output, number>(), new Set<Output>()];
   if (options.ownership.routedSince(endMillis + 1) === endMillis) return { silent, lacking };
   // The margin lets the last results go out before their series are forgotten, or they are too old.
   const maxAgeMillis = 0.75 * Math.min(acceptedMillis, options.seriesTtlMillis);
   const state = new SeriesState();
-  for (let row = 0; row < index.end; row++) {
+  for (let row = 0, work = 0; row < index.end; row++) {
     const ageMillis = endMillis - states.lastMillisAt(row);
     if (ageMillis <= 0 || ageMillis > maxAgeMillis) continue;
+    if (++work % rowsPerStep === 0) yield;
     const isLacking = isOverdue(states.read(row, state), state.lastMillis, endMillis);
     const isOld = ageMillis > group.windowMillis;
     const binding = isOld || isLacking ? bindings.get(state.owner) : undefined;
@@ -107,14 +109,16 @@ function countSilent(
 }
 
 /** Finds the outputs of which no input is on time, each with the time up to which its lateness is over. */
-function findSlow(
+function* findSlow(
   { table: { index, states }, bindings, options: { latenessMillis } }: Aggregation,
   outputs: ReadonlySet<Output>,
   endMillis: number,
-): ReadonlyMap<Output, number> {
-  const inputs = new Map([...outputs].map((each) => [each, { newest: 0, due: [] as number[] }]));
+): Generator<undefined, ReadonlyMap<Output, number>> {
+  const inputs = new Map<Output, { newest: number; readonly due: number[] }>();
+  for (const output of outputs) inputs.set(output, { newest: 0, due: [] });
   const state = new SeriesState();
   for (let row = 0; row < index.end && inputs.size > 0; row++) {
+    if ((row + 1) % rowsPerStep === 0) yield;
     if (!index.has(row)) continue;
     const { owner, lastMillis, intervalMillis } = states.read(row, state);
     for (const output of bindings.get(owner)?.outputs ?? []) {

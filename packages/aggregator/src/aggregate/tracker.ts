@@ -30,6 +30,9 @@ import { addGap, addMissed, isFirstGap, isGap } from "./gaps.ts";
 import type { CatchUp, Output, WindowGroup } from "./output.ts";
 import { type Rejection, Sample } from "../model/sample.ts";
 
+/** The number of input series that are read before the event loop gets a turn. */
+export const rowsPerStep = 20_000;
+
 export interface TrackerOptions {
   /** A series that has had no sample for this long counts as new when it returns. */
   readonly seriesTtlMillis: number;
@@ -191,15 +194,17 @@ export class Tracker {
    * @param lags - The outputs that close other windows instead.
    * @param routedMillis - When shards last moved to this instance, if it is behind routers.
    */
-  carryInto(
+  *carryInto(
     group: WindowGroup,
     endMillis: number,
     lags: ReadonlyMap<Output, CatchUp>,
     routedMillis?: number,
-  ): void {
-    for (let row = 0; row < this.#table.index.end; row++) {
+  ): Generator<undefined> {
+    for (let row = 0, work = 0; row < this.#table.index.end; row++) {
+      if (work >= rowsPerStep) work = (yield) ?? 0;
       const binding = this.#liveBinding(row, endMillis, lags.size > 0 ? Infinity : undefined);
       if (binding === undefined) continue;
+      work += 1;
       const isLive = endMillis - this.#state.lastMillis <= this.#lookbackMillis;
       const { outputs, fromMillis } = isLive
         ? this.#bindingAt(row, binding, endMillis - 1)

@@ -45,8 +45,8 @@ export interface SendersView {
   readonly sinceMillis: number;
   /** Between the requests of `steady` senders, their time goes on with the clock. Otherwise it stands still. */
   readonly pace: "steady" | "slow" | "silent";
-  /** The senders that catch up within the open windows, each with the newest timestamp that it has delivered. */
-  readonly backlogs: readonly { readonly source: string; readonly newestMillis: number }[];
+  /** The senders that catch up within the open windows, each with the timestamp that its slowest queue has reached. */
+  readonly backlogs: readonly { readonly source: string; readonly reachedMillis: number }[];
 }
 
 export interface Closing {
@@ -80,8 +80,8 @@ export function closingOf(view: ClosingView, delayMillis?: number): Closing {
       untilMillis: nowMillis - ageMillis - waitMillis,
       reason: ageMillis < usualMillis ? reasons[senders.pace] : reason,
     })),
-    ...senders.backlogs.map(({ source, newestMillis }) => ({
-      untilMillis: newestMillis - latenessMillis,
+    ...senders.backlogs.map(({ source, reachedMillis }) => ({
+      untilMillis: reachedMillis - latenessMillis,
       reason: `${source} catches up`,
     })),
     // Time says nothing of new series unless senders still deliver.

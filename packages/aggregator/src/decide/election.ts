@@ -45,7 +45,7 @@ export interface ElectionView {
     /** Whether receivers have results of a window that it has not closed, as with an old copy of a disk. */
     readonly isBehind: boolean;
   };
-  /** For a shard set without an in-sync set: what is known of the one that this replica comes from. */
+  /** The shard set that this replica comes from, if its present one has no in-sync set. */
   readonly past?:
     | {
         readonly wasInSync: boolean;

@@ -16,7 +16,7 @@ interface Waiter {
 
 /** The time of work that may be in progress. */
 export const horizonMillis = 500;
-/** So many requests may always be in progress. */
+/** The number of requests that may always be in progress. */
 const minRequests = 2;
 /** The cost of a request beside its bytes. */
 const requestCost = 1_000;

@@ -52,7 +52,7 @@ export class Entrance {
   readonly #admission: Admission;
   readonly #refusals = new Refusals();
   readonly #scratch = new Scratch();
-  /** In the order of their arrival. */
+  /** The unconfirmed requests, in the order of their arrival. */
   readonly #held = new Set<Held>();
   /** The time that reading and ingesting have taken in the present period, and their share of the one before. */
   #work = { sinceMillis: 0, millis: 0, share: 0 };

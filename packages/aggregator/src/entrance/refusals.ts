@@ -3,7 +3,7 @@ import { patienceMillis, senderRetryMillis } from "../model/times.ts";
 /** The requests whose senders were asked to retry. An entrance counts them as its own until they can have done so. */
 export class Refusals {
   /** The refusals that no later one covers: each is newer in both times than the one before. All are monotonic. */
-  #recent: { readonly atMillis: number; readonly oldestMillis: number }[] = [];
+  readonly #recent: { readonly atMillis: number; readonly oldestMillis: number }[] = [];
   /** The start of the present run of refusals. */
   #firstMillis = 0;
 

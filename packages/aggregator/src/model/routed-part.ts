@@ -61,7 +61,7 @@ export interface RoutedPart {
   readonly windowsMillis?: readonly number[] | undefined;
   /** The newest timestamp in the requests since the last heartbeat, for whichever shard set. */
   readonly newestMillis?: number | undefined;
-  /** Absent if the entrance is not ready, and only asks whether the shard set is. */
+  /** The entrance's watermark; absent if it is not ready, and only asks whether the shard set is. */
   readonly watermark?: Watermark | undefined;
   readonly revisions?: Revisions | undefined;
   /** Whether a sender that reorders its requests, such as vmagent, has been seen lately. */

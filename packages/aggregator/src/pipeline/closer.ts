@@ -114,7 +114,7 @@ export class Closer {
       ...entrances,
       clockMillis: clock.wallMillis(),
       latenessMillis: this.#options.latenessMillis,
-      senders: deliveries.view(log.state.closedMillis, watermarks.blockedMillis),
+      senders: deliveries.view(log.state.closedMillis, watermarks),
     };
     const { untilMillis, reason } = closingOf(view);
     this.reason = reason;
@@ -140,10 +140,12 @@ export class Closer {
   }
 
   async #run(first: Entry): Promise<void> {
-    const { log, term } = this.#dependencies;
+    const { log, term, timers } = this.#dependencies;
     while (!log.isIdle) await log.idle();
     term.append(first);
     await this.finish();
+    // After a backlog many windows are due, and heartbeats must get through between them.
+    await nextTurn(timers);
   }
 
   #appendAdmissions(): void {

@@ -1,18 +1,21 @@
 /** How far senders have delivered. They state no watermark, so this is an estimate from their requests. */
 import type { Clock } from "@quorate/platform";
 import type { SendersView } from "../decide/closing.ts";
-import { maxDrift, patienceMillis, patientLatenesses } from "../model/times.ts";
+import { maxDrift, patienceMillis, patientLatenesses, senderRetryMillis } from "../model/times.ts";
+import type { Watermarks } from "./watermarks.ts";
 
-/** A sender whose samples are older than the lateness. All times but `newestMillis` are monotonic. */
+/** A sender whose samples are older than the lateness. Its times are monotonic, unless they are timestamps. */
 interface Late {
   readonly sinceMillis: number;
-  /** Its last late request, and the lag of that. */
+  /** The time of its last late request, and the lag of that. */
   seenMillis: number;
   lagMillis: number;
   /** When its lag last shrank by at least the lateness, and its lag at that time. */
   gainedMillis: number;
   gainedLagMillis: number;
   newestMillis: number;
+  /** The oldest timestamps in its recent requests, negated. They show its slowest queue. */
+  readonly trail: RecentMax;
   /** Whether its address has had a request on time since. */
   isOvertaken: boolean;
 }
@@ -65,23 +68,28 @@ export class Deliveries {
 
   /** The longest usual pause between two requests; a minute until there has been one. */
   get pauseMillis(): number {
-    return this.#pauses.value || minObservedMillis;
+    return this.#pauses.value > 0 ? this.#pauses.value : minObservedMillis;
   }
 
   /** Somewhat more than the time that any recent sample has needed; Infinity until that is known. */
   get delayMillis(): number {
     const observedMillis = this.#clock.monotonicMillis() - this.#delays.firstMillis;
     if (observedMillis < 4 * this.#latenessMillis) return Infinity;
-    return 1.2 * this.#delays.value + this.#latenessMillis / 20;
+    return 1.2 * Math.max(0, this.#delays.value) + this.#latenessMillis / 20;
   }
 
-  /** Reports the newest timestamp in a request. @param source - Undefined if its samples went to other shard sets. */
-  note(newestMillis: number, source?: string): void {
+  /**
+   * Reports the newest timestamp in a request.
+   *
+   * @param source - Undefined if its samples went to other shard sets.
+   * @param oldestMillis - The oldest timestamp of the samples that rules aggregate, if there are any.
+   */
+  note(newestMillis: number, source?: string, oldestMillis: number = Infinity): void {
     const nowMillis = this.#clock.monotonicMillis();
     const lagMillis = Math.max(0, this.#clock.wallMillis() - newestMillis);
     // An outage lengthens the usual pause only a little, and a slower sender does so step by step.
     const limitMillis = 0.6 * this.#silenceMillis(nowMillis);
-    this.#pauses.add(nowMillis, Math.min(nowMillis - this.#lastMillis, limitMillis));
+    this.#pauses.add(nowMillis, Math.max(0, Math.min(nowMillis - this.#lastMillis, limitMillis)));
     this.#lastMillis = nowMillis;
     const front = this.#front;
     const reachedMillis = Math.min(newestMillis, this.#clock.wallMillis());
@@ -91,19 +99,21 @@ export class Deliveries {
       this.#front = { newestMillis: reachedMillis, arrivedMillis: nowMillis, bestLagMillis };
     }
     if (lagMillis > this.#latenessMillis / 2) this.#slowMillis = nowMillis;
-    if (source !== undefined) this.#noteSender(source, newestMillis, lagMillis);
-  }
-
-  /** Reports the oldest timestamp in a request, of the samples that rules aggregate. */
-  noteDelay(oldestMillis: number): void {
-    this.#delays.add(this.#clock.monotonicMillis(), this.#clock.wallMillis() - oldestMillis);
+    if (oldestMillis < Infinity)
+      this.#delays.add(nowMillis, this.#clock.wallMillis() - oldestMillis);
+    const late = source === undefined ? undefined : this.#lateOf(source, newestMillis, lagMillis);
+    late?.trail.add(nowMillis, -Math.min(oldestMillis, newestMillis));
   }
 
   /**
    * @param closedMillis - A sender whose backlog is older delays only its own outputs; see `lags.ts`.
-   * @param blockedMillis - When senders were last held up on our side. Patience with them begins then.
+   * @param ours - When senders were last held up on our side. Patience with them begins then.
    */
-  view(closedMillis: number, blockedMillis: number): SendersView {
+  view(
+    closedMillis: number,
+    ours: Pick<Watermarks, "blockedMillis" | "overloadedMillis">,
+  ): SendersView {
+    const { blockedMillis, overloadedMillis } = ours;
     const nowMillis = this.#clock.monotonicMillis();
     const backlogs = [];
     for (const [source, late] of this.#late) {
@@ -111,9 +121,10 @@ export class Deliveries {
       if (nowMillis - Math.max(seenMillis, blockedMillis) > goneMillis) this.#late.delete(source);
       // A queue that is on time may be ahead of the sender's others, for a moment.
       else if (isOvertaken && nowMillis - seenMillis > this.#latenessMillis / 5) continue;
-      else if (newestMillis < closedMillis || nowMillis - sinceMillis >= patienceMillis) continue;
+      else if (newestMillis < closedMillis) continue;
+      else if (nowMillis - Math.max(sinceMillis, overloadedMillis) >= patienceMillis) continue;
       else if (nowMillis - Math.max(gainedMillis, blockedMillis) < goneMillis)
-        backlogs.push({ source, newestMillis });
+        backlogs.push({ source, reachedMillis: -late.trail.value });
     }
     const { newestMillis, arrivedMillis } = this.#front;
     const sinceMillis = nowMillis - arrivedMillis;
@@ -129,12 +140,13 @@ export class Deliveries {
     return isSilent ? "silent" : "steady";
   }
 
-  #noteSender(source: string, newestMillis: number, lagMillis: number): void {
+  /** Updates the record of a sender. @returns Undefined if the request is on time. */
+  #lateOf(source: string, newestMillis: number, lagMillis: number): Late | undefined {
     const nowMillis = this.#clock.monotonicMillis();
     const known = this.#late.get(source);
     if (lagMillis <= this.#latenessMillis) {
       if (known !== undefined) known.isOvertaken = true;
-      return;
+      return undefined;
     }
     const quietMillis = nowMillis - (known?.seenMillis ?? -Infinity);
     const hadCaughtUp = known?.isOvertaken === true && quietMillis > this.#latenessMillis;
@@ -142,13 +154,16 @@ export class Deliveries {
     const gained = { gainedMillis: nowMillis, gainedLagMillis: lagMillis };
     if (known === undefined || quietMillis > goneMillis || hadCaughtUp) {
       if (this.#late.size >= maxSenders) this.#late.clear();
-      this.#late.set(source, { ...seen, ...gained, sinceMillis: nowMillis, newestMillis });
-      return;
+      const trail = new RecentMax(senderRetryMillis);
+      const late = { ...seen, ...gained, sinceMillis: nowMillis, newestMillis, trail };
+      this.#late.set(source, late);
+      return late;
     }
     Object.assign(known, seen, lagMillis <= known.gainedLagMillis - this.#latenessMillis && gained);
     // A sender that was held up gains from the worst of its lags.
     known.gainedLagMillis = Math.max(known.gainedLagMillis, lagMillis);
     known.newestMillis = Math.max(known.newestMillis, newestMillis);
+    return known;
   }
 
   /** The pause from which on the senders count as silent; Infinity until their rhythm is known. */
@@ -164,7 +179,7 @@ class RecentMax {
   /** The time of the first value. */
   firstMillis = Infinity;
   readonly #periodMillis: number;
-  #period = { sinceMillis: -Infinity, present: 0, previous: 0 };
+  #period = { sinceMillis: -Infinity, present: -Infinity, previous: -Infinity };
 
   constructor(periodMillis: number) {
     this.#periodMillis = periodMillis;
@@ -177,7 +192,7 @@ class RecentMax {
   add(nowMillis: number, value: number): void {
     const { sinceMillis, present } = this.#period;
     if (nowMillis - sinceMillis > this.#periodMillis)
-      this.#period = { sinceMillis: nowMillis, present: 0, previous: present };
+      this.#period = { sinceMillis: nowMillis, present: -Infinity, previous: present };
     this.#period.present = Math.max(this.#period.present, value);
     this.firstMillis = Math.min(this.firstMillis, nowMillis);
   }

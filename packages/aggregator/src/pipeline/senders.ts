@@ -38,8 +38,7 @@ export class Senders {
     if (heardMillis !== undefined) deliveries.note(heardMillis);
     if (newestMillis > -Infinity) {
       if (request.lines === undefined) clock.observe(newestMillis, samples);
-      deliveries.note(newestMillis, source);
+      deliveries.note(newestMillis, source, oldestMillis);
     }
-    if (oldestMillis < Infinity) deliveries.noteDelay(oldestMillis);
   }
 }

@@ -1,5 +1,5 @@
 /** Ingests requests on the leader, and makes an entry of each. All decisions about a request are made here, once. */
-import { type Timers, within } from "@quorate/platform";
+import { nextTurn, type Timers, within } from "@quorate/platform";
 import { type InputCounts, rereadBatch, Scratch, type SeriesBatch } from "@quorate/samples";
 import { lookbackMillis } from "../aggregate/counter.ts";
 import type { MetricTypes } from "../aggregate/matching/series-type.ts";
@@ -67,6 +67,8 @@ export class Sequencer {
   #overdue: Promise<unknown> | undefined;
   /** All series that had ended by this time have given up their rows. */
   #freedMillis = -Infinity;
+  /** The end of the scan for which requests wait, in their order. */
+  #scanned: Promise<void> | undefined;
 
   constructor(delays: PassThroughDelays, dependencies: SequencerDependencies) {
     const { latenessMillis, originalsDelayMillis = 0 } = delays;
@@ -96,7 +98,7 @@ export class Sequencer {
   }
 
   /**
-   * Ingests a part at once. When the promise resolves, all replicas that are in sync have it.
+   * Ingests a part, at once unless a close is scanning the series. When the promise resolves, all replicas that are in sync have it.
    *
    * @param read - The part's samples, if this process has just read them.
    * @throws NotReadyError if the sender should retry.
@@ -104,6 +106,10 @@ export class Sequencer {
   async write(part: RoutedPart, read?: SeriesBatch): Promise<Receipt> {
     const { log, senders, term } = this.#dependencies;
     const { samples, watermark } = part;
+    if (log.state.aggregation.isScanning || this.#scanned !== undefined) {
+      await (this.#scanned ??= this.#awaitScan().finally(() => (this.#scanned = undefined)));
+      read = undefined;
+    }
     term.signal.throwIfAborted();
     const problem = this.problem(samples?.canRepeat ?? true);
     if (problem !== undefined) throw new NotReadyError(problem);
@@ -118,6 +124,12 @@ export class Sequencer {
     const dropsOriginals = log.state.config?.settings.passesOriginals === false && hasBegun;
     const receipt = { isLeading: true, isReplicated: true, dropsOriginals } as const;
     return counts?.skipped.length ? { ...receipt, counts } : receipt;
+  }
+
+  /** A request would end the scan in one go, and so hold up heartbeats for as long as there are series. */
+  async #awaitScan(): Promise<void> {
+    const { log, term, timers } = this.#dependencies;
+    while (log.state.aggregation.isScanning && !term.signal.aborted) await nextTurn(timers);
   }
 
   #reread({ samples, compressed }: RoutedPart): SeriesBatch {

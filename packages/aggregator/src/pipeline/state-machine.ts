@@ -162,6 +162,9 @@ export class StateMachine {
    * @param isIngested - True on the leader, which has ingested a request in order to make its entry.
    */
   apply(entry: Entry, isIngested: boolean): void {
+    // A scan counts as one step, however many this replica needs for it.
+    if (entry.kind === "config" || entry.kind === "request" || entry.kind === "types")
+      while (this.#aggregation.isScanning) this.#step();
     switch (entry.kind) {
       case "config":
         return this.configure(entry.config);

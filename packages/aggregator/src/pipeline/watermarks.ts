@@ -20,7 +20,7 @@ export interface SavedWatermarks {
 interface Heard extends Watermark {
   /** When the entrance stated the watermark, by this process's monotonic clock. */
   readonly heardMillis: number;
-  /** For how long it has been holding requests up. */
+  /** The time for which the entrance has been holding requests up. */
   readonly blockedMillis: number;
 }
 

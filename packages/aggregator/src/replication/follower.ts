@@ -4,6 +4,7 @@ import {
   LinkedSignal,
   type Logger,
   messageOf,
+  nextTurn,
   redactUrl,
   sleep,
   type Timers,
@@ -150,7 +151,7 @@ export class Follower {
       report();
       connection.write({ kind: "revisions", revisions: watch.revisions });
     };
-    for (;;) {
+    for (let turnMillis = openedMillis; ;) {
       const message = await next();
       if (message.kind === "state" && !log.isEmpty)
         logger.warn("Replacing this replica's state with the leader's", {
@@ -159,8 +160,11 @@ export class Follower {
       if (message.kind === "state") await log.replace(stateOf(message.encoded, next));
       else this.#apply(message);
       isMatched = true;
-      if (arrived.length > 0) continue;
+      const isTurnDue = clock.monotonicMillis() - turnMillis > tickMillis;
+      if (arrived.length > 0 && !isTurnDue) continue;
       report();
+      // Entries that have piled up arrive without any wait, in which a confirmation could go out.
+      if (isTurnDue) turnMillis = await nextTurn(timers).then(() => clock.monotonicMillis());
       if (log.diskProblem !== undefined && !log.state.isBusy) throw new Error(log.diskProblem);
       if (clock.monotonicMillis() - openedMillis > connectionMillis) return;
     }

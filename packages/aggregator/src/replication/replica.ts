@@ -194,7 +194,7 @@ export class Replica {
     this.leadership?.configure();
   }
 
-  /** See {@link Entrance.write}. */
+  /** Takes a sender's request, as {@link Entrance.write} says. */
   async write(input: PackedInput): Promise<InputCounts> {
     if (this.log === undefined) throw new NotReadyError(this.watch.problem ?? starting);
     return await this.#entrance.write(input);

@@ -26,9 +26,7 @@ export function encodeHead(head: Head): string {
 export function headReader(address: string, clock: Clock): (fields: object) => Head {
   const refusals = new Refusals();
   return (fields) => {
-    if (!Number.isInteger(Reflect.get(fields, "shardSet")))
-      throw new TypeError("The part names no shard set");
-    const { isDirect: _, isForwarded, held, ...head } = fields as StoredHead;
+    const { isDirect: _, isForwarded, held, ...head } = toStoredHead(fields);
     const via = head.via ?? (isForwarded === true ? "" : undefined);
     const nowMillis = clock.monotonicMillis();
     if (held) refusals.add(nowMillis, nowMillis - (clock.wallMillis() - held.oldestMillis));
@@ -38,4 +36,10 @@ export function headReader(address: string, clock: Clock): (fields: object) => H
     const entrance = `the router at ${address}/${process.pid}`;
     return { ...head, via, watermark: { entrance, sentMillis: nowMillis, heldMillis } };
   };
+}
+
+function toStoredHead(fields: object): StoredHead {
+  if (!Number.isInteger(Reflect.get(fields, "shardSet")))
+    throw new TypeError("The part names no shard set");
+  return fields as StoredHead;
 }

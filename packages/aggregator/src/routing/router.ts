@@ -135,7 +135,7 @@ export class Router {
     this.#splitter = undefined;
   }
 
-  /** See {@link Entrance.write}. */
+  /** Takes a sender's request, as {@link Entrance.write} says. */
   async write(input: PackedInput): Promise<InputCounts> {
     try {
       return await this.#entrance.write(input);

@@ -46,7 +46,7 @@ export interface StoredRules {
 
 /** Everything but samples that results depend on. */
 export interface Config {
-  /** See {@link logVersion}; absent for the first. */
+  /** The {@link logVersion} of the entries that follow; absent for the first. */
   readonly version?: number | undefined;
   readonly settings: Settings;
   readonly rules: readonly StoredRules[];

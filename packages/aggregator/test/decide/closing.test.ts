@@ -4,7 +4,7 @@ import { closingOf, type ClosingView, type SendersView } from "../../src/decide/
 
 /** Times are in seconds before now. The lateness is 15. */
 interface Given {
-  /** For each entrance: how long it has been silent, and what it held then. */
+  /** The entrances, each with how long it has been silent, and what it held then. */
   readonly entrances?: Readonly<Record<string, readonly [silent: number, held: number]>>;
   readonly outage?: readonly [age: number, isRecent: boolean];
   /** The age of the newest timestamp, and the time since it arrived. */
@@ -50,7 +50,7 @@ for (const [name, given, behind, completeBehind, reason] of table) {
       outage: outage && { ageMillis: 1_000 * outage[0], isRecent: outage[1] },
       senders: {
         ...{ newestMillis: -1_000 * age, sinceMillis: 1_000 * since, pace },
-        backlogs: backlog ? [{ source: "p", newestMillis: -1_000 * backlog }] : [],
+        backlogs: backlog ? [{ source: "p", reachedMillis: -1_000 * backlog }] : [],
       },
     };
     const [any, complete] = [closingOf(view), closingOf(view, 2_000)];
