@@ -5,7 +5,7 @@ import { check } from "./check-failure.ts";
 
 /** The manual's second, and the time that a simulated sender keeps a sample. */
 const usualMillis = 2_000;
-/** After a trouble: the wait for a process that is silent, for senders to retry, and for their backlog. */
+/** The wait after a trouble: for a process that is silent, for senders to retry, and for their backlog. */
 const recoveryMillis = 20_000;
 /** Senders may back off for as long as a trouble has lasted, but no longer than this. */
 const maxBackoffMillis = 70_000;

@@ -12,7 +12,7 @@ export type Bounds = readonly [lower: number, upper: number];
 export interface Increase {
   /** The end of the first window in which it can count. */
   readonly firstMillis: number;
-  /** It has counted in full at the first result from this time on. */
+  /** The increase has counted in full at the first result from this time on. */
   readonly lastMillis: number;
   /** Whether it may be spread over several windows, which then have results even if all inputs have ended. */
   readonly maySpread: boolean;
@@ -33,7 +33,7 @@ export function increasesOf(
 ): readonly Increase[] {
   const finite = series.filter(({ value }) => Number.isFinite(value));
   const isAbsorbable = (point: Point): boolean => mayBeSkipped(point, terms);
-  /** By when the gaps so far are spread for sure, and the bounds on that time by the results. */
+  /** The time by which the gaps so far are spread for sure, and the bounds on that time by the results. */
   let [spreadMillis, busyMillis]: [number, Bounds] = [-Infinity, [-Infinity, -Infinity]];
   const all = finite.slice(1).map((point, index) => {
     const before = finite[index] ?? point;
