@@ -83,10 +83,13 @@ export function standingOf(series: Series, terms: Terms, endMillis = terms.endMi
     last.atMillis < terms.knownMillis ||
     last.atMillis + spacing.max * last.scrapeMillis < terms.sweptMillis;
   if (isForgettable) values.push("stale");
+  // A series whose last two samples lie far apart seems to be scraped that seldom.
+  const before = series.slice(0, sure).findLast((each) => each.ackedMillis < Infinity);
+  const apartMillis = last && before ? last.atMillis - before.atMillis : 0;
   const isSwept =
     last !== undefined &&
     last === series.at(-1) &&
-    last.atMillis + sweptScrapes * Math.max(last.scrapeMillis, 2_000) <
+    last.atMillis + sweptScrapes * Math.max(last.scrapeMillis, apartMillis, 2_000) <
       Math.min(terms.sweptMillis, endMillis - 1);
   if (isSwept) return { values: ["stale"], last, isOverdue: undefined };
   const intervals = last ? (endMillis - last.atMillis) / last.scrapeMillis : Infinity;
