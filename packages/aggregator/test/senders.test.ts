@@ -105,6 +105,12 @@ test("a new leader waits for the entrances of its predecessor, or for any if it 
   assert.equal(restarted.run(60, {}, {}).at(-1), 3_670);
 });
 
+test("a leader that restarts waits for senders even if its clock was ahead before", () => {
+  const { watermarks, run } = createLeader();
+  watermarks.begin((start + 3_600) * 1_000, (start - 30) * 1_000);
+  assert.deepEqual(run(5, sound), [41, 45]);
+});
+
 test("a sender that falls behind is waited for as long as it is the only one, or the fault is ours", () => {
   const slow = (second: number): number => -second / 2;
   const [alone, beside, overloaded] = [createLeader(), createLeader(), createLeader()];

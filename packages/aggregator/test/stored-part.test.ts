@@ -2,9 +2,20 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeHead, headReader } from "../src/replication/stored-part.ts";
 
+const clock = { monotonicMillis: () => 0, wallMillis: () => 1e6 };
+
+test("a leader of an earlier release learns from a heartbeat what a router holds", () => {
+  const heldOf = (heldMillis: number) =>
+    JSON.parse(encodeHead({ shardSet: 0, heldMillis }, clock)).held;
+  assert.deepEqual(
+    [heldOf(20), heldOf(9_000)],
+    [undefined, { source: "a router", oldestMillis: 1e6 - 9_000 }],
+  );
+});
+
 test("a leader of 0.3.0 can tell a follower's parts from a router's", () => {
   const flagsOf = (head: object) => {
-    const { isDirect, isForwarded } = JSON.parse(encodeHead({ shardSet: 0, ...head }));
+    const { isDirect, isForwarded } = JSON.parse(encodeHead({ shardSet: 0, ...head }, clock));
     return [isDirect, isForwarded];
   };
   assert.deepEqual(flagsOf({ via: "b" }), [true, true]);

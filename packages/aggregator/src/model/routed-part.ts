@@ -63,6 +63,8 @@ export interface RoutedPart {
   readonly newestMillis?: number | undefined;
   /** The entrance's watermark; absent if it is not ready, and only asks whether the shard set is. */
   readonly watermark?: Watermark | undefined;
+  /** The age of what a router holds, ready or not. Only earlier releases, which know no watermark, go by it. */
+  readonly heldMillis?: number | undefined;
   readonly revisions?: Revisions | undefined;
   /** Whether a sender that reorders its requests, such as vmagent, has been seen lately. */
   readonly expectsDisorder?: boolean | undefined;

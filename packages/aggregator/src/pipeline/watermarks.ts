@@ -51,11 +51,17 @@ export class Watermarks {
     [this.#latenessMillis, this.#clock] = [latenessMillis, clock];
   }
 
-  /** Begins a term. Unless a leader has handed its record over, the entrances are as old as the last samples. */
-  begin(receivedMillis: number | undefined): void {
+  /**
+   * Begins a term. Unless a leader has handed its record over, the entrances are as old as the last samples.
+   *
+   * @param closedMillis - Stands in for the time of those, if a clock that was ahead has stamped them.
+   */
+  begin(receivedMillis: number | undefined, closedMillis: number = 0): void {
     this.#silentLooks = 0;
     if (this.#entrances.size > 0 || receivedMillis === undefined) return;
-    const ageMillis = Math.max(0, this.#clock.wallMillis() - receivedMillis);
+    const wallMillis = this.#clock.wallMillis();
+    const lastMillis = receivedMillis > wallMillis ? Math.max(0, closedMillis) : receivedMillis;
+    const ageMillis = Math.max(0, wallMillis - lastMillis);
     const heardMillis = this.#clock.monotonicMillis() - ageMillis;
     const unknown = { entrance: "", sentMillis: 0, heldMillis: 0, blockedMillis: 0 };
     this.#entrances.set("", { ...unknown, heardMillis });

@@ -87,7 +87,7 @@ export function httpPeers(
   return {
     connect: async (peer, signal) => {
       const { request, response } = await open(peer, partsPath, signal);
-      return new PartStream(request, response.setEncoding("utf8"));
+      return new PartStream(request, response.setEncoding("utf8"), client.runtime.clock);
     },
     follow: async (peer, signal) => {
       const { request, response } = await open(peer, logPath, signal);
@@ -129,17 +129,18 @@ function pathOf(query: StateQuery): string {
 class PartStream implements Connection<RoutedPart, Receipt | Refusal> {
   readonly messages: AsyncIterable<Receipt | Refusal>;
   readonly #request: Writable;
+  readonly #clock: Clock;
   /** The frames of the parts that wait, in two chunks each. */
   #waiting: Uint8Array[] = [];
   #dueResponses = 0;
 
-  constructor(request: Writable, response: AsyncIterable<string>) {
-    this.#request = request;
+  constructor(request: Writable, response: AsyncIterable<string>, clock: Clock) {
+    [this.#request, this.#clock] = [request, clock];
     this.messages = this.#read(response);
   }
 
   write({ compressed, ...rest }: RoutedPart): void {
-    const head = Buffer.from(`00000000${encodeHead(rest)}`);
+    const head = Buffer.from(`00000000${encodeHead(rest, this.#clock)}`);
     head.writeUInt32LE(head.length - 4 + compressed.length, 0);
     head.writeUInt32LE(head.length - 8, 4);
     this.#waiting.push(head, compressed);

@@ -178,7 +178,7 @@ export class Leadership {
     this.configure();
     await closer.finish();
     if (membership !== undefined) await this.#continueFrom(membership.keys, origin);
-    senders.watermarks.begin(state.receivedMillis);
+    senders.watermarks.begin(state.receivedMillis, state.closedMillis);
     this.#state = "leading";
     const tasks = [closer.run()];
     if (membership !== undefined) {

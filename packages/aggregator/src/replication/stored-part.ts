@@ -2,22 +2,27 @@
 import type { Clock } from "@quorate/platform";
 import { Refusals } from "../entrance/refusals.ts";
 import type { RoutedPart } from "../model/routed-part.ts";
+import { heartbeatMillis } from "../model/times.ts";
 
 type Head = Omit<RoutedPart, "compressed">;
 
-/** The fields that only 0.3.0 goes by. */
+/** The fields that only 0.2.0 and 0.3.0 go by. */
 interface StoredHead extends Head {
   readonly isDirect?: boolean | undefined;
   readonly isForwarded?: boolean | undefined;
-  readonly held?: { readonly oldestMillis: number } | undefined;
+  readonly held?: { readonly source: string; readonly oldestMillis: number } | undefined;
 }
 
-export function encodeHead(head: Head): string {
-  const isDirect = head.revisions === undefined || undefined;
+export function encodeHead({ heldMillis = 0, ...head }: Head, clock: Clock): string {
+  const { revisions, via } = head;
   const stored: StoredHead = {
     ...head,
-    isDirect,
-    isForwarded: head.via !== undefined || undefined,
+    isDirect: revisions === undefined || undefined,
+    isForwarded: via !== undefined || undefined,
+    held:
+      heldMillis > heartbeatMillis
+        ? { source: "a router", oldestMillis: clock.wallMillis() - heldMillis }
+        : undefined,
   };
   return JSON.stringify(stored);
 }
@@ -28,9 +33,10 @@ export function headReader(address: string, clock: Clock): (fields: object) => H
   return (fields) => {
     const { isDirect: _, isForwarded, held, ...head } = toStoredHead(fields);
     const via = head.via ?? (isForwarded === true ? "" : undefined);
+    if (head.watermark !== undefined) return { ...head, via };
     const nowMillis = clock.monotonicMillis();
     if (held) refusals.add(nowMillis, nowMillis - (clock.wallMillis() - held.oldestMillis));
-    if (head.watermark !== undefined || head.windowsMillis === undefined) return { ...head, via };
+    if (head.windowsMillis === undefined) return { ...head, via };
     const heldMillis = Math.max(0, nowMillis - refusals.oldestMillis(nowMillis));
     // The time of this process means nothing to another, so the entrance has a name of its own here.
     const entrance = `the router at ${address}/${process.pid}`;

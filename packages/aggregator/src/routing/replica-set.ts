@@ -79,7 +79,7 @@ export class ReplicaSet {
   /** Why no replica can take samples; undefined if one can. */
   get problem(): string | undefined {
     if (this.routes.some(({ problem }) => problem === undefined)) return undefined;
-    if (this.routes.length === 0) return "no aggregator with this --prefix has started";
+    if (this.routes.length === 0) return "no aggregator with this --prefix runs";
     const reasons = this.routes.map(({ link, problem }) => `${link.target.id}: ${problem}`);
     return `all replicas of shard set ${this.#shardSet} are down (${reasons.join("; ")})`;
   }

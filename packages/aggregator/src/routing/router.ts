@@ -335,7 +335,12 @@ export class Router {
       const { watermark } = this.#entrance;
       const news = { windowsMillis, newestMillis, watermark, expectsDisorder: expectsDisorder?.() };
       // A load balancer keeps senders away from a router that is not ready, so windows must not count on it.
-      const part = { ...(this.problem === undefined && news), revisions, compressed: noSamples };
+      const part = {
+        ...(this.problem === undefined && news),
+        heldMillis: watermark.heldMillis,
+        revisions,
+        compressed: noSamples,
+      };
       for (const route of this.#routes())
         route.notify({ ...part, shardSet: route.link.target.shardSet });
     }
