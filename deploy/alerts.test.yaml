@@ -233,7 +233,7 @@ tests:
         values: "_x36 2x8"
     promql_expr_test:
       - expr: count(ALERTS{alertname="QuorateAggregatorAbsent", alertstate="firing"})
-        eval_time: 2m45s
+        eval_time: 2m15s
         exp_samples: &absent [{ labels: "{}", value: 1 }]
       - { expr: 'count(ALERTS{severity="critical"})', eval_time: 4m30s, exp_samples: [] }
       - {

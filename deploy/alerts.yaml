@@ -118,7 +118,7 @@ groups:
           max by (job) (up{job="quorate-aggregator"}) == 0
           or max by (job) (max_over_time(up{job="quorate-aggregator"}[1h])) unless max by (job) (up{job="quorate-aggregator"})
           or count by (job) (count by (job, shard_set) (quorate_aggregator_is_leader)) < max by (job) (quorate_aggregator_shard_sets)
-        for: 1m
+        for: 30s
         labels: { severity: critical }
         annotations:
           summary: "No replica of an aggregator runs"

@@ -34,6 +34,9 @@ export function checkAggregators({ aggregators, nowMillis }: Facts): readonly Fi
   // The first instance may still be starting.
   if (!aggregators.isUsed) return [...checkDown(aggregators), ...checkReplicas(all, nowMillis)];
   const leaders = all.filter(({ state }) => state === "leader");
+  const isOverloaded = leaders.some(({ windowsWaitFor }) =>
+    windowsWaitFor?.includes("more slowly"),
+  );
   return [
     ...checkLeaders(aggregators, all),
     ...checkDown(aggregators),
@@ -47,9 +50,7 @@ export function checkAggregators({ aggregators, nowMillis }: Facts): readonly Fi
         summary: "Results or pass-through samples are late, so alerts that read them may be wrong.",
         steps: [
           step("See the queue and the receivers' errors:", showStatus),
-          step(
-            "An aggregator that is too slow needs a core of its own, --workers, or more shards.",
-          ),
+          ...(isOverloaded ? [step("Give it a core of its own, --workers, or more shards.")] : []),
         ],
       },
     ),
