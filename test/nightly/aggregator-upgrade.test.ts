@@ -1,8 +1,9 @@
 /**
- * Aggregators and routers of b6510989 are upgraded one process at a time, while a sender writes. No
- * acknowledged sample is lost. Totals may restart from 0 once.
+ * Aggregators and routers of 0.2.0 and 0.3.0 are upgraded one process at a time, while a sender writes. No
+ * acknowledged sample is lost. From 0.2.0, totals may restart from 0 once.
  */
 import assert from "node:assert/strict";
+import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
@@ -23,11 +24,14 @@ import { until } from "../support/deadline.ts";
 import { buildRelease } from "../support/earlier-release.ts";
 import { freePorts } from "../support/free-port.ts";
 
-const earlier = await buildRelease("b6510989");
+const [second, third] = [await buildRelease("b6510989"), await buildRelease("80b8963e")];
 const thisRelease = join(import.meta.dirname, "../../node_modules/.bin");
 const waitMillis = 90_000;
 /** How long each mix of the two releases runs. */
 const stepMillis = 2 * windowMillis;
+
+/** The lateness, a window, the wait for a process that has stopped, and a second for the delivery. */
+const stallMillis = 8_000 + windowMillis + 10_000 + 1_000;
 
 /** An aggregator or a router, which keeps its flags from one release to the next. */
 class Instance {
@@ -51,12 +55,10 @@ class Instance {
     });
   }
 
-  async upgrade(downMillis: number): Promise<void> {
-    const [program] = this.#programs;
+  async stop(): Promise<void> {
+    const program = this.#programs.at(-1);
     program?.signal("SIGTERM");
     assert.equal((await program?.end())?.code, 0, `the exit code of ${this.id}`);
-    await pause(downMillis);
-    await this.start(thisRelease);
   }
 
   async isLeader(): Promise<boolean> {
@@ -69,7 +71,7 @@ class Instance {
     for (const [at, program] of this.#programs.entries()) {
       program.signal("SIGKILL");
       const lines = (await program.end()).stderr.split("\n").slice(-25);
-      logs += `\n${this.id} ${at === 0 ? "before" : "after"} its upgrade:\n${lines.join("\n")}`;
+      logs += `\n${this.id} in its process ${at + 1}:\n${lines.join("\n")}`;
     }
     return logs;
   }
@@ -84,8 +86,17 @@ class Instance {
 
 type Part = "routers" | "followers" | "leaders";
 
+interface Course {
+  /** The release at first, and those to which all processes change, one after the other. */
+  readonly releases?: readonly string[];
+  readonly downMillis?: number;
+  /** Whether this release has run before, and was taken back to 0.2.0 as the manual says. */
+  readonly wasTakenBack?: boolean;
+}
+
 /** Starts a pair, or two routers and two shard sets if `order` has routers, and upgrades them. */
-async function upgrade(order: readonly Part[], downMillis = 0): Promise<void> {
+async function upgrade(order: readonly Part[], course: Course = {}): Promise<void> {
+  const { releases: [earlier = "", ...later] = [second, thisRelease], downMillis = 0 } = course;
   await using cluster = await ClusterProcesses.start(1);
   await using receiver = new Receiver();
   const store = `--endpoints=${cluster.endpoints.join()}`;
@@ -110,19 +121,36 @@ async function upgrade(order: readonly Part[], downMillis = 0): Promise<void> {
   const events: string[] = [];
   const problems: string[] = [];
   try {
+    if (course.wasTakenBack === true) {
+      for (const each of all) await each.start(thisRelease);
+      for (const each of all) await each.stop();
+      for (const { id } of all) await rm(`${cluster.directory}/${id}`, { recursive: true });
+    }
     await Promise.all(all.map((each) => each.start(earlier)));
     const queues = isRouted ? [routers] : replicas.map((each) => [each]);
-    const roll = async (): Promise<void> => {
+    const roll = async (release: string): Promise<void> => {
       const leaders = await leadersOf(replicas);
       const followers = replicas.filter((each) => !leaders.includes(each));
       for (const instance of order.flatMap((part) => ({ routers, followers, leaders })[part])) {
         events.push(`${timeOf(Date.now())} SIGTERM to ${instance.id}`);
-        await instance.upgrade(downMillis);
+        await instance.stop();
+        await pause(downMillis);
+        await instance.start(release);
         events.push(`${timeOf(Date.now())} ${instance.id} is ready`);
         await pause(stepMillis);
+        const dueMillis = Date.now() - stallMillis;
+        if (earlier === third && !receiver.hasReached(dueMillis))
+          problems.push(`the results until ${timeOf(dueMillis)} have stalled`);
       }
     };
-    await underLoad(queues, receiver, roll, problems);
+    const rollAll = async (): Promise<void> => {
+      for (const [at, release] of later.entries()) {
+        // Otherwise one process restarts twice in a row, and the waits for it add up.
+        if (at > 0) await pause(stallMillis);
+        await roll(release);
+      }
+    };
+    await underLoad(queues, receiver, { roll: rollAll, mayRestart: earlier === second }, problems);
   } catch (error) {
     problems.unshift(String(error));
   }
@@ -154,7 +182,7 @@ function leadersOf(replicas: readonly Instance[]): Promise<readonly Instance[]> 
 async function underLoad(
   queues: readonly (readonly Instance[])[],
   receiver: Receiver,
-  roll: () => Promise<void>,
+  { roll, mayRestart }: { roll: () => Promise<void>; mayRestart: boolean },
   problems: string[],
 ): Promise<void> {
   const nextEnd = (millis: number): number => Math.ceil(Date.now() / millis) * millis;
@@ -182,7 +210,7 @@ async function underLoad(
     await reach(endMillis);
   } finally {
     problems.push(...unacknowledged(endMillis));
-    problems.push(...receiver.problems({ firstMillis, beginMillis, endMillis, mayRestart: true }));
+    problems.push(...receiver.problems({ firstMillis, beginMillis, endMillis, mayRestart }));
     await Promise.all(senders.map((sender) => sender[Symbol.asyncDispose]()));
   }
 }
@@ -191,9 +219,24 @@ describe("an upgrade from b6510989 loses nothing", { concurrency: 2 }, () => {
   test("of a pair, the follower first", () => upgrade(["followers", "leaders"]));
   test("of a pair, the leader first", () => upgrade(["leaders", "followers"]));
   test("of a pair whose replicas are down for longer than the lateness", () =>
-    upgrade(["leaders", "followers"], 22_000));
+    upgrade(["leaders", "followers"], { downMillis: 22_000 }));
   test("of routers, then leaders, then followers", () =>
     upgrade(["routers", "leaders", "followers"]));
   test("of followers, then leaders, then routers", () =>
     upgrade(["followers", "leaders", "routers"]));
+  test("of a pair that was taken back before", () =>
+    upgrade(["followers", "leaders"], { wasTakenBack: true }));
 });
+
+describe(
+  "an upgrade from 80b8963e loses nothing, restarts no total, and does not stall",
+  { concurrency: 2 },
+  () => {
+    const releases = [third, thisRelease];
+    test("of a pair, the leader first", () => upgrade(["leaders", "followers"], { releases }));
+    test("of a pair, the follower first, then back, and then again", () =>
+      upgrade(["followers", "leaders"], { releases: [...releases, ...releases] }));
+    test("of followers, then leaders, then routers", () =>
+      upgrade(["followers", "leaders", "routers"], { releases }));
+  },
+);
