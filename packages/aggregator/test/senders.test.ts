@@ -111,6 +111,12 @@ test("a leader that restarts waits for senders even if its clock was ahead befor
   assert.deepEqual(run(5, sound), [41, 45]);
 });
 
+test("a leader that restarts in the middle of a backlog closes nothing until senders have retried", () => {
+  const { watermarks, run } = createLeader();
+  watermarks.begin((start - 3) * 1_000, (start - 100) * 1_000);
+  assert.deepEqual(run(4, sound), [101, 104]);
+});
+
 test("a sender that falls behind is waited for as long as it is the only one, or the fault is ours", () => {
   const slow = (second: number): number => -second / 2;
   const [alone, beside, overloaded] = [createLeader(), createLeader(), createLeader()];

@@ -21,7 +21,7 @@ import { lookbackMillis } from "./counter.ts";
 import type { Binder } from "./matching/binder.ts";
 import type { BindingTable } from "./matching/binding.ts";
 import type { CatchUp, Output, WindowGroup } from "./output.ts";
-import { rowsPerStep } from "./tracker.ts";
+import { rowsPerStep, wasSilentAt } from "./tracker.ts";
 
 /** The parts of an aggregation that show which inputs are silent. */
 interface Aggregation {
@@ -86,6 +86,7 @@ function* countSilent(
 ): Generator<undefined, { silent: ReadonlyMap<Output, number>; lacking: ReadonlySet<Output> }> {
   const [silent, lacking] = [new Map<Output, number>(), new Set<Output>()];
   if (options.ownership.routedSince(endMillis + 1) === endMillis) return { silent, lacking };
+  const routedMillis = options.ownership.routedSince(endMillis);
   // The margin lets the last results go out before their series are forgotten, or they are too old.
   const maxAgeMillis = 0.75 * Math.min(acceptedMillis, options.seriesTtlMillis);
   const state = new SeriesState();
@@ -98,10 +99,13 @@ function* countSilent(
     const binding = isOld || isLacking ? bindings.get(state.owner) : undefined;
     if (binding === undefined || (state.flags & seriesFlags.hasEnded) !== 0) continue;
     if (!binder.revalidate(binding, endMillis - 1) || binding.untilMillis <= endMillis) continue;
+    const hasLeft =
+      routedMillis !== undefined &&
+      wasSilentAt(state, Math.max(routedMillis, binding.fromMillis), group);
     for (const output of binding.outputs) {
       const counts = output.lag !== undefined || (isLacking && ageMillis <= lookbackMillis);
       if (output.group !== group || !counts) continue;
-      lacking.add(output);
+      if (!hasLeft) lacking.add(output);
       if (isOld) silent.set(output, (silent.get(output) ?? 0) + 1);
     }
   }

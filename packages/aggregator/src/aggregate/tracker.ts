@@ -591,7 +591,7 @@ export class Tracker {
 }
 
 /** Whether a series had missed a sample at a cut-over, and has had none since. */
-function wasSilentAt(
+export function wasSilentAt(
   { lastMillis, intervalMillis }: SeriesState,
   cutoverMillis: number,
   { windowMillis }: WindowGroup,

@@ -54,7 +54,8 @@ export class Watermarks {
   /**
    * Begins a term. Unless a leader has handed its record over, the entrances are as old as the last samples.
    *
-   * @param closedMillis - Stands in for the time of those, if a clock that was ahead has stamped them.
+   * @param closedMillis - The entrances may have held any later sample then. It also stands in for the time of
+   *   the last samples, if a clock that was ahead has stamped them.
    */
   begin(receivedMillis: number | undefined, closedMillis: number = 0): void {
     this.#silentLooks = 0;
@@ -63,7 +64,13 @@ export class Watermarks {
     const lastMillis = receivedMillis > wallMillis ? Math.max(0, closedMillis) : receivedMillis;
     const ageMillis = Math.max(0, wallMillis - lastMillis);
     const heardMillis = this.#clock.monotonicMillis() - ageMillis;
-    const unknown = { entrance: "", sentMillis: 0, heldMillis: 0, blockedMillis: 0 };
+    const openMillis = closedMillis > 0 ? lastMillis - closedMillis - this.#latenessMillis : 0;
+    const unknown = {
+      entrance: "",
+      sentMillis: 0,
+      heldMillis: Math.max(0, openMillis),
+      blockedMillis: 0,
+    };
     this.#entrances.set("", { ...unknown, heardMillis });
   }
 

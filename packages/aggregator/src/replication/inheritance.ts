@@ -8,12 +8,12 @@
  */
 import type { Client } from "@quorate/client";
 import { shardSetPrefix } from "@quorate/placement";
-import { type Logger, messageOf, sleep, within } from "@quorate/platform";
+import { LinkedSignal, type Logger, messageOf, sleep, within } from "@quorate/platform";
 import { exceededMillis } from "../budgets/budgets.ts";
 import { kinds } from "../budgets/places.ts";
 import type { Pool } from "../budgets/pool.ts";
 import type { SavedPlaces } from "../model/saved-places.ts";
-import { tickMillis } from "../model/times.ts";
+import { silenceMillis, tickMillis } from "../model/times.ts";
 import type { Log } from "../pipeline/log.ts";
 import type { Term } from "../pipeline/term.ts";
 import { candidateUrls } from "./in-sync.ts";
@@ -103,19 +103,36 @@ export class Inheritance {
     places: "all" | "direct",
     signal: AbortSignal,
   ): Promise<readonly SavedPlaces[] | undefined> {
-    const { peers, log, term } = this.#dependencies;
+    const { client, peers, log, term } = this.#dependencies;
     const url = await this.#leaderOf(shardSet, signal);
     if (url === undefined) return undefined;
     const parts: SavedPlaces[] = [];
-    for await (const part of peers.fetch({ url, shardSet }, { kind: "places", places }, signal))
-      if (part.part === "places") parts.push(part);
-      else if (part.part === "types") {
-        // Senders repeat their metadata only now and then, and not at all while they are held up.
-        const { types } = log.state.aggregation.binder;
-        const news = part.types.filter(({ tenant, name }) => !types.exceptionOf(tenant, name));
-        if (news.length > 0) term.append({ kind: "types", types: [...types.exceptions, ...news] });
+    // A leader that hangs must not keep its successor from being asked.
+    const silent = new AbortController();
+    using call = new LinkedSignal(signal, silent.signal);
+    const giveUp = () => client.runtime.timers.setTimer(silenceMillis, () => silent.abort());
+    let timer = giveUp();
+    try {
+      for await (const part of peers.fetch(
+        { url, shardSet },
+        { kind: "places", places },
+        call.signal,
+      )) {
+        timer.cancel();
+        timer = giveUp();
+        if (part.part === "places") parts.push(part);
+        else if (part.part === "types") {
+          // Senders repeat their metadata only now and then, and not at all while they are held up.
+          const { types } = log.state.aggregation.binder;
+          const news = part.types.filter(({ tenant, name }) => !types.exceptionOf(tenant, name));
+          if (news.length > 0)
+            term.append({ kind: "types", types: [...types.exceptions, ...news] });
+        }
       }
-    return signal.aborted ? undefined : parts;
+      return call.signal.aborted ? undefined : parts;
+    } finally {
+      timer.cancel();
+    }
   }
 
   /** Shards move even while the store is away. No leader changes meanwhile, so the last one is asked. */
