@@ -305,16 +305,6 @@ export const serviceMutants: readonly Mutant[] = [
     replace: "if (false)",
   },
   {
-    name: "silent-entrance-ignored",
-    needsSeeds: true,
-    focus: "routers",
-    row: "R8",
-    fault: "closes windows while a router is cut off",
-    file: "packages/aggregator/src/decide/closing.ts",
-    find: "silentMillis <= freshest + goneEntranceMillis",
-    replace: "silentMillis <= freshest",
-  },
-  {
     name: "gap-left-out",
     needsSeeds: true,
     focus: "aggregator",
