@@ -67,7 +67,10 @@ async function eventually(script: string, isRight: (output: string) => boolean):
 function doctorFindsNothing(): Promise<void> {
   // These two would be true of the machine that runs the test.
   const problem = /^(CRITICAL|WARNING|Not checked): (?!A disk is slow|A disk has little room)/m;
-  return eventually(block("doctor"), (report) => /^Checked/m.test(report) && !problem.test(report));
+  // Without a sender, the doctor rightly finds that the results are old.
+  const samples = ["a1", "a2"].map((host) => post(host, "a", 3, "$(cat cluster/prometheus/token)"));
+  const script = `{\n${samples.join("")}} > /dev/null\n${block("doctor")}`;
+  return eventually(script, (report) => /^Checked/m.test(report) && !problem.test(report));
 }
 
 /** The store refuses a call that is made with the certificate in a folder. */
