@@ -21,8 +21,8 @@ const idleMillis = 1_000;
 const testMillis = 1_000;
 /** A spare connection that does not come about is tried anew at most this often. */
 const redialMillis = 250;
-/** Timers may fire this much before the clock says that their time is up. */
-const timerSlackMillis = 2;
+/** Timers may fire this much before the clock says that their time is up. @internal */
+export const timerSlackMillis = 2;
 
 /** How long one attempt to connect is kept, as in gRPC's specification. @internal */
 export const maxDialMillis = 20_000;

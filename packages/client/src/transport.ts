@@ -8,7 +8,7 @@ import { onAbort, deferred, LinkedSignal, within } from "@quorate/platform";
 import { CallError, type CallSettings, type Channel, type ChannelCall } from "./channel.ts";
 import { ClusterChoice } from "./cluster-choice.ts";
 import { restMillis } from "./connect-failure.ts";
-import type { Endpoint } from "./endpoint.ts";
+import { type Endpoint, timerSlackMillis } from "./endpoint.ts";
 import { EndpointSet } from "./endpoint-set.ts";
 import { ClientClosedError, InvalidArgumentError, TransportError, EtcdError } from "./errors.ts";
 import { headerOf, KnownStore, type StoreState } from "./known-store.ts";
@@ -426,7 +426,8 @@ export class Transport {
     const { outgoing, options, untilMillis } = call;
     const endMillis = hasTriedAll ? Math.min(untilMillis, this.#hopelessMillis(call)) : untilMillis;
     const leftMillis = endMillis - this.runtime.clock.monotonicMillis();
-    if (leftMillis <= 0) return false;
+    // An attempt without any time would only hide the error of the one that has used it up.
+    if (leftMillis < timerSlackMillis) return false;
     const leasesMillis = options.withoutToken === true ? this.budget.maxPauseMillis() : Infinity;
     using linked = new LinkedSignal(call.late?.signal ?? options.signal, this.closedSignal);
     const { signal } = linked;

@@ -474,6 +474,22 @@ testChannels("A cancelled stream reports its end and no more messages", async (r
   assert.deepEqual([isCancelled, isToldMore], [true, false]);
 });
 
+test("A read whose deadline fires a moment early fails with it, and is not tried again", async () => {
+  let nowMillis = 0;
+  const clock = Object.assign(new NodeClock(), { monotonicMillis: () => nowMillis });
+  const createChannel = () => ({
+    connect: async () => nowMillis === 0,
+    unary(_path, _request, { deadlineMillis }, onOutcome) {
+      nowMillis = deadlineMillis - 1;
+      process.nextTick(onOutcome, new CallError(grpc.status.DEADLINE_EXCEEDED, "Too late"));
+      return { cancel() {} };
+    },
+    close() {},
+  });
+  await using client = connectTo([{ endpoint: "a:1" }], { runtime: { clock, createChannel } });
+  await assert.rejects(client.get("a", { deadlineMillis: 100 }), { code: "deadline-exceeded" });
+});
+
 testChannels(
   "An open stream keeps its connection when new calls get another one",
   async (runtime) => {
