@@ -254,7 +254,8 @@ export class Ingester {
     const { table, bindings, binder, tracker } = this.#aggregation;
     const sample = this.#sample;
     const { atMillis } = sample;
-    const mayBegin = tracker.historyMillis === -Infinity || tracker.beganMillis === Infinity;
+    // The queues of a sender overtake each other, so the oldest sample need not be the first to arrive.
+    const mayBegin = atMillis >= tracker.historyMillis || tracker.beganMillis === Infinity;
     if (atMillis < tracker.beganMillis && mayBegin) tracker.beganMillis = atMillis;
     if (this.#row === absent) return this.#ingestFirst(statedType);
     const passes = tracker.ingestUsual(this.#row, statedType, sample);

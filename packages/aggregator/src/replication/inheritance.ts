@@ -38,8 +38,8 @@ export class Inheritance {
   readonly #dependencies: InheritanceDependencies;
   /** When places were last copied, for each move and for direct series. */
   readonly #inherited = new Map<string, number>();
-  /** The URL of each other shard set's leader, as the store has last given it. */
-  readonly #leaders = new Map<number, string | undefined>();
+  /** The URLs of each other shard set's replicas, as the store has last given them. */
+  readonly #replicas = new Map<number, readonly string[]>();
   #directMillis = -Infinity;
   #problem: string | undefined;
 
@@ -97,15 +97,34 @@ export class Inheritance {
     await Promise.all(copies);
   }
 
-  /** Asks the leader of a shard set; undefined if it has none, or the signal has aborted. */
+  /**
+   * Asks the leader of a shard set, or else its followers, whose logs have the places too.
+   *
+   * @returns Undefined if no replica runs, or the signal has aborted. @throws The error of the last one.
+   */
   async #fetch(
     shardSet: number,
     places: "all" | "direct",
     signal: AbortSignal,
   ): Promise<readonly SavedPlaces[] | undefined> {
+    const urls = await this.#replicasOf(shardSet, signal);
+    for (const url of urls) {
+      try {
+        const parts = await this.#fetchFrom({ url, shardSet }, places, signal);
+        if (parts !== undefined || signal.aborted) return parts;
+      } catch (error) {
+        if (url === urls.at(-1)) throw error;
+      }
+    }
+    return undefined;
+  }
+
+  async #fetchFrom(
+    peer: Parameters<Peers["fetch"]>[0],
+    places: "all" | "direct",
+    signal: AbortSignal,
+  ): Promise<readonly SavedPlaces[] | undefined> {
     const { client, peers, log, term } = this.#dependencies;
-    const url = await this.#leaderOf(shardSet, signal);
-    if (url === undefined) return undefined;
     const parts: SavedPlaces[] = [];
     // A leader that hangs must not keep its successor from being asked.
     const silent = new AbortController();
@@ -113,11 +132,7 @@ export class Inheritance {
     const giveUp = () => client.runtime.timers.setTimer(silenceMillis, () => silent.abort());
     let timer = giveUp();
     try {
-      for await (const part of peers.fetch(
-        { url, shardSet },
-        { kind: "places", places },
-        call.signal,
-      )) {
+      for await (const part of peers.fetch(peer, { kind: "places", places }, call.signal)) {
         timer.cancel();
         timer = giveUp();
         if (part.part === "places") parts.push(part);
@@ -135,14 +150,14 @@ export class Inheritance {
     }
   }
 
-  /** Shards move even while the store is away. No leader changes meanwhile, so the last one is asked. */
-  async #leaderOf(shardSet: number, signal: AbortSignal): Promise<string | undefined> {
+  /** Shards move even while the store is away. The replicas that were last known are then asked. */
+  async #replicasOf(shardSet: number, signal: AbortSignal): Promise<readonly string[]> {
     const { client } = this.#dependencies;
     const read = candidateUrls(client, shardSetPrefix(this.#prefix, shardSet), signal).then(
-      ([url]) => void this.#leaders.set(shardSet, url),
+      (urls) => void this.#replicas.set(shardSet, urls),
     );
-    if (this.#leaders.get(shardSet) === undefined) await read;
+    if (this.#replicas.get(shardSet)?.[0] === undefined) await read;
     else await within(client.runtime.timers, tickMillis, Promise.allSettled([read]), signal);
-    return this.#leaders.get(shardSet);
+    return this.#replicas.get(shardSet) ?? [];
   }
 }
