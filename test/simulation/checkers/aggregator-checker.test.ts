@@ -28,7 +28,8 @@ function inputsOf(pod: string, more: (atMillis: number) => Partial<Input> = () =
         atMillis,
         value: 1_000 + 10 * second,
       },
-      ...{ scrapeMillis: 1_000, ackedMillis: atMillis + 100, isOvertaken: false, isLeftOut: false },
+      ...{ sentMillis: atMillis, ackedMillis: atMillis + 100 },
+      ...{ scrapeMillis: 1_000, isOvertaken: false, isLeftOut: false },
       ...more(atMillis),
     };
   });
@@ -140,6 +141,25 @@ test("checkResults lets late samples count later, but once, and no others", () =
   assert.throws(() => judge("Total", shifted(20, 0)), { promise: "R8" });
   assert.throws(() => judge("Total", shifted(21, 0), { isStalling: true }), { promise: "R8" });
   assert.throws(() => judge("Total", shifted(0, 20), { isStalling: true }), { promise: "R8" });
+});
+
+test("checkResults rejects a window that counts a sample which was sent after it had arrived", () => {
+  const sent = stalled.map((each) => ({ ...each, sentMillis: each.ackedMillis - 100 }));
+  const senders = sendersWith(true).with(1, { inputs: sent, stalls: [stall] });
+  for (const is of ["Total", "Sum"] as const) {
+    const value = [{ metric: "m", name: "m:all", is, keepsTotal: false, cutoverMillis: 0 }];
+    const changes = { rules: [{ atMillis: 0, value }], placements: [] };
+    const receiver = receiverOf(right[is].map((sample) => [sample]));
+    for (const each of receiver.arrivals) each.atMillis = each.samples[0].atMillis + 1_000;
+    const [inputs, results] = [
+      inputSeriesOf(senders, timing),
+      resultsOf(changes, ["cart"], timing, false),
+    ];
+    assert.throws(
+      () => checkResults({ inputs, results, timing, receiver }, new Coverage()),
+      /6000, expected/,
+    );
+  }
 });
 
 test("checkResults lets only a successor add a 0 to a window, and only a needless one", () => {

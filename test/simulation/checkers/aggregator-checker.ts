@@ -53,6 +53,8 @@ export function checkResults(history: AggregatorHistory, coverage: Coverage): vo
   const arrivals = new Map<string, number>();
   /** Who first sent a sample of each window of each result. */
   const firstSenders = new Map<string, string>();
+  /** When the last sample of each first arrived: late samples can give a total a second one in its window. */
+  const [wholeMillis, seen] = [new Map<string, number>(), new Set<string>()];
   for (const { sender, samples, atMillis: arrivedMillis } of receiver.arrivals) {
     for (const sample of samples) {
       const { atMillis, value } = sample;
@@ -64,6 +66,8 @@ export function checkResults(history: AggregatorHistory, coverage: Coverage): vo
       const window = `${name} ${Math.ceil(atMillis / timing.windowMillis)}`;
       const firstSender = firstSenders.get(window) ?? sender;
       firstSenders.set(window, firstSender);
+      if (!seen.has(`${name} ${atMillis}`)) wholeMillis.set(window, arrivedMillis);
+      seen.add(`${name} ${atMillis}`);
       // Whoever sends a result, however often, sends the same value, and in time.
       const found = receiver.stored.get(name)?.get(atMillis);
       // A successor that cannot ask the former owner repeats a total's first window with its 0. R7 judges whether that was needed.
@@ -77,8 +81,14 @@ export function checkResults(history: AggregatorHistory, coverage: Coverage): vo
       coverage.sometimes("aggregator: a result ended", value === "stale");
     }
   }
-  for (const [name, result] of names)
-    checkResult(name, result, arrivals.get(name) ?? Infinity, history, coverage);
+  for (const [name, result] of names) {
+    const times = {
+      dividedMillis: arrivals.get(name) ?? Infinity,
+      arrivalOf: (endMillis: number) =>
+        wholeMillis.get(`${name} ${endMillis / timing.windowMillis}`) ?? Infinity,
+    };
+    checkResult(name, result, times, history, coverage);
+  }
 }
 
 /** What is recorded as sent never goes back, and nobody begins to send it again. @throws CheckFailure */
@@ -103,11 +113,18 @@ export function checkProgress(truth: Truth, receiver: ReceiverHistory, windowMil
   }
 }
 
-/** @param dividedMillis - The time of its first sample that arrived after {@link Result.dividedMillis}. */
+/** What the arrivals at a receiver say of one result. */
+interface ArrivalTimes {
+  /** The time of its first sample that arrived after {@link Result.dividedMillis}. */
+  readonly dividedMillis: number;
+  /** When a window had arrived whole. It cannot count a sample that was sent later. */
+  arrivalOf(endMillis: number): number;
+}
+
 function checkResult(
   name: string,
   { metric, service, windows }: Result,
-  dividedMillis: number,
+  { dividedMillis, arrivalOf }: ArrivalTimes,
   { inputs, receiver, timing }: AggregatorHistory,
   coverage: Coverage,
 ): void {
@@ -129,14 +146,18 @@ function checkResult(
       isShown = false;
     if (samples.length > 0) isShown = readings.length === samples.length;
     try {
-      checkWindow(name, window, { samples, readings, isShown, mayOwe: total.mayOwe }, coverage);
-      if (terms.rule?.is === "Total")
-        total.judge(
-          terms,
-          readings,
-          terms.endMillis >= dividedMillis,
-          readings.length < samples.length,
+      const arrivedMillis = arrivalOf(terms.endMillis);
+      checkWindow(name, window, { samples, readings, isShown, mayOwe: total.mayOwe });
+      if (terms.rule?.is === "Total") {
+        const isDivided = terms.endMillis >= dividedMillis;
+        const hasEnded = readings.length < samples.length;
+        total.judge(terms, readings, { isDivided, hasEnded, arrivedMillis });
+      } else if (readings[0] !== undefined) {
+        const sent = own.map((series) =>
+          series.filter(({ isLate, sentMillis }) => !isLate || sentMillis <= arrivedMillis),
         );
+        checkGauge(name, inputsOf(sent, terms, window.startMillis), readings[0][1], coverage);
+      }
     } catch (error) {
       if (error instanceof CheckFailure) error.stack += `\n${describe(own, stored, terms)}`;
       throw error;
@@ -144,7 +165,7 @@ function checkResult(
   }
 }
 
-/** Checks whether a window has a result or a marker, at which time, and the value of a gauge. */
+/** Checks whether a window has a result or a marker, and at which time. */
 function checkWindow(
   name: string,
   window: WindowInputs,
@@ -156,7 +177,6 @@ function checkWindow(
     /** Whether a total may still count some of an earlier gap. */
     readonly mayOwe: boolean;
   },
-  coverage: Coverage,
 ): void {
   const { samples, readings, isShown } = found;
   const { endMillis, rule, isCutover } = window.terms;
@@ -184,9 +204,15 @@ function checkWindow(
     isSingle && values.every(([at]) => times.includes(at)),
     `one result at ${times.join(" or ")}`,
   );
-  if (rule?.is === "Total" || values[0] === undefined) return;
+}
+
+function checkGauge(name: string, window: WindowInputs, value: number, coverage: Coverage): void {
+  const { endMillis, rule } = window.terms;
   const possible = rule?.is === "Max" ? maximaOf(window) : sumsOf(window);
-  expect(possible.has(values[0][1]), [...possible].slice(0, 8).join(" or "));
+  check(possible.has(value), "R6", () => {
+    const wanted = [...possible].slice(0, 8).join(" or ");
+    return `"${name}" has ${value} in the window until ${endMillis}, expected ${wanted}`;
+  });
   coverage.checked(possible.size === 1 ? "R6 equal" : "R6 bounded");
 }
 

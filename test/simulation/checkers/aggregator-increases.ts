@@ -12,6 +12,8 @@ export type Bounds = readonly [lower: number, upper: number];
 export interface Increase {
   /** The end of the first window in which it can count. */
   readonly firstMillis: number;
+  /** When its sample, or a newer one that brings it too, was first sent. */
+  readonly sentMillis: number;
   /** The increase has counted in full at the first result from this time on. */
   readonly lastMillis: number;
   /** Whether it may be spread over several windows, which then have results even if all inputs have ended. */
@@ -54,6 +56,7 @@ export function increasesOf(
     const earlier = firstMillis < terms.endMillis;
     const increase = {
       ...{ firstMillis, maySpread, bounds, isDoubtful },
+      sentMillis: Math.min(...finite.slice(index + 1).map((each) => each.sentMillis)),
       // A result in which samples break off lies before the end of its window.
       lastMillis: maySpread ? spreadMillis : countedEndMillis - timing.windowMillis + 2,
       course: ([earliest, latest]: Bounds): ((atMillis: number) => Bounds) => {

@@ -12,6 +12,14 @@ import { check } from "./check-failure.ts";
 /** A sample of a total. */
 export type Reading = readonly [atMillis: number, value: number];
 
+interface WindowArrival {
+  readonly arrivedMillis: number;
+  /** Whether it arrived after a first placement had given the total to another shard set. */
+  readonly isDivided: boolean;
+  /** Whether it has a staleness marker, by which all that is owed must have counted. */
+  readonly hasEnded: boolean;
+}
+
 /** An increase whose first window has come. */
 interface Due extends Omit<Increase, "course"> {
   readonly course: ReturnType<Increase["course"]>;
@@ -60,10 +68,9 @@ export class TotalChecker {
    * Judges the next window.
    *
    * @param readings - Its samples, with the one that tells where a total starts from, 1 ms after its start.
-   * @param isDivided - Whether they arrived after a first placement had given the total to another shard set.
-   * @param hasEnded - Whether it has a staleness marker, by which all that is owed must have counted.
    */
-  judge(terms: Terms, readings: readonly Reading[], isDivided: boolean, hasEnded: boolean): void {
+  judge(terms: Terms, readings: readonly Reading[], arrival: WindowArrival): void {
+    const { isDivided, hasEnded, arrivedMillis } = arrival;
     const { endMillis, isCutover } = terms;
     const startMillis = endMillis - this.#timing.windowMillis;
     if (isCutover || this.#coming === undefined) {
@@ -92,6 +99,10 @@ export class TotalChecker {
     this.#windows.push({ endMillis, increase: this.#read(readings, startMillis, mayRestart) });
     const readMillis = hasEnded ? endMillis : (this.#last?.[0] ?? startMillis);
     for (const due of this.#due.filter(({ isOver }) => !isOver)) {
+      if (due.sentMillis > arrivedMillis) {
+        due.counted.fill([0, 0]).push([0, 0]);
+        continue;
+      }
       const [lower, upper] = due.course(hasEnded ? Infinity : readMillis);
       due.isOver = (due.maySpread ? readMillis : endMillis) >= due.lastMillis || lower === 1;
       const [least, most] = due.bounds;

@@ -5,6 +5,8 @@ import type { Sample } from "../../support/traffic/write-request.ts";
 export interface Input extends Sample {
   /** The interval of its target. A scrape may be late by a tenth of it. */
   readonly scrapeMillis: number;
+  /** When it was first put into a request. */
+  sentMillis: number;
   /** Infinity if it was never acknowledged. */
   ackedMillis: number;
   /** Whether a newer sample was sent without it while it was not acknowledged. */

@@ -74,7 +74,6 @@ interface Pending {
   readonly input: Input;
   /** The queues that still deliver it. */
   readonly queues: Set<Queue>;
-  isSent: boolean;
 }
 
 const tickMillis = 400;
@@ -205,8 +204,9 @@ export class AggregatorSender {
 
   #note(samples: readonly ScrapedSample[]): void {
     for (const sample of samples) {
-      const input = { ...sample, ackedMillis: Infinity, isOvertaken: false, isLeftOut: false };
-      this.#pending.set(sample, { input, queues: new Set(), isSent: false });
+      const times = { sentMillis: Infinity, ackedMillis: Infinity };
+      const input = { ...sample, ...times, isOvertaken: false, isLeftOut: false };
+      this.#pending.set(sample, { input, queues: new Set() });
       for (const queue of this.#queues)
         if (this.#belongsTo(queue, sample)) queue.missing.add(sample);
     }
@@ -299,8 +299,8 @@ export class AggregatorSender {
       const pending = this.#pending.get(sample);
       if (pending === undefined) missing.delete(sample);
       else if (!own.has(sample)) pending.input.isOvertaken ||= sample.atMillis < newestMillis;
-      else if (!pending.isSent) {
-        pending.isSent = true;
+      else if (pending.input.sentMillis === Infinity) {
+        pending.input.sentMillis = this.#clock.wallMillis();
         this.inputs.push(pending.input);
       }
     }
