@@ -143,7 +143,7 @@ export const aggregatorCatalogue = {
   },
   quorate_aggregator_left_out_increase_total: {
     type: "counter",
-    help: "Increases of counters that were left out of outputs, by metric name, because their series was away for more than five minutes, or a rule or shard changed before they had been spread.",
+    help: "Increases of counters that were left out of outputs, by metric name, because their series was away for more than five minutes, or no result came between its return and a change of its rule or shard.",
     labels: { metric: "text" },
   },
   quorate_aggregator_adjusted_histograms_total: {

@@ -104,12 +104,14 @@ export interface GapContext {
 /**
  * Adds to a window its share of the output's debts, and of its own gaps.
  *
+ * @param isLast - Whether a row's rule or shard changes after this window. All that it owes counts now, then.
  * @returns The debts that remain, and the increase that is left out because its series had ended.
  */
 export function spreadGaps(
   { gaps, accumulator, period }: Window,
   before: readonly Debt[],
   { atMillis, sinceResultMillis }: GapContext,
+  isLast: (row: number) => boolean,
 ): { readonly debts: readonly Debt[]; readonly leftOut: number } {
   const debts: Debt[] = [];
   const busyMillis = new Map(before.map((debt) => [debt.row, debt.waitMillis + debt.leftMillis]));
@@ -118,7 +120,7 @@ export function spreadGaps(
     const { row, series, waitMillis, leftMillis } = debt;
     const millis = Math.min(leftMillis, Math.max(0, sinceResultMillis - waitMillis));
     // A hole in the results begins a little after the gap, and nothing else of the series counts in it.
-    const isWhole = millis === leftMillis || (hasEnded && 2 * millis >= leftMillis);
+    const isWhole = millis === leftMillis || (hasEnded ? 2 * millis >= leftMillis : isLast(row));
     const share = isWhole ? 1 : millis / leftMillis;
     const [part, histogram] = debt.histogram ? divide(debt.histogram, share) : [];
     const paid = part?.count ?? shareOf(debt.increase, share);

@@ -500,7 +500,7 @@ export class Output {
     return Math.min(endMillis, Math.max(window.newestMillis + 1, window.period.startMillis + 2));
   }
 
-  /** Whether results go on until the debts are paid, even if all inputs end. A cut-over gives the debts up. */
+  /** Whether results go on until the debts are paid, even if all inputs end. A cut-over without a last result gives them up. */
   #keepsDebts(window: Window | undefined, endMillis: number, results: Results): boolean {
     const debts = this.#debts;
     if (debts === undefined) return false;
@@ -525,9 +525,13 @@ export class Output {
     const context = { atMillis, sinceResultMillis };
     const isByRow = this.plan.kind === "growth-statistics";
     const first = { isByRow, lateWindows: this.#lateWindows, lastMillisOf: results.lastMillisOf };
+    const { endMillis } = window.period;
+    const isLast = (row: number): boolean =>
+      !results.wants(this, endMillis) ||
+      (!results.feeds(row, this, endMillis + 1) && results.feeds(row, this, endMillis));
     const { debts, leftOut } = results.cutsGaps
       ? { debts: [], leftOut: cutGaps(window, { ...context, ...first }) }
-      : spreadGaps(window, this.#debts ?? [], context);
+      : spreadGaps(window, this.#debts ?? [], context, isLast);
     this.#debts = debts.length > 0 ? debts : undefined;
     if (leftOut > 0) results.leaveOut(this, leftOut);
     return resumes && hasGaps;

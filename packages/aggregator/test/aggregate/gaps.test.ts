@@ -75,12 +75,17 @@ test("a total goes on until it has counted a gap, even if all its inputs end", (
   }
 });
 
-test("what is still owed when the rule ends is counted as left out", () => {
-  const it = new Harness(rulesOf("rules: []", rulesOf(rules), 140));
-  it.add([...scrapes("a", 5, 195), ...scrapes("b", 5, 35), ...scrapes("b", 115, 195)]);
-  it.close(140);
-  assert.deepEqual(it.close(200), totals({ 160: "stale" }));
-  assert.deepEqual([...it.aggregation.leftOut], [["x_total", 40]]);
+test("what is still owed counts in the last result before the rule ends or the shard moves", () => {
+  const { ownership } = new Harness(rules).aggregation.options;
+  const owns = (_: string, startMillis: number) => startMillis < 140_000;
+  for (const it of [
+    new Harness(rulesOf("rules: []", rulesOf(rules), 140)),
+    new Harness(rules, { ownership: { ...ownership, owns } }),
+  ]) {
+    it.add([...scrapes("a", 5, 195), ...scrapes("b", 5, 35), ...scrapes("b", 115, 195)]);
+    assert.equal(it.close(200)["x_total @140"], 2 * 130);
+    assert.equal(it.aggregation.leftOut.size, 0);
+  }
 });
 
 test("a counter that stays away for more than five minutes has ended, and its gap is left out", () => {
