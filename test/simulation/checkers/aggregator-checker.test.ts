@@ -149,8 +149,10 @@ test("checkResults rejects a window that counts a sample which was sent after it
   for (const is of ["Total", "Sum"] as const) {
     const value = [{ metric: "m", name: "m:all", is, keepsTotal: false, cutoverMillis: 0 }];
     const changes = { rules: [{ atMillis: 0, value }], placements: [] };
-    const receiver = receiverOf(right[is].map((sample) => [sample]));
-    for (const each of receiver.arrivals) each.atMillis = each.samples[0].atMillis + 1_000;
+    const arrivals = right[is].map((each) => {
+      return { sender: "a1", atMillis: each.atMillis + 1_000, samples: [each] };
+    });
+    const receiver = { ...receiverOf([right[is]]), arrivals };
     const [inputs, results] = [
       inputSeriesOf(senders, timing),
       resultsOf(changes, ["cart"], timing, false),

@@ -134,7 +134,7 @@ function checkResult(
   const stored: Stored = receiver.stored.get(name) ?? new Map();
   const total = new TotalChecker(name, own, timing, coverage);
   let isShown = false;
-  for (const terms of windows) {
+  for (const [place, terms] of windows.entries()) {
     const window = inputsOf(own, terms, terms.endMillis - timing.windowMillis);
     const samples = [...stored].filter(([at]) => window.startMillis < at && at <= terms.endMillis);
     const readings = samples.flatMap(([at, value]): Reading[] =>
@@ -151,12 +151,14 @@ function checkResult(
       if (terms.rule?.is === "Total") {
         const isDivided = terms.endMillis >= dividedMillis;
         const hasEnded = readings.length < samples.length;
-        total.judge(terms, readings, { isDivided, hasEnded, arrivedMillis });
+        const next = windows[place + 1];
+        const isLast = next && (next.rule === undefined || next.freshMillis === terms.endMillis);
+        total.judge(terms, readings, { isDivided, hasEnded, isLast, arrivedMillis });
       } else if (readings[0] !== undefined) {
-        const sent = own.map((series) =>
-          series.filter(({ isLate, sentMillis }) => !isLate || sentMillis <= arrivedMillis),
-        );
-        checkGauge(name, inputsOf(sent, terms, window.startMillis), readings[0][1], coverage);
+        const mayCount = ({ isLate, sentMillis }: Point) => !isLate || sentMillis <= arrivedMillis;
+        const after = own.map((series) => standingOf(series, terms, terms.endMillis, mayCount));
+        const points = window.points.filter(mayCount);
+        checkGauge(name, { ...window, after, points }, readings[0][1], coverage);
       }
     } catch (error) {
       if (error instanceof CheckFailure) error.stack += `\n${describe(own, stored, terms)}`;

@@ -24,11 +24,12 @@ export function checkDelays(
   }: Pick<AggregatorTiming, "latenessMillis"> & { epochMillis: number },
   coverage: Coverage,
 ): void {
+  const spans = joined(troubles);
   // A window also waits until the receiver has the one before, which may be a former owner's.
   let busyMillis = -Infinity;
   for (const { endMillis, atMillis, doneMillis, sender } of windows) {
     const sentMillis = epochMillis + atMillis;
-    const calmMillis = troubles
+    const calmMillis = spans
       .filter(({ fromMillis }) => fromMillis < sentMillis)
       .map(({ fromMillis: from, untilMillis: until }) => {
         return until + recoveryMillis + Math.min(1.1 * (until - from), maxBackoffMillis);
@@ -43,4 +44,15 @@ export function checkDelays(
     coverage.sometimes("aggregator: a result was held to its usual delay", calmMillis < dueMillis);
     busyMillis = Math.max(busyMillis, epochMillis + doneMillis);
   }
+}
+
+/** Troubles with hardly a pause between them are one, since senders do not get to end their backoff. */
+function joined(troubles: readonly Stall[]): readonly Stall[] {
+  const all: { fromMillis: number; untilMillis: number }[] = [];
+  for (const each of troubles.toSorted((one, other) => one.fromMillis - other.fromMillis)) {
+    const last = all.at(-1);
+    if (last === undefined || each.fromMillis > last.untilMillis + 1_000) all.push({ ...each });
+    else last.untilMillis = Math.max(last.untilMillis, each.untilMillis);
+  }
+  return all;
 }

@@ -13,7 +13,7 @@ import {
   seriesOf,
   type Stall,
 } from "../history/aggregator-history.ts";
-import type { Terms } from "../history/aggregator-terms.ts";
+import { routerLagMillis, type Terms } from "../history/aggregator-terms.ts";
 
 export interface Point extends Readonly<Input> {
   /** Whether its window may lack it: it was late, or was never acknowledged. */
@@ -68,9 +68,17 @@ export function endOf(millis: number, { windowMillis }: AggregatorTiming): numbe
   return (Math.floor(millis / windowMillis) + 1) * windowMillis;
 }
 
-/** @param endMillis - The end of the window of `terms`, or of the one before. */
-export function standingOf(series: Series, terms: Terms, endMillis = terms.endMillis): Standing {
-  const newest = series.findLastIndex(({ atMillis }) => atMillis < endMillis);
+/**
+ * @param endMillis - The end of the window of `terms`, or of the one before.
+ * @param mayCount - False for a sample that the window cannot have.
+ */
+export function standingOf(
+  series: Series,
+  terms: Terms,
+  endMillis = terms.endMillis,
+  mayCount: (point: Point) => boolean = () => true,
+): Standing {
+  const newest = series.findLastIndex((point) => point.atMillis < endMillis && mayCount(point));
   const sure = series.findLastIndex(
     (point, index) => index <= newest && (!point.isLate || point.ackedMillis < endMillis),
   );
@@ -89,6 +97,11 @@ export function standingOf(series: Series, terms: Terms, endMillis = terms.endMi
   const isSwept =
     last !== undefined &&
     last === series.at(-1) &&
+    // An owner that has only the last sample may take the series for a rarely scraped one, and keep it as PromQL does.
+    !(
+      last.atMillis + routerLagMillis >= terms.knownMillis &&
+      (before?.atMillis ?? Infinity) < terms.knownMillis
+    ) &&
     last.atMillis + sweptScrapes * Math.max(last.scrapeMillis, apartMillis, 2_000) <
       Math.min(terms.sweptMillis, endMillis - 1);
   if (isSwept) return { values: ["stale"], last, isOverdue: undefined };

@@ -18,6 +18,8 @@ interface WindowArrival {
   readonly isDivided: boolean;
   /** Whether it has a staleness marker, by which all that is owed must have counted. */
   readonly hasEnded: boolean;
+  /** Whether the next window has another owner, or no rule. This one then counts all that is being spread. Undefined if that is not judged. */
+  readonly isLast: boolean | undefined;
 }
 
 /** An increase whose first window has come. */
@@ -70,7 +72,7 @@ export class TotalChecker {
    * @param readings - Its samples, with the one that tells where a total starts from, 1 ms after its start.
    */
   judge(terms: Terms, readings: readonly Reading[], arrival: WindowArrival): void {
-    const { isDivided, hasEnded, arrivedMillis } = arrival;
+    const { isDivided, hasEnded, isLast, arrivedMillis } = arrival;
     const { endMillis, isCutover } = terms;
     const startMillis = endMillis - this.#timing.windowMillis;
     if (isCutover || this.#coming === undefined) {
@@ -103,7 +105,9 @@ export class TotalChecker {
         due.counted.fill([0, 0]).push([0, 0]);
         continue;
       }
-      const [lower, upper] = due.course(hasEnded ? Infinity : readMillis);
+      const isAll = hasEnded || (isLast === true && readings.length > 0);
+      const [lower] = due.course(isAll ? Infinity : readMillis);
+      const [, upper] = due.course(isAll || isLast === undefined ? Infinity : readMillis);
       due.isOver = (due.maySpread ? readMillis : endMillis) >= due.lastMillis || lower === 1;
       const [least, most] = due.bounds;
       due.counted.push(due.isOver ? due.bounds : [lower * least, upper * most]);
