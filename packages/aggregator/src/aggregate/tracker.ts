@@ -28,12 +28,14 @@ import {
 import { seriesIdOf } from "./feeds/series-feeder.ts";
 import { addGap, addMissed, isFirstGap, isGap } from "./gaps.ts";
 import type { CatchUp, Output, WindowGroup } from "./output.ts";
+import type { Ownership } from "../model/ownership.ts";
 import { type Rejection, Sample } from "../model/sample.ts";
 
 /** The number of input series that are read before the event loop gets a turn. */
 export const rowsPerStep = 20_000;
 
 export interface TrackerOptions {
+  readonly ownership: Pick<Ownership, "routedSince">;
   /** A series that has had no sample for this long counts as new when it returns. */
   readonly seriesTtlMillis: number;
   /** The first value of a counter can count only after samples have been arriving for this long. */
@@ -403,7 +405,8 @@ export class Tracker {
     if (lastMillis >= binding.fromMillis) {
       for (const output of binding.outputs) {
         if (output.isWithinWindow(lastMillis, toMillis)) continue;
-        this.#carry(row, output, state, lastMillis, toMillis, weight);
+        const endMillis = this.#carriedUntil(state, output.group, lastMillis, toMillis);
+        this.#carry(row, output, state, lastMillis, endMillis, weight);
       }
       return;
     }
@@ -411,13 +414,30 @@ export class Tracker {
     for (let fromMillis = lastMillis; fromMillis < untilMillis;) {
       const then = this.#bindingAt(row, binding, fromMillis);
       const endMillis = Math.min(untilMillis, then.untilMillis);
-      for (const output of then.outputs)
-        this.#carry(row, output, state, fromMillis, endMillis, weight);
+      for (const output of then.outputs) {
+        const ownMillis = this.#carriedUntil(state, output.group, fromMillis, endMillis);
+        this.#carry(row, output, state, fromMillis, ownMillis, weight);
+      }
       fromMillis = endMillis;
     }
     // Looking up earlier times may have changed the time range that the binding has cached as valid, so
     // the range around `toMillis` is restored.
     this.#binder.revalidate(binding, toMillis);
+  }
+
+  /** Behind routers, a series' last sample ends at the first cut-over at which it was silent, as in {@link Tracker.carryInto}. */
+  #carriedUntil(
+    state: SeriesState,
+    group: WindowGroup,
+    ruleMillis: number,
+    toMillis: number,
+  ): number {
+    if (!wasSilentAt(state, toMillis, group)) return toMillis;
+    const routedMillis = this.#options.ownership.routedSince(toMillis);
+    if (routedMillis === undefined) return toMillis;
+    const cutoverMillis = Math.max(routedMillis, ruleMillis);
+    if (cutoverMillis >= toMillis || !wasSilentAt(state, cutoverMillis, group)) return toMillis;
+    return this.#carriedUntil(state, group, ruleMillis, cutoverMillis);
   }
 
   /**

@@ -38,6 +38,7 @@ export class Deliveries {
   /** Monotonic times: the last request, and the last one that had used half its lateness. */
   #lastMillis = Infinity;
   #slowMillis = -Infinity;
+  #firstViewMillis: number | undefined;
 
   /** @param clock - A clock whose wall time never jumps, such as `SteadyClock`. */
   constructor(latenessMillis: number, clock: Clock) {
@@ -127,6 +128,11 @@ export class Deliveries {
         backlogs.push({ source, reachedMillis: -late.trail.value });
     }
     const { newestMillis, arrivedMillis } = this.#front;
+    const waitedMillis = nowMillis - (this.#firstViewMillis ??= nowMillis);
+    const isPatient = waitedMillis <= patientLatenesses * this.#latenessMillis;
+    // A leader that has seen no request yet knows only that senders had delivered the closed windows.
+    if (newestMillis === -Infinity && closedMillis > 0 && isPatient)
+      return { newestMillis: closedMillis, sinceMillis: 0, pace: "silent", backlogs };
     const sinceMillis = nowMillis - arrivedMillis;
     return { newestMillis, sinceMillis, pace: this.#paceAt(nowMillis), backlogs };
   }
