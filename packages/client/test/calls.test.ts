@@ -477,9 +477,10 @@ testChannels("A cancelled stream reports its end and no more messages", async (r
 test("A read whose deadline fires a moment early fails with it, and is not tried again", async () => {
   let nowMillis = 0;
   const clock = Object.assign(new NodeClock(), { monotonicMillis: () => nowMillis });
-  const createChannel = () => ({
+  const createChannel = (): Channel => ({
+    ...{ serverStream: () => assert.fail(), bidiStream: () => assert.fail() },
     connect: async () => nowMillis === 0,
-    unary(_path, _request, { deadlineMillis }, onOutcome) {
+    unary(_path, _request, { deadlineMillis = 0 }, onOutcome) {
       nowMillis = deadlineMillis - 1;
       process.nextTick(onOutcome, new CallError(grpc.status.DEADLINE_EXCEEDED, "Too late"));
       return { cancel() {} };
