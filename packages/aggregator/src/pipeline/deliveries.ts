@@ -79,6 +79,12 @@ export class Deliveries {
     return 1.2 * Math.max(0, this.#delays.value) + this.#latenessMillis / 20;
   }
 
+  /** Reports that requests were missed, so that it is not known how far senders have come. */
+  forget(): void {
+    this.#front = { ...this.#front, newestMillis: -Infinity };
+    this.#firstViewMillis = undefined;
+  }
+
   /**
    * Reports the newest timestamp in a request.
    *
