@@ -135,7 +135,9 @@ function checkResult(
   const total = new TotalChecker(name, own, timing, coverage);
   let isShown = false;
   for (const [place, terms] of windows.entries()) {
-    const window = inputsOf(own, terms, terms.endMillis - timing.windowMillis);
+    // A series that a cut-over removes still counts in the window before it.
+    const { sweptMillis } = windows[place - 1] ?? terms;
+    const window = inputsOf(own, terms, terms.endMillis - timing.windowMillis, sweptMillis);
     const samples = [...stored].filter(([at]) => window.startMillis < at && at <= terms.endMillis);
     const readings = samples.flatMap(([at, value]): Reading[] =>
       value === "stale" ? [] : [[at, value]],
@@ -240,12 +242,18 @@ function describe(inputs: readonly Series[], stored: Stored, terms: Terms): stri
   return [`terms: ${JSON.stringify(terms)}`, `results: ${results.join(" ")}`, ...lines].join("\n");
 }
 
-function inputsOf(inputs: readonly Series[], terms: Terms, startMillis: number): WindowInputs {
+/** @param sweptMillis - That of the window before. */
+function inputsOf(
+  inputs: readonly Series[],
+  terms: Terms,
+  startMillis: number,
+  sweptMillis: number,
+): WindowInputs {
   const earlier = inputs.flat().filter(({ atMillis }) => atMillis < terms.endMillis);
   const points = earlier.filter(({ atMillis }) => atMillis >= startMillis);
   return {
     ...{ startMillis, terms, points },
-    before: inputs.map((series) => standingOf(series, terms, startMillis)),
+    before: inputs.map((series) => standingOf(series, { ...terms, sweptMillis }, startMillis)),
     after: inputs.map((series) => standingOf(series, terms)),
     sure: points.filter(({ isLate, atMillis }) => !isLate && atMillis >= terms.knownMillis),
     late: earlier.filter(

@@ -13,7 +13,7 @@ import {
   seriesOf,
   type Stall,
 } from "../history/aggregator-history.ts";
-import { routerLagMillis, type Terms } from "../history/aggregator-terms.ts";
+import type { Terms } from "../history/aggregator-terms.ts";
 
 export interface Point extends Readonly<Input> {
   /** Whether its window may lack it: it was late, or was never acknowledged. */
@@ -97,11 +97,8 @@ export function standingOf(
   const isSwept =
     last !== undefined &&
     last === series.at(-1) &&
-    // An owner that has only the last sample may take the series for a rarely scraped one, and keep it as PromQL does.
-    !(
-      last.atMillis + routerLagMillis >= terms.knownMillis &&
-      (before?.atMillis ?? Infinity) < terms.knownMillis
-    ) &&
+    // An owner that has missed the sample before may take the series for a rarely scraped one, and keep it as PromQL does.
+    (before?.atMillis ?? Infinity) >= terms.knownMillis &&
     last.atMillis + sweptScrapes * Math.max(last.scrapeMillis, apartMillis, 2_000) <
       Math.min(terms.sweptMillis, endMillis - 1);
   if (isSwept) return { values: ["stale"], last, isOverdue: undefined };

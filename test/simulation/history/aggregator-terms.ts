@@ -64,7 +64,7 @@ export interface Changes {
 }
 
 /** A router that has lost the store goes on for 7.5 s with what it knows, and its requests take a moment. */
-export const routerLagMillis = 8_000;
+const routerLagMillis = 8_000;
 
 /**
  * @param epochMillis - The wall clock at the virtual time 0.
