@@ -138,7 +138,7 @@ async function install(way: Installation, folder: string): Promise<string> {
   writeFileSync(join(folder, "package.json"), "{}");
   const flags = scope === "global" ? ["--global"] : [];
   if (manager === "npm") {
-    if (scope === "global") flags.push(`--prefix=${folder}`, ...(isGit ? ["--install-links"] : []));
+    if (scope === "global") flags.push(`--prefix=${folder}`);
     const npm = way.npm === undefined ? "npm" : await installNpm(way.npm);
     const allowed = isGit ? ["--allow-git=all"] : [];
     await run(npm, ["install", ...quiet, ...allowed, ...flags, ...packages], folder);
