@@ -1,5 +1,6 @@
 import { services } from "@quorate/api";
 import { NodeClock, NodeRandom, NodeTimers } from "@quorate/platform";
+import { inBackground } from "@quorate/platform/tracing";
 
 import { concatBytes, toBytes, type Bytes } from "./bytes.ts";
 import type { ClusterChoice } from "./cluster-choice.ts";
@@ -478,7 +479,7 @@ function openCore(options: ClientOptions, clusterChoice: ClusterChoice | undefin
   };
   const transport = new Transport(resolved, runtime, tokenFetcherOf(options), clusterChoice);
   if (resolved.endpointSyncMillis > 0) {
-    void keepEndpointsInSync(transport, resolved.endpointSyncMillis);
+    inBackground(runtime, () => keepEndpointsInSync(transport, resolved.endpointSyncMillis));
   }
   return {
     transport,

@@ -40,3 +40,9 @@ export function isCertificateRefusal(error: unknown): boolean {
     error instanceof Error && certificateRefusals.some(([, text]) => error.message.includes(text))
   );
 }
+
+/** Whether a call failed because one side does not accept the other's certificate, or has no TLS. @internal */
+export function isTlsMismatch(error: unknown): boolean {
+  const reasons = /No connection established to .*(certificate|there is no TLS)/;
+  return error instanceof Error && reasons.test(error.message);
+}

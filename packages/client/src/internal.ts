@@ -10,3 +10,4 @@ export { isCertificateRefusal } from "./connect-failure.ts";
 export { type ProgramReport, programReporter } from "./program-report.ts";
 export { RefusalAnnouncer } from "./refusal-announcer.ts";
 export { askAuthRevision, StoreGuard } from "./store-guard.ts";
+export { explainRefusal, FirstRead, isRefusal, type Need } from "./refusal.ts";

@@ -4,6 +4,7 @@ import { deferred, type Deferred, type Timer, onAbort, within } from "@quorate/p
 
 import { LeaseLostError, type LeaseLossReason } from "./errors.ts";
 import type { KeptLease, LeaseKeeper } from "./lease-keeper.ts";
+import type { LeaseRevoker } from "./lease-revoker.ts";
 import { checkOptions } from "./option-names.ts";
 import { callOptionNames, type CallOptions } from "./options.ts";
 import type { Runtime } from "./runtime.ts";
@@ -43,8 +44,14 @@ export interface Lease extends AsyncDisposable {
   keepAliveOnce(options?: CallOptions): Promise<void>;
   /** Stops renewing and lets the lease expire; `lost` fires. Idempotent. */
   release(): void;
-  /** Ends the lease and deletes its keys; `lost` fires. Idempotent. */
+  /**
+   * Ends the lease and deletes its keys; `lost` fires. Idempotent.
+   *
+   * @throws The store's error. The client then goes on trying in the background, until it is closed.
+   */
   revoke(options?: CallOptions): Promise<void>;
+  /** Has it revoked in the background if no renewal is confirmed in time. @internal */
+  revokeWhenLost?(): void;
 }
 
 /** A confirmed grant or renewal. @internal */
@@ -64,6 +71,7 @@ export interface LeaseHolderOptions extends Renewal {
 export interface LeaseHolderDependencies {
   readonly runtime: Runtime;
   readonly keeper: Pick<LeaseKeeper, "add" | "remove">;
+  readonly revoker: Pick<LeaseRevoker, "add" | "remove">;
   readonly closedSignal: AbortSignal;
   readonly revoke: (id: bigint, options: CallOptions) => Promise<void>;
   readonly keepAliveOnce: (id: bigint, options: CallOptions) => Promise<Renewal>;
@@ -90,6 +98,7 @@ export class LeaseHolder implements Lease, KeptLease {
    */
   #trial: Deferred<void> | undefined;
   #isRevoked = false;
+  #revokesWhenLost = false;
   #lossReason: LeaseLossReason = "expired";
 
   constructor(options: LeaseHolderOptions, dependencies: LeaseHolderDependencies) {
@@ -151,14 +160,26 @@ export class LeaseHolder implements Lease, KeptLease {
 
   release(): void {
     this.#lose("revoked");
+    if (this.#lossReason === "deadline") this.#dependencies.revoker.remove(this.id);
+  }
+
+  /** @internal */
+  revokeWhenLost(): void {
+    this.#revokesWhenLost = true;
   }
 
   async revoke(options: CallOptions = {}): Promise<void> {
     checkOptions("revoke a lease", options, callOptionNames);
     this.#lose("revoked");
     if (this.#isRevoked || this.#dependencies.closedSignal.aborted) return;
+    try {
+      await this.#dependencies.revoke(this.id, options);
+    } catch (error) {
+      this.#dependencies.revoker.add(this.id, 0);
+      throw error;
+    }
     this.#isRevoked = true;
-    await this.#dependencies.revoke(this.id, options);
+    this.#dependencies.revoker.remove(this.id);
   }
 
   /** The lease for `JSON.stringify`, with its id as a decimal text. */
@@ -166,12 +187,12 @@ export class LeaseHolder implements Lease, KeptLease {
     return { id: String(this.id), ttlSeconds: this.#ttlSeconds };
   }
 
-  /** Revokes the lease. If that fails, the lease expires on its own. */
+  /** Revokes the lease. A failure is only logged. */
   async [Symbol.asyncDispose](): Promise<void> {
     try {
       await this.revoke();
     } catch (error) {
-      this.#dependencies.runtime.logger?.warn("Cannot revoke a lease; it will expire", {
+      this.#dependencies.runtime.logger?.warn("Cannot revoke a lease just now", {
         lease: this.id,
         error: error instanceof Error ? error.message : "unknown",
       });
@@ -234,6 +255,12 @@ export class LeaseHolder implements Lease, KeptLease {
     this.#dependencies.keeper.remove(this.id);
     this.#ignoreClosing();
     this.#trial?.resolve();
+    if (reason === "deadline" && this.#revokesWhenLost) {
+      // Its work may use the margin to stop, so the lease lasts for as long as was promised.
+      const endMillis = this.#sentMillis + this.#ttlSeconds * 1_000;
+      const leftMillis = endMillis - this.#dependencies.runtime.clock.monotonicMillis();
+      this.#dependencies.revoker.add(this.id, Math.max(0, leftMillis));
+    }
     this.#lost.abort(new LeaseLostError(this.id, reason));
   }
 }

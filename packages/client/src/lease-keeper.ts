@@ -16,6 +16,7 @@
  * The less time a lease has left, the shorter are all waits and pauses.
  */
 import type { Timer } from "@quorate/platform";
+import { inBackground } from "@quorate/platform/tracing";
 import { services } from "@quorate/api";
 
 import type { CallError } from "./channel.ts";
@@ -65,7 +66,7 @@ export class LeaseKeeper {
   #hasFailed = false;
   /** A token that one member has refused, for the next stream. */
   #oldToken: string | undefined;
-  /** Ends the waits of `#reopen`; undefined while that does not run. */
+  /** Ends the waits of `#openUntilCurrent`; undefined while that does not run. */
   #reopening: AbortController | undefined;
 
   constructor(transport: Transport) {
@@ -75,7 +76,7 @@ export class LeaseKeeper {
       // Another cluster may have a lease with the same id, but not what its holder has done since.
       for (const { lease } of isReplaced ? [...this.#entries.values()] : []) lease.expired();
       this.#keepOnly(undefined);
-      void this.#reopen();
+      this.#reopen();
     }, transport.closedSignal);
   }
 
@@ -89,7 +90,7 @@ export class LeaseKeeper {
     this.#tend(entry);
     // A pause that is under way does not know the deadline of this lease.
     this.#reopening?.abort();
-    void this.#reopen();
+    this.#reopen();
   }
 
   remove(id: bigint): void {
@@ -98,8 +99,12 @@ export class LeaseKeeper {
     this.#keepOnly(undefined);
   }
 
+  #reopen(): void {
+    inBackground(this.#transport.runtime, () => this.#openUntilCurrent());
+  }
+
   /** Opens streams until there is a current one, or no lease. */
-  async #reopen(): Promise<void> {
+  async #openUntilCurrent(): Promise<void> {
     const transport = this.#transport;
     if (this.#reopening !== undefined) return;
     while (this.#current === undefined && this.#entries.size > 0 && !transport.isClosed) {
@@ -189,7 +194,7 @@ export class LeaseKeeper {
     if (stream !== this.#current) return;
     this.#current = undefined;
     this.#hasFailed = true;
-    void this.#reopen();
+    this.#reopen();
   }
 
   /** Does what is due for a lease, and sets its timer for what comes next. */
@@ -224,7 +229,7 @@ export class LeaseKeeper {
     endpoint.noteSilence(silentSinceMillis);
     this.#transport.endpoints.fail(endpoint);
     this.#current = undefined;
-    void this.#reopen();
+    this.#reopen();
   }
 
   #keepOnly(kept: RenewalStream | undefined): void {

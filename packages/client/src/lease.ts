@@ -7,6 +7,7 @@ import { toHeader, type Header } from "./key-value.ts";
 import { LeaseHolder, type Lease, type Renewal } from "./lease-holder.ts";
 import type { LeaseKeeper } from "./lease-keeper.ts";
 import { toLeaseId, type LeaseReference } from "./lease-reference.ts";
+import { LeaseRevoker } from "./lease-revoker.ts";
 import { checkOptions, type OptionNames } from "./option-names.ts";
 import { callOptionNames, type CallOptions } from "./options.ts";
 import { statusCode } from "./status-code.ts";
@@ -49,12 +50,14 @@ const keepAlive = services.lease.leaseKeepAlive;
 export class LeaseClient {
   readonly #transport: Transport;
   readonly #keeper: LeaseKeeper;
+  readonly #revoker: LeaseRevoker;
   readonly #namespaceLength: number;
 
   /** @internal */
   constructor(transport: Transport, keeper: LeaseKeeper, namespaceLength: number) {
     this.#transport = transport;
     this.#keeper = keeper;
+    this.#revoker = new LeaseRevoker(transport, (id, options) => this.revoke(id, options));
     this.#namespaceLength = namespaceLength;
   }
 
@@ -87,6 +90,7 @@ export class LeaseClient {
     options: HoldOptions & { readonly id?: bigint } = {},
   ): Promise<Lease> {
     checkOptions("hold a lease", options, { ...holdOptionNames, id: true });
+    if (options.id !== undefined) this.#revoker.remove(options.id);
     const grant = await this.#grant(ttlSeconds, options);
     return await this.#holder(grant.id, grant, options);
   }
@@ -99,6 +103,7 @@ export class LeaseClient {
   async adopt(lease: LeaseReference, options: HoldOptions = {}): Promise<Lease> {
     checkOptions("adopt a lease", options, holdOptionNames);
     const id = toLeaseId(lease);
+    this.#revoker.remove(id);
     return await this.#holder(id, await this.#renewOne(id, options), options);
   }
 
@@ -210,6 +215,7 @@ export class LeaseClient {
       {
         runtime: this.#transport.runtime,
         keeper: this.#keeper,
+        revoker: this.#revoker,
         closedSignal: this.#transport.closedSignal,
         revoke: (leaseId, call) => this.revoke(leaseId, call),
         keepAliveOnce: (leaseId, call) => this.#renewOne(leaseId, call),

@@ -11,6 +11,7 @@
  */
 import { isUtf8 } from "node:buffer";
 import { Backoff, LinkedSignal, messageOf, onAbort, sleep } from "@quorate/platform";
+import { inBackground } from "@quorate/platform/tracing";
 
 import type { Client } from "./client.ts";
 import { EtcdError, InvalidArgumentError, ServerError, WatchCompactedError } from "./errors.ts";
@@ -166,13 +167,13 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
     checkOptions("start the mirror", listener, listenerNames);
     const { onUpdate, onError = () => undefined } = listener;
     let told = this.#changedRevision;
-    void (async () => {
+    inBackground(this.#client.runtime, async () => {
       this.#isTelling = () => told !== this.#changedRevision;
       for await (const update of this.updates(onError)) {
         onUpdate?.(update);
         told = this.#changedRevision;
       }
-    })();
+    });
   }
 
   /** Iterates over {@link Mirror.updates}, and throws errors unless they are transient. */
@@ -196,7 +197,7 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
     const { verifyMillis, age } = this.#options;
     const backoff = new Backoff(retryBounds, random);
     if (age === undefined && verifyMillis !== Infinity) {
-      void this.#age.keepAsking(signal, verifyMillis);
+      inBackground(this.#client.runtime, () => this.#age.keepAsking(signal, verifyMillis));
     }
     try {
       while (!signal.aborted) {

@@ -23,6 +23,7 @@ import {
   type WatchResponse,
 } from "@quorate/api";
 import { LinkedSignal, type Timer } from "@quorate/platform";
+import { inBackground } from "@quorate/platform/tracing";
 
 import { CallError } from "./channel.ts";
 import {
@@ -124,7 +125,7 @@ export class WatchHub {
     if (this.#stream?.isClosing === false) this.#create(registration, this.#stream);
     if (!this.#isRunning) {
       this.#isRunning = true;
-      void this.#run();
+      inBackground(this.#transport.runtime, () => this.#run());
     }
   }
 
@@ -339,7 +340,8 @@ export class WatchHub {
     if (known !== undefined) this.#transport.budget.noteSuccess("stream");
     if (known === undefined || header === undefined || header.revision >= known.revision) return;
     const dependent = this.#dependent();
-    if (dependent.length > 0) void this.#checkStore(stream, known, dependent);
+    if (dependent.length > 0)
+      inBackground(this.#transport.runtime, () => this.#checkStore(stream, known, dependent));
   }
 
   /** Watchers that start from now on do not depend on the past. */

@@ -162,6 +162,7 @@ function hold(ttlSeconds: number) {
         tracer: undefined,
       },
       keeper: { add: () => undefined, remove: () => undefined },
+      revoker: { add: () => undefined, remove: () => undefined },
       closedSignal: new AbortController().signal,
       revoke: () => Promise.resolve(),
       keepAliveOnce: () => Promise.resolve({ sentMillis: now(), ttlSeconds }),

@@ -8,6 +8,7 @@ import {
   context,
   isSpanContextValid,
   propagation,
+  ROOT_CONTEXT,
   type Span,
   SpanKind,
   SpanStatusCode,
@@ -90,4 +91,12 @@ export async function inSpan<T>(
 /** Runs a function in the trace of the request with these headers. */
 export function inTraceOf<T>(headers: object, run: () => T): T {
   return context.with(propagation.extract(context.active(), headers), run);
+}
+
+/** Starts work that outlasts its caller, so that its spans do not join the caller's trace. It must not reject. */
+export function inBackground(
+  { tracer }: { readonly tracer: Tracer | undefined },
+  run: () => Promise<unknown>,
+): void {
+  void (tracer === undefined ? run() : context.with(ROOT_CONTEXT, run));
 }

@@ -6,13 +6,13 @@ import {
   type Client,
   type KeyValue,
 } from "@quorate/client";
-import { callOptionNames, checkOptions } from "@quorate/client/internal";
+import { callOptionNames, checkOptions, explainRefusal } from "@quorate/client/internal";
 
 import { checkName, checkWait, waitOptionNames } from "./arguments.ts";
 import { NotOwnerError, WaitCancelledError } from "./errors.ts";
 import type { WaitOptions } from "./mutex.ts";
 import { Ownership } from "./ownership.ts";
-import { findPlace, joinQueue, waitForHead } from "./owner-queue.ts";
+import { findPlace, joinQueue, readHead, waitForHead } from "./owner-queue.ts";
 import type { Session } from "./session.ts";
 import { isAborted, untilAvailable } from "./signals.ts";
 
@@ -93,14 +93,23 @@ export class Election {
    * If the reader is slow or the connection was lost, leaders that were replaced in the meantime
    * may be skipped. The sequence never goes back in time, unless the store does: after a restore
    * from an older copy, the leader in that copy follows.
+   * @param options - With `vacancies`, it also yields undefined whenever nobody leads.
    * @throws WaitCancelledError if the signal ends it.
    */
-  async *observe(options: WaitOptions = {}): AsyncGenerator<Leader, void, undefined> {
-    checkOptions(`observe "${this.name}"`, options, waitOptionNames);
-    const { signal } = options;
+  observe(
+    options?: WaitOptions & { readonly vacancies?: false },
+  ): AsyncGenerator<Leader, void, undefined>;
+  observe(
+    options: WaitOptions & { readonly vacancies: boolean },
+  ): AsyncGenerator<Leader | undefined, void, undefined>;
+  async *observe(
+    options: WaitOptions & { readonly vacancies?: boolean } = {},
+  ): AsyncGenerator<Leader | undefined, void, undefined> {
+    checkOptions(`observe "${this.name}"`, options, { ...waitOptionNames, vacancies: true });
+    const { signal, vacancies = false } = options;
     const callOptions = signal === undefined ? {} : { signal };
     const ended = signal ?? this.client.closed;
-    let lastKey = "";
+    let lastKey: string | undefined = "";
     let lastModRevision = 0;
     for (;;) {
       if (isAborted(signal)) {
@@ -121,6 +130,9 @@ export class Election {
         lastKey = leader.key;
         lastModRevision = leader.value.modRevision;
         yield leader;
+      } else if (vacancies && leader === undefined && lastKey !== undefined) {
+        lastKey = undefined;
+        yield undefined;
       }
       const watched = leader === undefined ? { prefix: `${this.name}/` } : leader.key;
       const watchOptions = { startRevision: revision + 1, ...callOptions };
@@ -143,12 +155,13 @@ export class Election {
   async #look(
     options: CallOptions,
   ): Promise<{ readonly leader: Leader | undefined; readonly revision: number }> {
-    const oldest = await this.client.range(
-      { prefix: `${this.name}/` },
-      { ...options, sort: { by: "create-revision" }, limit: 1 },
+    const { client, name } = this;
+    const { head: value, revision } = await readHead(client, `${name}/`, options).catch(
+      (error: unknown) => {
+        const doing = `read the leader of "${name}"`;
+        throw explainRefusal(error, client, { doing, access: "read", prefixes: [`${name}/`] });
+      },
     );
-    const { revision } = oldest;
-    const value = oldest.kvs[0];
     // A key without a lease belongs to no candidate. As long as it is the oldest, nobody leads.
     if (value === undefined || value.lease === 0n) return { leader: undefined, revision };
     const leader = { key: value.keyText(), token: value.createRevision, value, revision };

@@ -7,6 +7,7 @@ import {
   type MirrorUpdate,
   ClientClosedError,
 } from "@quorate/client";
+import { explainRefusal } from "@quorate/client/internal";
 
 import { WaitCancelledError } from "./errors.ts";
 import type { ForeignRow, RegisteredInstance } from "./instance.ts";
@@ -77,7 +78,12 @@ export class InstanceWatch implements AsyncIterable<InstanceEvent>, AsyncDisposa
     const { client, prefix } = this.#source;
     let isFirst = true;
     const onError = (error: unknown): void => {
-      if (isFirst || !(error instanceof EtcdError && error.isTransient)) throw error;
+      if (!isFirst && error instanceof EtcdError && error.isTransient) return;
+      throw explainRefusal(error, client, {
+        doing: "watch the registry",
+        access: "read",
+        prefixes: [prefix],
+      });
     };
     for await (const update of this.#mirror.updates(onError)) {
       yield* isFirst ? this.#begin(update) : this.#apply(update);

@@ -1,9 +1,16 @@
-import type { CallOptions, RangeResult } from "@quorate/client";
+import type { CallOptions } from "@quorate/client";
 import { callOptionNames } from "@quorate/client/internal";
 
 import { checkName, checkWait } from "./arguments.ts";
 import { Ownership } from "./ownership.ts";
-import { abandonPlace, assertQueued, findPlace, joinQueue, waitForHead } from "./owner-queue.ts";
+import {
+  abandonPlace,
+  assertQueued,
+  findPlace,
+  joinQueue,
+  readHead,
+  waitForHead,
+} from "./owner-queue.ts";
 import type { Session } from "./session.ts";
 
 /** Options of waiting for a lock or a leadership. */
@@ -61,18 +68,15 @@ export class Mutex {
   async tryLock(session: Session, options: WaitOptions = {}): Promise<Lock | undefined> {
     checkWait(this.name, session, options, callOptionNames);
     const place = await joinQueue(session, this.name, "", options.signal);
-    let oldest: RangeResult;
+    let oldest: Awaited<ReturnType<typeof readHead>>;
     try {
-      oldest = await session.client.range(
-        { prefix: place.prefix },
-        { ...options, sort: { by: "create-revision" }, limit: 1 },
-      );
+      oldest = await readHead(session.client, place.prefix, options);
     } catch (error) {
       // If we kept this place in the queue, it would become a lock that is never released.
       await abandonPlace(place);
       throw error;
     }
-    const owner = oldest.kvs[0];
+    const owner = oldest.head;
     if (owner?.createRevision === place.createRevision && session.isAlive()) {
       return new Lock({ ...place, revision: oldest.revision });
     }

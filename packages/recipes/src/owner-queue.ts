@@ -18,6 +18,8 @@
  *
  * Readers and semaphores use the same queue, with another {@link Admission}.
  *
+ * The queue of `<name>/<other>` lies in the same range. Its keys are passed over, so that the two names are kept apart.
+ *
  * All keys in a queue have a lease. One without was put there by mistake, and waiting for it could
  * last forever. It is reported as an error.
  */
@@ -27,11 +29,14 @@ import {
   op,
   WatchCompactedError,
   type Bytes,
+  type CallOptions,
   type Client,
   type KeyRange,
   type KeyValue,
 } from "@quorate/client";
+import { explainRefusal } from "@quorate/client/internal";
 import { sleep, LinkedSignal } from "@quorate/platform";
+import { inBackground } from "@quorate/platform/tracing";
 
 import {
   AlreadyQueuedError,
@@ -116,7 +121,14 @@ export async function joinQueue(
     return { ...claim, session, prefix: `${name}/`, createRevision };
   } catch (error) {
     claim.free();
-    throw error;
+    // A semaphore's queue is `<name>/<limit>`.
+    const whole = conflicts === undefined ? name : name.replace(/\/\d+$/, "");
+    throw explainRefusal(error, session.client, {
+      doing: `queue for "${whole}"`,
+      access: "write",
+      prefixes: [`${whole}/`],
+      flag: [isOnePlace ? "--lead" : "--lock", whole],
+    });
   }
 }
 
@@ -224,6 +236,25 @@ export function assertQueued(prefix: string, pair: KeyValue | undefined): void {
   if (pair?.lease === 0n) throw new ForeignKeyError(prefix, pair.keyText());
 }
 
+/** Whether a key below a queue's prefix is a place in the queue of a longer name. */
+function isNested(prefix: string, pair: KeyValue): boolean {
+  return pair.lease !== 0n && pair.keyText().includes("/", prefix.length);
+}
+
+/** Reads the oldest key of a queue. @internal */
+export async function readHead(
+  client: Client,
+  prefix: string,
+  options: CallOptions,
+): Promise<{ readonly head: KeyValue | undefined; readonly revision: number }> {
+  for (let limit = 1; ; limit *= 32) {
+    const oldest = { ...options, sort: { by: "create-revision" }, limit } as const;
+    const { kvs, revision } = await client.range({ prefix }, oldest);
+    const head = kvs.find((pair) => !isNested(prefix, pair));
+    if (head !== undefined || kvs.length < limit) return { head, revision };
+  }
+}
+
 /** Leaves the queue, unless the key is already gone. @internal */
 export async function leaveQueue(place: QueuePlace): Promise<void> {
   const { session, key } = place;
@@ -255,7 +286,7 @@ export async function abandonPlace(place: QueuePlace): Promise<void> {
   try {
     await leave();
   } catch {
-    void untilAvailable(client, leave, lost).catch(() => undefined);
+    inBackground(client.runtime, () => untilAvailable(client, leave, lost).catch(() => undefined));
   }
 }
 
@@ -279,6 +310,7 @@ async function look(
   place: QueuePlace,
   signal: AbortSignal | undefined,
   admission: Admission,
+  limit: number = admission.limit,
 ): Promise<{ readonly revision: number; readonly blockers: readonly KeyValue[] }> {
   const { session, key, prefix, createRevision } = place;
   const doing = `wait for "${prefix}"`;
@@ -286,7 +318,7 @@ async function look(
   const newestOlder = {
     maxCreateRevision: createRevision - 1,
     sort: { by: "create-revision", order: "descending" },
-    limit: admission.limit,
+    limit,
     // Not keysOnly, because etcd 3.7 would omit the lease.
   } as const;
   using either = new LinkedSignal(signal, session.lost);
@@ -303,7 +335,10 @@ async function look(
   if (own.kvs[0]?.createRevision !== createRevision) {
     throw new SessionLostError(doing, new NotOwnerError("hold", key));
   }
-  const blockers = admission.blockersOf(older.kvs);
+  const queued = older.kvs.filter((pair) => !isNested(prefix, pair));
+  if (queued.length < admission.limit && older.kvs.length === limit)
+    return await look(place, signal, admission, 32 * limit);
+  const blockers = admission.blockersOf(queued.slice(0, admission.limit || undefined));
   for (const blocker of blockers) {
     assertQueued(prefix, blocker);
     // Only `resume` or the end of our own session would remove it.

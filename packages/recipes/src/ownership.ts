@@ -3,6 +3,7 @@ import { setMaxListeners } from "node:events";
 import { compare, type CallOptions, type Client, type Comparison, type Txn } from "@quorate/client";
 import { callOptionNames, checkOptions } from "@quorate/client/internal";
 import { LinkedSignal, sleep } from "@quorate/platform";
+import { inBackground } from "@quorate/platform/tracing";
 
 import { OwnershipLostError, type OwnershipLoss } from "./errors.ts";
 import { abandonPlace, leaveQueue, type HeadPlace } from "./owner-queue.ts";
@@ -44,7 +45,7 @@ export class Ownership implements AsyncDisposable {
     this.#onSessionLost = (): void => this.lose("session", session.lost.reason);
     session.lost.addEventListener("abort", this.#onSessionLost, { once: true });
     if (session.lost.aborted) this.#onSessionLost();
-    else void this.#watchKey(revision);
+    else inBackground(session.client.runtime, () => this.#watchKey(revision));
   }
 
   get client(): Client {

@@ -4,7 +4,7 @@
  *   registering --> registered --(lease lost, row removed)--> registering --> registered
  *        |              |--(health check fails)--> withdrawn --(it passes)--> registered
  *        |              `--(another process writes the row)--> displaced
- *        `-- (another process has the row) --> displaced
+ *        `-- (another process has the row) --> displaced --(its row goes)--> registering
  *
  * A registration takes all its lease ids from one range, so it recognises its own row by the lease.
  * It writes by compare-and-set on the mod revision. Suppose a write times out: we read the row. If
@@ -14,6 +14,7 @@
 import { setMaxListeners } from "node:events";
 
 import {
+  callOptionsOf,
   compare,
   EtcdError,
   formatInstance,
@@ -21,16 +22,28 @@ import {
   op,
   ServerError,
   WatchCompactedError,
+  type CallOptions,
   type Client,
   type Comparison,
   type Instance,
   type KeyValue,
   type Txn,
 } from "@quorate/client";
-import { checkChoice, checkOptions, type OptionNames } from "@quorate/client/internal";
-import { Backoff, sleep, LinkedSignal } from "@quorate/platform";
+import {
+  callOptionNames,
+  checkChoice,
+  checkOptions,
+  type OptionNames,
+} from "@quorate/client/internal";
+import { Backoff, LinkedSignal, messageOf, onAbort, sleep, within } from "@quorate/platform";
+import { inBackground } from "@quorate/platform/tracing";
 
-import { InstanceConflictError, InvalidInstanceError, SessionLostError } from "./errors.ts";
+import {
+  InstanceConflictError,
+  InvalidInstanceError,
+  SessionLostError,
+  WaitCancelledError,
+} from "./errors.ts";
 import { checkHealth } from "./health-check.ts";
 import { toInstance, type InstanceInit } from "./instance.ts";
 import { LeaseIdRange } from "./lease-id-range.ts";
@@ -49,6 +62,10 @@ export interface RegistrationEvent {
 
 /** Options of {@link Registry.register}. */
 export interface RegistrationOptions {
+  /** Time limit of the first write. @default that of the client, for each of its calls */
+  readonly deadlineMillis?: number;
+  /** Ends the wait for the first write. It does not end a registration that was made. @default none */
+  readonly signal?: AbortSignal;
   /** How long the row remains after the process dies. @default 15 */
   readonly ttlSeconds?: number;
   /**
@@ -68,6 +85,7 @@ export interface RegistrationOptions {
 }
 
 const registrationOptionNames: OptionNames<RegistrationOptions> = {
+  ...callOptionNames,
   ttlSeconds: true,
   onConflict: true,
   health: true,
@@ -87,8 +105,8 @@ export class Registration implements AsyncDisposable {
   readonly #client: Client;
   readonly #options: RegistrationOptions;
   readonly #closed = new AbortController();
-  readonly #lost = new AbortController();
   readonly #leaseIds: LeaseIdRange;
+  #lost = new AbortController();
   #instance: Instance;
   #session: Session | undefined;
   #state: RegistrationState = "registering";
@@ -99,6 +117,7 @@ export class Registration implements AsyncDisposable {
   /** The last write of the row. Writes run one after another. */
   #lastWrite: Promise<unknown> = Promise.resolve();
   #loops: Promise<unknown> = Promise.resolve();
+  #closing: Promise<void> | undefined;
 
   private constructor(
     client: Client,
@@ -147,7 +166,7 @@ export class Registration implements AsyncDisposable {
     return this.#session?.leaseId ?? 0n;
   }
 
-  /** Aborts when another process has taken over the row, or the registration was closed. */
+  /** Aborts when another process has taken over the row, or the registration was closed. A registration that returns has a new one. */
   get lost(): AbortSignal {
     return this.#lost.signal;
   }
@@ -182,17 +201,10 @@ export class Registration implements AsyncDisposable {
     if (session?.isAlive() === true && this.#isHealthy) await this.#write(session, false);
   }
 
-  /** Removes the row at once and stops. Idempotent. */
-  async close(): Promise<void> {
-    if (this.#closed.signal.aborted) return;
-    this.#closed.abort();
-    await this.#loops;
-    const session = this.#session;
-    this.#session = undefined;
-    if (this.#state !== "displaced") this.#enter("closed", undefined);
-    this.#lost.abort();
-    // This deletes the row as well, since it is bound to the lease.
-    await session?.[Symbol.asyncDispose]();
+  /** Removes the row at once and stops. If the store does not respond in time, the row is left to its TTL. Idempotent. */
+  async close(options: CallOptions = {}): Promise<void> {
+    checkOptions(`deregister "${this.key}"`, options, callOptionNames);
+    await (this.#closing ??= this.#close(options));
   }
 
   /** Calls {@link Registration.close}. */
@@ -200,52 +212,89 @@ export class Registration implements AsyncDisposable {
     await this.close();
   }
 
+  async #close(options: CallOptions): Promise<void> {
+    this.#closed.abort();
+    const { timers, logger } = this.#client.runtime;
+    const { deadlineMillis = Infinity, signal } = options;
+    // A health check may take a whole interval to end.
+    const stopped = within(timers, Math.min(deadlineMillis, 2 ** 31 - 1), this.#loops, signal);
+    if (this.#state !== "displaced") this.#enter("closed", undefined);
+    this.#lost.abort();
+    // This deletes the row as well, since it is bound to the lease.
+    const revoked = this.#session?.close(options).catch((error: unknown) => {
+      logger?.warn("Cannot deregister just now", { key: this.key, error: messageOf(error) });
+    });
+    await Promise.all([stopped, revoked]);
+    this.#session = undefined;
+  }
+
   async #open(): Promise<void> {
-    const { clock } = this.#client.runtime;
-    const untilMillis = clock.monotonicMillis() + firstWriteMillis;
-    for (;;) {
-      let session: Session | undefined;
-      try {
-        session = await this.#openSession();
-        const revision = await this.#write(session, this.#options.onConflict !== "fail");
-        this.#loops = Promise.all([this.#keep(session, revision), this.#watchHealth()]);
-        return;
-      } catch (error) {
-        // The call was cancelled because the lease was lost, not by the caller.
-        const isCutOff = session?.lost.aborted === true && error instanceof EtcdError;
-        const isLoss =
-          !this.#client.closed.aborted && (isCutOff || error instanceof LeaseLostError);
-        // A busy store may take longer than a short TTL this time, but not the next time.
-        if (isLoss && clock.monotonicMillis() < untilMillis) continue;
-        this.#closed.abort();
-        await session?.[Symbol.asyncDispose]();
-        if (isLoss) {
-          throw new SessionLostError(`register "${this.key}"`, session?.lost.reason ?? error);
+    const { runtime, closed } = this.#client;
+    const { deadlineMillis, signal, onConflict } = this.#options;
+    const beginMillis = runtime.clock.monotonicMillis();
+    const untilMillis = beginMillis + (deadlineMillis ?? firstWriteMillis);
+    const limits = (): CallOptions => {
+      const leftMillis = Math.max(1, untilMillis - runtime.clock.monotonicMillis());
+      return deadlineMillis === undefined ? {} : { deadlineMillis: leftMillis };
+    };
+    const stopWaiting = onAbort(signal, () => this.#closed.abort(signal?.reason));
+    if (signal?.aborted === true) this.#closed.abort(signal.reason);
+    try {
+      for (;;) {
+        let session: Session | undefined;
+        try {
+          const opened = (session = await this.#openSession(limits()));
+          const revision = await this.#compareAndSet(opened, onConflict !== "fail", limits);
+          return inBackground(runtime, () => {
+            return (this.#loops = Promise.all([this.#keep(opened, revision), this.#watchHealth()]));
+          });
+        } catch (error) {
+          // The call was cancelled because the lease was lost, not by the caller.
+          const isCutOff = session?.lost.aborted === true && error instanceof EtcdError;
+          const isLoss = !closed.aborted && (isCutOff || error instanceof LeaseLostError);
+          // A busy store may take longer than a short TTL this time, but not the next time.
+          if (isLoss && runtime.clock.monotonicMillis() < untilMillis) continue;
+          const cause = session?.lost.reason ?? error;
+          await this.#giveUp(session, { ...callOptionsOf(this.#options), ...limits() });
+          if (signal?.aborted === true)
+            throw new WaitCancelledError(`register "${this.key}"`, signal.reason);
+          throw isLoss ? new SessionLostError(`register "${this.key}"`, cause) : error;
         }
-        throw error;
       }
+    } finally {
+      stopWaiting();
     }
   }
 
-  async #openSession(): Promise<Session> {
+  /** Ends a registration whose first write has failed. A lease that cannot be revoked now is revoked later. */
+  async #giveUp(session: Session | undefined, options: CallOptions): Promise<void> {
+    this.#closed.abort();
+    await session?.close(options).catch(() => undefined);
+  }
+
+  /** The lease is not revoked when it is lost: it keeps the row in place until a new one has taken over. */
+  async #openSession(options: CallOptions = {}): Promise<Session> {
     const lease = await this.#client.lease.hold(this.#options.ttlSeconds ?? 15, {
+      ...options,
       id: this.#leaseIds.next(),
       signal: this.#closed.signal,
     });
     const session = new Session(this.#client, lease);
+    if (this.#closed.signal.aborted) session.detach();
     this.#session = session;
     return session;
   }
 
-  /** Keeps the row, with a new session whenever one is lost, until closed or displaced. */
+  /** Keeps the row, with a new session whenever one is lost, until closed. */
   async #keep(first: Session, firstRevision: number): Promise<void> {
-    using linked = new LinkedSignal(this.#closed.signal, this.#lost.signal, this.#client.closed);
+    using linked = new LinkedSignal(this.#closed.signal, this.#client.closed);
     const over = linked.signal;
     let session: Session | undefined = first;
     let revision = firstRevision;
     const backoff = new Backoff(retryBounds, this.#client.runtime.random);
     while (!over.aborted) {
       try {
+        if (this.#state === "displaced") await this.#awaitVacancy(over);
         if (session === undefined) {
           session = await this.#openSession();
           revision = 0;
@@ -253,19 +302,33 @@ export class Registration implements AsyncDisposable {
         await this.#serve(session, revision);
       } catch (error) {
         if (isAborted(over)) return;
-        if (error instanceof InstanceConflictError) {
-          this.#displace(error);
-          return;
+        if (error instanceof InstanceConflictError) this.#displace(error);
+        else {
+          if (this.#state !== "registering" && this.#state !== "displaced") backoff.reset();
+          this.#enter("registering", error);
+          // The store ended the lease before the session expired by its own clock.
+          if (isLeaseGone(error)) session?.detach();
+          await sleep(this.#client.runtime.timers, backoff.next(), over);
         }
-        if (this.#state !== "registering") backoff.reset();
-        this.#enter("registering", error);
-        // The store ended the lease before the session expired by its own clock.
-        if (isLeaseGone(error)) session?.detach();
-        await sleep(this.#client.runtime.timers, backoff.next(), over);
       }
       revision = 0;
       if (session?.isAlive() !== true) session = undefined;
     }
+  }
+
+  /** Waits until the row of the other process is gone. @throws The store's error. */
+  async #awaitVacancy(signal: AbortSignal): Promise<void> {
+    const { kvs, revision } = await this.#client.range(this.key, { signal });
+    if (kvs[0] !== undefined && !this.#leaseIds.has(kvs[0].lease)) {
+      const options = { startRevision: revision + 1, only: "deletes", signal } as const;
+      await using watcher = this.#client.watch(this.key, options);
+      await watcher.batches().next();
+    }
+    signal.throwIfAborted();
+    this.#lost = new AbortController();
+    setMaxListeners(0, this.#lost.signal);
+    this.#state = "registering";
+    this.#options.onEvent?.({ state: "registering", cause: undefined });
   }
 
   /**
@@ -332,12 +395,17 @@ export class Registration implements AsyncDisposable {
     return write;
   }
 
-  async #compareAndSet(session: Session, mayReplace: boolean): Promise<number> {
+  /** @param limits - Gives the deadline of the next call. */
+  async #compareAndSet(
+    session: Session,
+    mayReplace: boolean,
+    limits: () => CallOptions = () => ({}),
+  ): Promise<number> {
     using linked = new LinkedSignal(session.lost, this.#closed.signal);
     const { signal } = linked;
     const backoff = new Backoff(retryBounds, this.#client.runtime.random);
     for (;;) {
-      const row = await this.#client.get(this.key, { signal });
+      const row = await this.#client.get(this.key, { ...limits(), signal });
       if (row !== undefined && !mayReplace && !this.#leaseIds.has(row.lease)) {
         await this.#outlast(row, signal);
         continue;
@@ -351,12 +419,13 @@ export class Registration implements AsyncDisposable {
           .txn()
           .if(compare.modRevision(this.key, "==", row?.modRevision ?? 0))
           .then(op.put(this.key, value, { lease: session.leaseId }))
-          .commit({ signal });
+          .commit({ ...limits(), signal });
         if (set.succeeded) {
           return this.#written(row?.createRevision ?? set.revision, set.revision);
         }
       } catch (error) {
         if (!(error instanceof EtcdError) || !error.isOutcomeUnknown || signal.aborted) throw error;
+        if (limits().deadlineMillis === 1) throw error;
         // A store without space fails at once, so pause between attempts.
         await sleep(this.#client.runtime.timers, backoff.next(), signal);
       }
@@ -399,7 +468,7 @@ export class Registration implements AsyncDisposable {
   async #watchHealth(): Promise<void> {
     const { health } = this.#options;
     if (health === undefined) return;
-    using linked = new LinkedSignal(this.#closed.signal, this.#lost.signal, this.#client.closed);
+    using linked = new LinkedSignal(this.#closed.signal, this.#client.closed);
     const over = linked.signal;
     const ttlMillis = (this.#options.ttlSeconds ?? 15) * 1_000;
     const intervalMillis = this.#options.healthIntervalMillis ?? ttlMillis / 3;
@@ -434,7 +503,7 @@ export class Registration implements AsyncDisposable {
   }
 
   #enter(state: RegistrationState, cause: unknown): void {
-    if (this.#state === state || this.#state === "displaced") return;
+    if (this.#state === state || this.#state === "displaced" || this.#state === "closed") return;
     this.#state = state;
     this.#options.onEvent?.({ state, cause });
   }

@@ -6,7 +6,7 @@ import {
   type Instance,
   type KeyValue,
 } from "@quorate/client";
-import { checkOptions, withJsonForm } from "@quorate/client/internal";
+import { checkOptions, explainRefusal, withJsonForm } from "@quorate/client/internal";
 
 import { waitOptionNames } from "./arguments.ts";
 import { InvalidInstanceError } from "./errors.ts";
@@ -73,14 +73,24 @@ export class Registry {
    * Registers an instance and keeps it registered until the registration is closed.
    *
    * The row is written again if its lease is lost, as after a long suspension, or if it is deleted.
-   * If another process takes it over, that process keeps it.
+   * If another process takes it over, that process keeps it; when it is gone, the row is written again.
    * @throws InvalidInstanceError; InstanceConflictError if `onConflict` is `fail` and the row
    *   exists; SessionLostError if every lease of the first 10 s expired before the row was written;
    *   errors of the store.
    */
   async register(init: InstanceInit, options: RegistrationOptions = {}): Promise<Registration> {
     const instance = toInstance(init);
-    return await Registration.open(this.client, this.key(instance), instance, options);
+    const { service } = instance;
+    try {
+      return await Registration.open(this.client, this.key(instance), instance, options);
+    } catch (error) {
+      throw explainRefusal(error, this.client, {
+        doing: `register "${service}"`,
+        access: "write",
+        prefixes: [this.prefix(service)],
+        flag: this.root === defaultRegistryRoot ? ["--register", service] : undefined,
+      });
+    }
   }
 
   /**
@@ -89,7 +99,16 @@ export class Registry {
    * @throws InvalidInstanceError if the name is not a valid service name.
    */
   async resolve(service?: string, options: CallOptions = {}): Promise<Resolved> {
-    const { kvs, revision } = await this.client.getAll({ prefix: this.prefix(service) }, options);
+    const prefix = this.prefix(service);
+    const { kvs, revision } = await this.client
+      .getAll({ prefix }, options)
+      .catch((error: unknown) => {
+        throw explainRefusal(error, this.client, {
+          doing: "read the registry",
+          access: "read",
+          prefixes: [prefix],
+        });
+      });
     const instances: RegisteredInstance[] = [];
     const foreign: ForeignRow[] = [];
     for (const kv of kvs) {

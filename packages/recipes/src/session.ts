@@ -17,7 +17,7 @@ const sessionOptionNames: OptionNames<SessionOptions> = {
 
 /**
  * Opens a session: a lease that is kept alive, to which locks, leaderships and registrations are
- * bound.
+ * bound. If it is lost in an outage, its keys are deleted as soon as the store is back.
  *
  * @throws LeaseLostError if the lease `leaseId` no longer exists.
  * @example
@@ -37,6 +37,7 @@ export async function openSession(client: Client, options: SessionOptions = {}):
     leaseId === undefined
       ? await client.lease.hold(ttlSeconds ?? 60, hold)
       : await client.lease.adopt(leaseId, hold);
+  lease.revokeWhenLost?.();
   return new Session(client, lease);
 }
 
@@ -79,12 +80,16 @@ export class Session implements AsyncDisposable {
     return { leaseId: String(this.leaseId), ttlSeconds: this.lease.ttlSeconds };
   }
 
-  /** Ends the session and deletes every key bound to it. Idempotent. */
+  /**
+   * Ends the session and deletes every key bound to it. Idempotent.
+   *
+   * @throws The store's error. The client then goes on trying in the background, until it is closed.
+   */
   async close(options: CallOptions = {}): Promise<void> {
     await this.lease.revoke(options);
   }
 
-  /** Closes the session. If that fails, the session expires on its own. */
+  /** Closes the session. A failure is only logged. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.lease[Symbol.asyncDispose]();
   }

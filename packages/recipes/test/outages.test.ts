@@ -220,3 +220,90 @@ test("after a restore, watches and elections follow the restored store", async (
   client.close();
   await following;
 });
+
+test("a session that is lost in an outage, or whose close fails, blocks nobody afterwards", async () => {
+  const { store, scheduler, connectAnother } = start();
+  const [client, settle] = [connectAnother(), settling(scheduler, 100)];
+  const open = (ttlSeconds: number) => settle(openSession(client, { ttlSeconds }));
+  const [lost, closed, handedOver] = [await open(20), await open(600), await open(20)];
+  store.stop();
+  const failure = assert.rejects(closed.close({ deadlineMillis: 1_000 }), { code: "unavailable" });
+  await scheduler.advanceAndDrain(30_000);
+  await failure;
+  assert.equal(lost.lost.aborted, true);
+  handedOver.detach();
+  store.start();
+  await scheduler.advanceAndDrain(4_000);
+  assert.deepEqual([...store.copy().leases.keys()], [handedOver.leaseId]);
+  client.close();
+});
+
+test("a displaced registration returns when its place is free", async () => {
+  const { store, scheduler, connectAnother } = start();
+  const [one, other, settle] = [connectAnother(), connectAnother(), settling(scheduler, 1_000)];
+  const first = await settle(new Registry(one).register(web));
+  for (const outageMillis of [0, 30_000]) {
+    const second = await settle(new Registry(other).register(web));
+    store.stop();
+    await scheduler.advanceAndDrain(outageMillis);
+    store.start();
+    await scheduler.advanceAndDrain(40_000);
+    assert.deepEqual(
+      [first.state, first.lost.aborted, second.state],
+      ["displaced", true, "registered"],
+    );
+    await settle(second.close());
+    assert.deepEqual([first.state, first.lost.aborted], ["registered", false]);
+    assert.equal(store.copy().pairs.get(first.key)?.lease, first.leaseId);
+  }
+  for (const client of [one, other]) client.close();
+});
+
+test("the first write of a registration ends with its deadline or its signal", async () => {
+  const { store, scheduler, connectAnother } = start();
+  const client = connectAnother();
+  await settling(scheduler, 100)(client.get("a"));
+  store.stop();
+  const [registry, stop] = [new Registry(client), new AbortController()];
+  const codes: unknown[] = [];
+  for (const options of [{ deadlineMillis: 500 }, { signal: stop.signal }])
+    registry.register(web, options).catch(({ code }) => codes.push(code));
+  await scheduler.advanceAndDrain(600);
+  stop.abort();
+  await scheduler.advanceAndDrain(10);
+  assert.deepEqual(codes, ["unavailable", "wait-cancelled"]);
+  client.close();
+});
+
+test("names that lie below one another are kept apart, and an observer learns that nobody leads", async () => {
+  const { scheduler, connectAnother } = start();
+  const [client, settle] = [connectAnother(), settling(scheduler, 1_000)];
+  const session = await settle(openSession(client));
+  const seen: unknown[] = [];
+  const election = new Election(client, "jobs");
+  let count = 0;
+  const lockBelow = () =>
+    settle(
+      Promise.all(Array.from({ length: 40 }, () => new Mutex(`jobs/${count++}`).lock(session))),
+    );
+  await lockBelow();
+  void (async () => {
+    for await (const leader of election.observe({ vacancies: true }))
+      seen.push(leader?.value.text());
+  })().catch(() => undefined);
+  await scheduler.advanceAndDrain(100);
+  const lock = await settle(new Mutex("jobs").tryLock(await settle(openSession(client))));
+  await settle(lock?.unlock() ?? assert.fail("the lock is not free"));
+  seen.length = 0;
+  const leadership = await settle(election.campaign(session, "a"));
+  await lockBelow();
+  const next = election.campaign(await settle(openSession(client)), "b");
+  assert.equal(
+    await Promise.race([next, scheduler.advanceAndDrain(500).then(() => "waits")]),
+    "waits",
+  );
+  await settle(leadership.resign());
+  await settle((await next).resign());
+  assert.deepEqual(seen, ["a", "b", undefined]);
+  client.close();
+});

@@ -15,6 +15,7 @@ import {
 } from "@quorate/api";
 import { maxProbeLeases } from "@quorate/api/internal";
 import { LinkedSignal, onAbort, type Timer } from "@quorate/platform";
+import { inBackground } from "@quorate/platform/tracing";
 import { concatBytes, toBytes } from "../bytes.ts";
 import type { Client } from "../client.ts";
 import { KeyValue } from "../key-value.ts";
@@ -133,8 +134,8 @@ export class PartFollower {
   /** Follows the parts in the background until it is closed, whatever fails meanwhile. */
   start(): void {
     const { signal } = this.#closed;
-    void this.#stream.run(signal).then((isServed) => {
-      if (isServed) return;
+    inBackground(this.#client.runtime, async () => {
+      if (await this.#stream.run(signal)) return;
       this.close();
       this.#listener.onUnsupported();
     });

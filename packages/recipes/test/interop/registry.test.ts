@@ -164,29 +164,25 @@ test("A deleted row is written again", options, async () => {
   assert.equal(value?.kv.lease, registration.leaseId);
 });
 
-test(
-  "A restarted copy takes its row over; the one before steps back for good",
-  options,
-  async () => {
-    const log = stateLog();
-    await using earlier = await registry.register(
-      { service: "twice", id: "a", address: "old:1" },
-      { onEvent: log.onEvent },
-    );
-    const displaced = log.reached("displaced");
-    await using later = await registry.register({ service: "twice", id: "a", address: "new:1" });
-    await displaced;
-    assert.equal(earlier.lost.aborted, true);
-    await assert.rejects(earlier.update({ address: "old:2" }), { code: "instance-conflict" });
-    await earlier.close();
-    assert.equal((await registry.resolve("twice")).instances[0]?.address, "new:1");
-    await assert.rejects(
-      registry.register({ service: "twice", id: "a", address: "third:1" }, { onConflict: "fail" }),
-      { code: "instance-conflict" },
-    );
-    assert.equal(later.state, "registered");
-  },
-);
+test("A restarted copy takes its row over; the one before steps back", options, async () => {
+  const log = stateLog();
+  await using earlier = await registry.register(
+    { service: "twice", id: "a", address: "old:1" },
+    { onEvent: log.onEvent },
+  );
+  const displaced = log.reached("displaced");
+  await using later = await registry.register({ service: "twice", id: "a", address: "new:1" });
+  await displaced;
+  assert.equal(earlier.lost.aborted, true);
+  await assert.rejects(earlier.update({ address: "old:2" }), { code: "instance-conflict" });
+  await earlier.close();
+  assert.equal((await registry.resolve("twice")).instances[0]?.address, "new:1");
+  await assert.rejects(
+    registry.register({ service: "twice", id: "a", address: "third:1" }, { onConflict: "fail" }),
+    { code: "instance-conflict" },
+  );
+  assert.equal(later.state, "registered");
+});
 
 test("An instance is withdrawn while its health check fails", options, async () => {
   const log = stateLog();
