@@ -178,7 +178,7 @@ export class Agent {
     this.#ports = { httpPort, dnsPort };
     const { isOwner } = this.#local;
     if (isOwner) void this.#files?.follow(this.#closed.signal);
-    await this.#catalog.start();
+    await this.#catalog.follow();
     const serve = (): void => {
       this.#catalog.standIn(ownInstanceOf(this.#options, this.#ports));
       this.#problem = undefined;

@@ -10,7 +10,7 @@
 import type { CallOptions, Client } from "@quorate/client";
 import type { ProgramReport } from "@quorate/client/internal";
 import { parseFields } from "@quorate/platform";
-import { z } from "zod";
+import * as z from "zod";
 
 /** The doctor's codes for the problems that only an agent itself can see. */
 export type AgentProblemCode =

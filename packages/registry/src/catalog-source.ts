@@ -24,6 +24,8 @@ export interface SourceOptions {
   readonly isPartial: boolean;
   /** Parts have been read that were not held, not even within the whole. */
   readonly onLoaded: (parts: readonly string[], revision: number) => void;
+  /** A read has failed, and will be tried again. */
+  readonly onError: (error: unknown) => void;
 }
 
 type Feed = Pick<Mirror<unknown>, "revision" | "ageMillis" | "waitFor" | "close"> & {
@@ -101,6 +103,7 @@ export class CatalogSource {
         this.#mirror().start();
       },
       onError: (error) => {
+        options.onError(error);
         const isTransient = error instanceof EtcdError && error.isTransient;
         if (!isTransient)
           this.problem = `This agent cannot follow the catalog: ${messageOf(error)}`;
@@ -212,7 +215,10 @@ export class CatalogSource {
           this.#started.resolve();
           for (const { loading } of this.#wanted.values()) loading?.end();
         },
-        onError: (error) => this.#warn(prefix, error),
+        onError: (error) => {
+          this.#options.onError(error);
+          this.#warn(prefix, error);
+        },
       });
     const start = (): void => {
       this.isWhole = false;

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { Mirror, type Client, type KeyValue, type MirrorUpdate } from "@quorate/client";
-import { type CarriedLeases, catalogParts } from "@quorate/client/internal";
+import { type CarriedLeases, catalogParts, FirstRead } from "@quorate/client/internal";
 import { Deadline } from "@quorate/platform";
 import { CatalogSource } from "./catalog-source.ts";
 import {
@@ -12,7 +12,7 @@ import {
 import { NodeRows, type OwnedCheck } from "./node-rows.ts";
 import { programInstance } from "./programs.ts";
 import { type Change, Grace } from "./grace.ts";
-import { CatalogKeys, parseRow, type Row, type Writes } from "./rows.ts";
+import { CatalogKeys, defaultCatalogRoot, parseRow, type Row, type Writes } from "./rows.ts";
 import { ServiceGroup } from "./service-group.ts";
 import { Topics } from "./topics.ts";
 import type { Instance, Node, Service } from "./views.ts";
@@ -131,6 +131,10 @@ export class Catalog implements Disposable {
   readonly #topics = new Topics();
   readonly #listeners = new Set<CatalogListener>();
   readonly #grace: Grace;
+  /** The calls of `start` that wait. */
+  readonly #firstReads = new Set<FirstRead>();
+  #following: Promise<void> | undefined;
+  #isRead = false;
 
   constructor(client: Client, options: CatalogOptions = {}) {
     const { registryRoot = foreignFormats.registry, sources = [] } = options;
@@ -158,6 +162,7 @@ export class Catalog implements Disposable {
       },
       isPartial: options.isPartial === true,
       onLoaded: (parts, revision) => this.#handleLoaded(parts, revision),
+      onError: (error) => this.#failFirstReads(error),
     });
     this.#foreign = sources.map(({ prefix, format }) => {
       const parse = (kv: KeyValue): ForeignRow => parseForeignRow({ prefix, format }, kv);
@@ -196,19 +201,58 @@ export class Catalog implements Disposable {
     this.#source.follower?.probe("urgent");
   }
 
-  /** Begins to follow the store. Resolves when everything has been read once, or it is closed. */
-  async start(): Promise<void> {
+  /**
+   * Begins to follow the store. Resolves when everything has been read once, or it is closed.
+   *
+   * @throws ServerError or TransportError if the store refuses the client. The catalog goes on trying until it is closed.
+   */
+  start(): Promise<void> {
+    const prefixes = [
+      this.keys.root,
+      this.registryRoot,
+      ...this.#foreign.map(([prefix]) => prefix),
+    ];
+    const isUsual = prefixes.join() === [defaultCatalogRoot, foreignFormats.registry].join();
+    const flag = isUsual ? ["--discover"] : undefined;
+    const first = new FirstRead(this.client, {
+      doing: "read the catalog",
+      access: "read",
+      prefixes,
+      flag,
+    });
+    this.#firstReads.add(first);
+    first.promise.catch(() => this.#firstReads.delete(first));
+    if (this.#isRead) first.succeed();
+    else void this.follow();
+    return first.promise;
+  }
+
+  /** Works like {@link Catalog.start}, but waits while the store refuses the client. @internal */
+  follow(): Promise<void> {
+    return (this.#following ??= this.#follow());
+  }
+
+  async #follow(): Promise<void> {
     const { logger } = this.client.runtime;
     const started = this.#source.start();
     for (const [prefix, mirror] of this.#foreign)
       mirror.start({
         onUpdate: (update) => this.#applyForeign(update),
-        onError: (error) =>
-          logger?.warn("cannot read the catalog", { prefix, error: String(error) }),
+        onError: (error) => {
+          this.#failFirstReads(error);
+          logger?.warn("cannot read the catalog", { prefix, error: String(error) });
+        },
       });
     await Promise.all([started, ...this.#foreign.map(([, mirror]) => mirror.waitForChange(0))]);
     const revisions = this.#foreign.map(([, { changedRevision }]) => changedRevision);
     this.#topics.raise(Math.max(0, ...revisions));
+    this.#isRead = true;
+    for (const first of this.#firstReads) first.succeed();
+    this.#firstReads.clear();
+  }
+
+  #failFirstReads(error: unknown): void {
+    for (const first of this.#firstReads) first.fail(error);
   }
 
   /** Follows a part until the returned function is called. @internal */

@@ -4,7 +4,7 @@
  * all between the prefix and that is the service.
  */
 import { parseInstance, type KeyValue } from "@quorate/client";
-import { z } from "zod";
+import * as z from "zod";
 import type { ServiceDefinition } from "./definitions.ts";
 import { programInstance } from "./programs.ts";
 import { problemOf, programStateOf } from "./rows.ts";

@@ -1,3 +1,4 @@
+import { backoffMillis, type Clock, NodeClock } from "@quorate/platform";
 import type { Catalog } from "./catalog.ts";
 import { hasTags, weightOf, zoneOf, type Instance, type Service } from "./views.ts";
 import { WeightedRoundRobin } from "./weighted-round-robin.ts";
@@ -11,7 +12,12 @@ export interface PickerOptions {
   readonly tags?: readonly string[];
   /** The caller's zone. Other zones are picked only while it has no healthy instance. @default none */
   readonly zone?: string | undefined;
+  /** @internal */
+  readonly clock?: Clock;
 }
+
+/** How long an instance is skipped after a failure. The time doubles while it goes on failing. */
+const skipBounds = { firstMillis: 1_000, lastMillis: 16_000 };
 
 /** No instance of a service can take a request. The message says why. */
 export class NoInstanceError extends Error {
@@ -39,34 +45,66 @@ export class Picker {
   readonly #tags: readonly string[];
   readonly #zone: string;
   readonly #rotation = new WeightedRoundRobin<Instance>();
+  readonly #clock: Clock;
+  /** The instances that have failed. One that registers again is a new object, and so is not among them. */
+  readonly #failures = new WeakMap<Instance, { count: number; untilMillis: number }>();
   #view: Service | undefined;
+  /** When the next instance that is skipped gets another chance, on the monotonic clock. */
+  #reviewMillis = Infinity;
 
   constructor(catalog: PickerCatalog, service: string, options: PickerOptions = {}) {
     this.#catalog = catalog;
     this.#service = service;
     this.#tags = options.tags ?? [];
     this.#zone = options.zone ?? "";
+    this.#clock = options.clock ?? new NodeClock();
   }
 
   /** The instance for the next request. O(instances). @throws {@link NoInstanceError} */
   pick(): Instance {
     const view = this.#catalog.service(this.#service);
-    if (view !== this.#view) {
-      this.#view = view;
-      const matching = view.available.filter((instance) => hasTags(instance, this.#tags));
-      // One row of another program can hold several instances.
-      const keyOf = ({ key, definition }: Instance): string => `${key}\0${definition.id}`;
-      this.#rotation.update(
-        preferZone(matching, this.#zone).map((value) => ({
-          key: keyOf(value),
-          weight: weightOf(value),
-          value,
-        })),
-      );
-    }
+    const isDue =
+      this.#reviewMillis < Infinity && this.#reviewMillis <= this.#clock.monotonicMillis();
+    if (view !== this.#view || isDue) this.#update(view);
     const instance = this.#rotation.pick();
     if (instance === undefined) throw new NoInstanceError(this.#catalog, this.#service, this.#tags);
     return instance;
+  }
+
+  /** Reports that an instance could not be reached. It is skipped for a while, unless all others are too. */
+  reportFailure(instance: Instance): void {
+    const nowMillis = this.#clock.monotonicMillis();
+    const { count = 0, untilMillis = -Infinity } = this.#failures.get(instance) ?? {};
+    // Requests that fail together count once.
+    if (nowMillis < untilMillis) return;
+    const millis = backoffMillis(count, skipBounds);
+    this.#failures.set(instance, { count: count + 1, untilMillis: nowMillis + millis });
+    this.#view = undefined;
+  }
+
+  /** Reports that an instance has responded, so that its earlier failures no longer count. */
+  reportSuccess(instance: Instance): void {
+    if (this.#failures.delete(instance)) this.#view = undefined;
+  }
+
+  #update(view: Service): void {
+    const nowMillis = this.#clock.monotonicMillis();
+    [this.#view, this.#reviewMillis] = [view, Infinity];
+    const matching = view.available.filter((instance) => hasTags(instance, this.#tags));
+    const well = matching.filter((instance) => {
+      const untilMillis = this.#failures.get(instance)?.untilMillis ?? -Infinity;
+      if (untilMillis > nowMillis) this.#reviewMillis = Math.min(this.#reviewMillis, untilMillis);
+      return untilMillis <= nowMillis;
+    });
+    // One row of another program can hold several instances.
+    const keyOf = ({ key, definition }: Instance): string => `${key}\0${definition.id}`;
+    this.#rotation.update(
+      (well.length > 0 ? preferZone(well, this.#zone) : matching).map((value) => ({
+        key: keyOf(value),
+        weight: well.length > 0 ? weightOf(value) : 1,
+        value,
+      })),
+    );
   }
 }
 

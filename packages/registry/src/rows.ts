@@ -17,8 +17,13 @@
  * `by`; for a dead node, under the id of its agent's check.
  */
 import type { KeyValue } from "@quorate/client";
-import { z } from "zod";
-import type { CheckState, NodeDefinition, ServiceDefinition } from "./definitions.ts";
+import * as z from "zod";
+import type {
+  CheckDefinition,
+  CheckState,
+  NodeDefinition,
+  ServiceDefinition,
+} from "./definitions.ts";
 import { noNode } from "./states.ts";
 
 /** The default prefix of the catalog's rows. */
@@ -147,9 +152,9 @@ export function parseRow(keys: CatalogKeys, kv: KeyValue): Row {
     if (kind === "reaped" && key === keys.reaped(first, second))
       return { ...stamp, kind: "reaped", id: second, by: kv.text() };
     if (kind === "nodes" && key === keys.node(first))
-      return { ...stamp, kind: "node", definition: node.parse(kv.json()) };
+      return { ...stamp, kind: "node", definition: schemas().node.parse(kv.json()) };
     if (kind === "states" && key === keys.state(first, second)) {
-      const parsed = state.parse(kv.json());
+      const parsed = schemas().state.parse(kv.json());
       return {
         createRevision,
         modRevision,
@@ -160,7 +165,7 @@ export function parseRow(keys: CatalogKeys, kv: KeyValue): Row {
         lease,
       };
     }
-    const definition = service.parse(kv.json());
+    const definition = schemas().service.parse(kv.json());
     const program = second === noNode ? programStateOf(kv) : undefined;
     if (program !== undefined && key === keys.instance(noNode, definition))
       return { ...stamp, kind: "program", definition, state: program, lease };
@@ -174,7 +179,7 @@ export function parseRow(keys: CatalogKeys, kv: KeyValue): Row {
 
 /** The state in either row of a program; undefined if the row has none. @throws SyntaxError */
 export function programStateOf(kv: KeyValue): CheckState | undefined {
-  return withProgram.safeParse(kv.json()).data?.program;
+  return schemas().withProgram.safeParse(kv.json()).data?.program;
 }
 
 /** Why the row of an instance or a node would be skipped by its readers; undefined if it is not. */
@@ -183,7 +188,7 @@ export function findProblem(
   definition: { readonly checks: readonly unknown[] },
 ): string | undefined {
   if (definition.checks.length > maxChecks) return `it has more than ${maxChecks} checks`;
-  const { error } = (kind === "node" ? node : service).safeParse(definition);
+  const { error } = schemas()[kind === "node" ? "node" : "service"].safeParse(definition);
   return error && problemOf(error);
 }
 
@@ -192,12 +197,12 @@ export function findProblem(
  * ZodError
  */
 export function toServiceRow(value: unknown): ServiceDefinition {
-  return service.parse(value);
+  return schemas().service.parse(value);
 }
 
 /** Validates a node, and returns it as readers parse it, with its fields in that order. @throws ZodError */
 export function toNodeRow(value: unknown): NodeDefinition {
-  return node.parse(value);
+  return schemas().node.parse(value);
 }
 
 /** Says in a few words why a value could not be read. */
@@ -208,95 +213,115 @@ export function problemOf(error: unknown): string {
   return isOurs ? error.message : "the value is not JSON";
 }
 
-const text = z.string();
-const count = z.number().min(0);
-const port = z.int().min(0).max(65_535);
-const texts = z.record(text, text);
-const tls = z.object({ serverName: text, skipVerify: z.boolean() });
-const locality = z.object({ region: text, zone: text }).optional();
-const maintenance = z.object({ reason: text, sinceMillis: count, by: text }).optional();
+interface Schemas {
+  readonly service: z.ZodType<ServiceDefinition>;
+  readonly node: z.ZodType<NodeDefinition>;
+  readonly state: z.ZodType<CheckState>;
+  readonly withProgram: z.ZodType<{ readonly program: CheckState }>;
+}
 
-/** The probe that an agent runs. A kind from a later release is ignored, so the row stays readable. */
-const runs = z
-  .discriminatedUnion("kind", [
-    z.object({ kind: z.literal("script") }),
-    z.object({ kind: z.literal("udp"), address: text }),
-    z.object({ kind: z.literal("h2ping"), address: text, tls: tls.optional() }),
-    z.object({ kind: z.literal("alias"), node: text, serviceId: text }),
-  ])
-  .optional()
-  .catch(undefined);
+let made: Schemas | undefined;
 
-const check = z.object({
-  id: text,
-  name: text,
-  notes: text,
-  probe: z.discriminatedUnion("kind", [
-    z.object({ kind: z.literal("ttl") }),
+/** The schemas take 25 ms to make, which a program that reads no row should not pay at its start. */
+function schemas(): Schemas {
+  return (made ??= makeSchemas());
+}
+
+function makeSchemas(): Schemas {
+  const text = z.string();
+  const count = z.number().min(0);
+  const port = z.int().min(0).max(65_535);
+  const texts = z.record(text, text);
+  const locality = z.object({ region: text, zone: text }).optional();
+  const maintenance = z.object({ reason: text, sinceMillis: count, by: text }).optional();
+
+  const checks = z.array(z.unknown()).max(maxChecks).pipe(z.array(makeCheckSchema()));
+
+  const service = z.compile(
     z.object({
-      kind: z.literal("external"),
-      details: z.record(text, z.unknown()).optional(),
-      runs,
+      service: text.min(1),
+      id: text.min(1),
+      address: text,
+      port,
+      tags: z.array(text),
+      meta: texts,
+      weights: z.object({ passing: port, warning: port }),
+      taggedAddresses: z.record(text, z.object({ address: text, port })),
+      enableTagOverride: z.boolean(),
+      ports: z.array(z.object({ name: text, port, isDefault: z.boolean() })).optional(),
+      socketPath: text.optional(),
+      locality,
+      checks,
+      maintenance,
+      isFromFile: z.boolean().optional(),
     }),
-    z.object({
-      kind: z.literal("http"),
-      url: text,
-      method: text,
-      headers: z.record(text, z.array(text)),
-      body: text,
-      followsRedirects: z.boolean(),
-      tls,
-    }),
-    z.object({ kind: z.literal("tcp"), address: text, tls: tls.optional() }),
-    z.object({ kind: z.literal("grpc"), address: text, service: text, tls: tls.optional() }),
-  ]),
-  intervalMillis: count,
-  timeoutMillis: count,
-  thresholds: z.object({ passing: count, warning: count, critical: count }),
-  deregisterAfterMillis: count,
-  isFromFile: z.boolean().optional(),
-});
-const checks = z.array(z.unknown()).max(maxChecks).pipe(z.array(check));
+  );
 
-const service: z.ZodType<ServiceDefinition> = z.compile(
-  z.object({
-    service: text.min(1),
-    id: text.min(1),
+  const node = z.object({
+    id: text.optional(),
     address: text,
-    port,
-    tags: z.array(text),
+    taggedAddresses: texts,
     meta: texts,
-    weights: z.object({ passing: port, warning: port }),
-    taggedAddresses: z.record(text, z.object({ address: text, port })),
-    enableTagOverride: z.boolean(),
-    ports: z.array(z.object({ name: text, port, isDefault: z.boolean() })).optional(),
-    socketPath: text.optional(),
     locality,
+    isExternal: z.boolean(),
     checks,
     maintenance,
+  });
+
+  const state = z.compile(
+    z.object({
+      status: z.enum(["passing", "warning", "critical"]),
+      output: text,
+      sinceMillis: count,
+      by: text,
+      ttlSeconds: count,
+    }),
+  );
+
+  return { service, node, state, withProgram: z.object({ program: state }) };
+}
+
+function makeCheckSchema(): z.ZodType<CheckDefinition> {
+  const [text, count] = [z.string(), z.number().min(0)];
+  const tls = z.object({ serverName: text, skipVerify: z.boolean() });
+  // The probe that an agent runs. A kind from a later release is ignored, so the row stays readable.
+  const runs = z
+    .discriminatedUnion("kind", [
+      z.object({ kind: z.literal("script") }),
+      z.object({ kind: z.literal("udp"), address: text }),
+      z.object({ kind: z.literal("h2ping"), address: text, tls: tls.optional() }),
+      z.object({ kind: z.literal("alias"), node: text, serviceId: text }),
+    ])
+    .optional()
+    .catch(undefined);
+
+  return z.object({
+    id: text,
+    name: text,
+    notes: text,
+    probe: z.discriminatedUnion("kind", [
+      z.object({ kind: z.literal("ttl") }),
+      z.object({
+        kind: z.literal("external"),
+        details: z.record(text, z.unknown()).optional(),
+        runs,
+      }),
+      z.object({
+        kind: z.literal("http"),
+        url: text,
+        method: text,
+        headers: z.record(text, z.array(text)),
+        body: text,
+        followsRedirects: z.boolean(),
+        tls,
+      }),
+      z.object({ kind: z.literal("tcp"), address: text, tls: tls.optional() }),
+      z.object({ kind: z.literal("grpc"), address: text, service: text, tls: tls.optional() }),
+    ]),
+    intervalMillis: count,
+    timeoutMillis: count,
+    thresholds: z.object({ passing: count, warning: count, critical: count }),
+    deregisterAfterMillis: count,
     isFromFile: z.boolean().optional(),
-  }),
-);
-
-const node: z.ZodType<NodeDefinition> = z.object({
-  id: text.optional(),
-  address: text,
-  taggedAddresses: texts,
-  meta: texts,
-  locality,
-  isExternal: z.boolean(),
-  checks,
-  maintenance,
-});
-
-const state: z.ZodType<CheckState> = z.compile(
-  z.object({
-    status: z.enum(["passing", "warning", "critical"]),
-    output: text,
-    sinceMillis: count,
-    by: text,
-    ttlSeconds: count,
-  }),
-);
-
-const withProgram = z.object({ program: state });
+  });
+}

@@ -80,3 +80,22 @@ test("Picker stays in its zone while that has a healthy instance with a weight a
   set("A", 1, "warning", ["v2"]);
   assert.equal(picks(picker, 2), "AA");
 });
+
+test("Picker skips an instance that has failed, for longer each time, unless all have", () => {
+  const { catalog, set } = start();
+  let nowMillis = 0;
+  const picker = new Picker(catalog, "web", {
+    clock: { monotonicMillis: () => nowMillis, wallMillis: () => 0 },
+  });
+  for (const id of ["a", "b"]) set(id, 1);
+  const [a, b] = [picker.pick(), picker.pick()];
+  const pickedAt = (millis: number) => ((nowMillis = millis), sorted(picks(picker, 4)));
+  for (const _ of [1, 2, 3]) picker.reportFailure(a);
+  assert.deepEqual([pickedAt(999), pickedAt(1_000)], ["bbbb", "aabb"]);
+  picker.reportFailure(a);
+  assert.equal(pickedAt(2_900), "bbbb");
+  picker.reportFailure(b);
+  assert.equal(pickedAt(2_900), "aabb");
+  picker.reportSuccess(a);
+  assert.equal(pickedAt(2_900), "aaaa");
+});

@@ -14,7 +14,14 @@ export {
   UnreadableRulesError,
   VersionNotFoundError,
 } from "./errors.ts";
-export { Matcher, type LateChange, type MatcherOptions, type MatcherStatus } from "./matcher.ts";
+export {
+  Matcher,
+  type LateChange,
+  type Match,
+  type MatcherOptions,
+  type MatcherStatus,
+  type PredictionOptions,
+} from "./matcher.ts";
 export type { LostRules } from "./lost-rules.ts";
 export type { RuleCount } from "./rule-counts.ts";
 export type { MirroredRuleSet, RuleView, UnreadableKey } from "./rule-mirror.ts";

@@ -1,4 +1,6 @@
 import type { Client } from "@quorate/client";
+import { FirstRead } from "@quorate/client/internal";
+import { predict, type Prediction, type SeriesType } from "@quorate/planner";
 import { deferred } from "@quorate/platform";
 import {
   CompiledRules,
@@ -29,6 +31,24 @@ export interface MatcherOptions {
   readonly propagationDelayMillis?: number;
   /** Runs whenever rules have changed, and when they are there. Must not throw. @default nothing */
   readonly onChange?: (view: RuleView) => void;
+}
+
+/** What the rules make of a metric. */
+export interface Match extends MatchResult {
+  /** The names of the aggregation rules that match; absent if none does. {@link Matcher.predict} says what they make. */
+  readonly aggregationRules?: readonly string[];
+}
+
+/** Options of {@link Matcher.predict}. */
+export interface PredictionOptions {
+  /** The time of a sample, since 1970. @default now */
+  readonly atMillis?: number;
+  /** The type that the sender declares. @default by the label `__type__` or a suffix such as `_total`, else `gauge` */
+  readonly type?: SeriesType;
+  /** Whether aggregators run with `--originals send`. @default true */
+  readonly passesOriginals?: boolean;
+  /** The aggregators' `--lateness`. @default 15000 */
+  readonly latenessMillis?: number;
 }
 
 /** A change that arrived after its cut-over, so that this reader used outdated rules for a while. */
@@ -74,7 +94,7 @@ interface CachedMatch {
   readonly fromMillis: number;
   /** When other aggregation rules may match. */
   readonly untilMillis: number;
-  readonly result: MatchResult;
+  readonly result: Match;
   readonly tallies: readonly Tally[];
 }
 
@@ -114,8 +134,10 @@ const nothing: ActiveRules = {
  * ```
  */
 export class Matcher implements AsyncDisposable {
-  /** Settles when the rules have been read for the first time. Never rejects. */
+  /** Resolves when the rules have been read for the first time, and rejects if the store refuses the client. */
   readonly ready: Promise<void>;
+  /** Works like {@link Matcher.ready}, but waits while the store refuses the client. @internal */
+  readonly whenRead: Promise<void>;
   readonly #client: Client;
   readonly #delayMillis: number;
   readonly #watch: RuleWatch;
@@ -133,13 +155,26 @@ export class Matcher implements AsyncDisposable {
     this.#delayMillis = options.propagationDelayMillis ?? 60_000;
     this.#cache = new RecentMap(options.maxCachedMatches ?? 200_000);
     const { promise, resolve: settle } = deferred();
-    this.ready = promise;
-    this.#listener = (view) => {
-      this.#replace(view);
-      settle();
-      options.onChange?.(view);
+    const keys = { ...m3Keys(), ...options.keys };
+    const prefixes = [commonPrefix(keys.namespaces, keys.ruleSetPrefix)];
+    const flag = prefixes[0]?.startsWith("_kv/") === true ? ["--rules"] : undefined;
+    const first = new FirstRead(client, {
+      doing: "read the rules",
+      access: "read",
+      prefixes,
+      flag,
+    });
+    [this.ready, this.whenRead] = [first.promise, promise];
+    this.#listener = {
+      onView: (view) => {
+        this.#replace(view);
+        settle();
+        first.succeed();
+        options.onChange?.(view);
+      },
+      onError: (error) => first.fail(error),
     };
-    this.#watch = RuleWatch.of(client, { ...m3Keys(), ...options.keys });
+    this.#watch = RuleWatch.of(client, keys);
     this.#watch.listen(this.#listener);
   }
 
@@ -155,7 +190,7 @@ export class Matcher implements AsyncDisposable {
 
   /**
    * Says what M3's rules make of samples of a metric that arrive from one instant until another.
-   * Aggregation rules are only counted: `@quorate/planner` says what they make.
+   * Aggregation rules are only named.
    *
    * @param metric - `name{tag="value"}`, `m3+name+tag=value`, or one that was parsed before.
    * @param fromMillis - Since 1970. @default now
@@ -166,7 +201,7 @@ export class Matcher implements AsyncDisposable {
     metric: string | Metric,
     fromMillis: number = this.#client.runtime.clock.wallMillis(),
     toMillis: number = fromMillis,
-  ): MatchResult {
+  ): Match {
     const id = typeof metric === "string" ? metric : metric.id;
     const known = this.#cache.get(id);
     const match =
@@ -180,6 +215,19 @@ export class Matcher implements AsyncDisposable {
     if (match !== known) this.#cache.set(id, match);
     for (const tally of match.tallies) tally.matched += 1;
     return match.result;
+  }
+
+  /**
+   * Says what an aggregator sends for a series, under all kinds of rules and by its own plans.
+   *
+   * @param series - `name{label="value"}`, or one that was parsed before.
+   * @throws {@link MetricError} if the text is no series.
+   */
+  predict(series: string | Metric, options: PredictionOptions = {}): Prediction {
+    const { atMillis = this.#client.runtime.clock.wallMillis(), type } = options;
+    const { passesOriginals = true, latenessMillis = 15_000 } = options;
+    const metric = typeof series === "string" ? parseMetric(series) : series;
+    return predict(this.rules, metric, { atMillis, passesOriginals, latenessMillis }, type);
   }
 
   /** How often each rule of a namespace has matched here, those that never did included. */
@@ -236,21 +284,24 @@ export class Matcher implements AsyncDisposable {
     const { rules, counts } = active;
     let tallies = counts.talliesOf(rules.matchingRules(metric, fromMillis));
     let untilMillis = Infinity;
+    const aggregationRules: string[] = [];
     for (const each of new Set([active, this.#active.get(defaultNamespace) ?? nothing])) {
       for (const version of each.rules.aggregations.candidates(metric.name)) {
         if (version.untilMillis <= fromMillis || !version.selector.matches(metric)) continue;
         const isInForce = version.fromMillis <= fromMillis;
         if (isInForce) tallies = [...tallies, each.counts.tallyOf(version.uuid)];
+        if (isInForce) aggregationRules.push(version.snapshot.name);
         untilMillis = Math.min(untilMillis, isInForce ? version.untilMillis : version.fromMillis);
       }
     }
+    const result = rules.match(metric, fromMillis, toMillis);
     return {
       namespace,
       active,
       generation: this.#generation,
       fromMillis,
       untilMillis,
-      result: rules.match(metric, fromMillis, toMillis),
+      result: aggregationRules.length === 0 ? result : { ...result, aggregationRules },
       tallies,
     };
   }
@@ -299,4 +350,10 @@ export class Matcher implements AsyncDisposable {
     this.#lastLateChange = change;
     this.#client.runtime.logger?.warn("Rules arrived after their cut-over", change);
   }
+}
+
+function commonPrefix(one: string, other: string): string {
+  let length = 0;
+  while (length < one.length && one[length] === other[length]) length += 1;
+  return one.slice(0, length);
 }

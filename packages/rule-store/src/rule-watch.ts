@@ -18,8 +18,11 @@ const pageSize = 50;
 const lossWarning =
   "The store has lost its rules; the last ones stay in use until rules are stored again";
 
-/** Told of each new view of the rules. Must not throw. */
-export type ViewListener = (view: RuleView) => void;
+/** Told of each new view of the rules, and of each read that fails. It must not throw. */
+export interface ViewListener {
+  onView(view: RuleView): void;
+  onError(error: unknown): void;
+}
 
 /** The shared watches, by client and by the keys that they follow. */
 const watches = new WeakMap<Client, Map<string, RuleWatch>>();
@@ -56,10 +59,11 @@ export class RuleWatch {
         if (lost !== undefined && !wasLost) {
           client.runtime.logger?.warn(lossWarning, { namespaces: lost.namespaces.join(", ") });
         }
-        for (const listener of this.#listeners) listener(view);
+        for (const listener of this.#listeners) listener.onView(view);
       },
       onError: (error) => {
         if (!(error instanceof EtcdError && error.isTransient)) this.#mirror.note("", error);
+        for (const listener of this.#listeners) listener.onError(error);
       },
     });
   }
@@ -82,7 +86,7 @@ export class RuleWatch {
     this.#listeners.add(listener);
     if (this.#view === undefined) return;
     void Promise.resolve().then(() => {
-      if (this.#view !== undefined && this.#listeners.has(listener)) listener(this.#view);
+      if (this.#view !== undefined && this.#listeners.has(listener)) listener.onView(this.#view);
     });
   }
 

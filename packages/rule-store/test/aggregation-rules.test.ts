@@ -141,6 +141,20 @@ test("a matcher counts aggregation rules from their cut-over on, those of defaul
   ]);
 });
 
+test("a matcher names the aggregation rules of a series, and predicts their results", async () => {
+  const { world, apply } = await start();
+  const matcher = new Matcher(world.connect());
+  const { ruleSet } = await apply("{ match: a, by: [job], interval: 20s, name: jobs }");
+  await world.scheduler.advanceAndDrain(50);
+  const [series, atMillis] = ['a{job="j",pod="p"}', Number(ruleSet.cutoverNanos / 1_000_000n)];
+  const named = [atMillis - 1, atMillis].map((at) => matcher.match(series, at).aggregationRules);
+  assert.deepEqual(named, [undefined, ["jobs"]]);
+  assert.deepEqual(matcher.predict(series).results, []);
+  const { isPassedOn, results } = matcher.predict(series, { atMillis });
+  const made = results.map(({ metric, plans }) => [metric.id, plans[0].windowMillis]);
+  assert.deepEqual([isPassedOn, made], [false, [['a{job="j"}', 20_000]]]);
+});
+
 test("a wiped store ends no aggregation rule until stored rules take effect again", async () => {
   const { world, store, apply } = await start();
   const matcher = new Matcher(world.connect());

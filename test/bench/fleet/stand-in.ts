@@ -94,7 +94,7 @@ export class StandIn {
     this.#running = { node, end };
     guard.start();
     reporter.start();
-    await catalog.start();
+    await catalog.follow();
     await node.start();
     await api.start();
     const parts = askedBy(this.#host, this.#hosts).map(catalogParts.service);

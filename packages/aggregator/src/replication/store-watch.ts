@@ -139,7 +139,10 @@ export class StoreWatch {
   async *placements(signal: AbortSignal): AsyncGenerator<StoredPlacement | undefined, void> {
     const { client, clock, logger, matcher } = this.#dependencies;
     const { prefix, fixedPlacement: placement } = this.#options;
-    await Promise.race([matcher.ready, new Promise<void>((resolve) => onAbort(signal, resolve))]);
+    await Promise.race([
+      matcher.whenRead,
+      new Promise<void>((resolve) => onAbort(signal, resolve)),
+    ]);
     const store = new PlacementStore(client, { prefix, clock });
     const age = (this.#age = store.watchAge());
     void age.keepAsking(signal);

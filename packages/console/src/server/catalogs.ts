@@ -89,7 +89,7 @@ export class Catalogs implements Disposable {
   #follow(key: string, { token, roots }: View): CachedCatalog {
     const catalog = new Catalog(this.#own.withToken(token), roots);
     const timer = setTimeout(() => this.#drop(key), idleMillis);
-    return { catalog, started: catalog.start(), timer };
+    return { catalog, started: catalog.follow(), timer };
   }
 
   #drop(key: string): void {

@@ -41,7 +41,7 @@ export async function openCatalog(
     root,
     registryRoot: hasRegistry ? registryRoot : `${root}-/`,
   });
-  await within(new NodeTimers(), readMillis, catalog.start());
+  await within(new NodeTimers(), readMillis, catalog.follow());
   if (catalog.ageMillis === Infinity) {
     catalog.close();
     throw new OperationError(

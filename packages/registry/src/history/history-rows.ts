@@ -10,7 +10,7 @@
  * Whoever adds rows trims them.
  */
 import { type CallOptions, type Client, compare, type KeyValue, op } from "@quorate/client";
-import { z } from "zod";
+import * as z from "zod";
 import { CatalogKeys } from "../rows.ts";
 import type { Instance } from "../views.ts";
 import type { CheckChange } from "./changes.ts";

@@ -8,7 +8,7 @@
  * complete             true once the catalog's registrations have been adopted
  * ```
  */
-import { z } from "zod";
+import * as z from "zod";
 import type { CheckResult } from "../check-reports.ts";
 import type { NodeDefinition, ServiceDefinition } from "../definitions.ts";
 import { CatalogError } from "../errors.ts";

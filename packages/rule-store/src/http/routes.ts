@@ -9,7 +9,7 @@ import {
   validateRules,
   type RuleChange,
 } from "@quorate/rules";
-import { z } from "zod";
+import * as z from "zod";
 
 import type { ChangeOptions } from "../change-options.ts";
 import { InvalidRulesError } from "../errors.ts";
