@@ -59,14 +59,16 @@ describe("examples", () => {
       const directory = await mkdtemp(join(tmpdir(), "quorate-operator-"));
       const members = await startMembers(directory, await freePorts(6));
       try {
-        const environment = { ENDPOINTS: members.map(({ endpoint }) => endpoint).join(",") };
-        const service = Program.example("service.ts", ["web", "web-1", "10.0.0.1:80"], environment);
-        await service.line(/^registered web-1/);
+        const environment = {
+          QUORATE_APP_ENDPOINTS: members.map(({ endpoint }) => endpoint).join(","),
+        };
+        const service = Program.example("service.ts", ["web", "web-1"], environment);
+        await service.line(/^called web-1/);
         const aggregator = Program.example("aggregator.ts", ["shard-7", "alpha"], environment);
         await aggregator.line(/leads/);
         const output = await Program.example("operator.ts", [], environment).output();
         for (const { name } of members) assert.match(output, new RegExp(`member ${name} `));
-        assert.match(output, /instance web\/web-1 10\.0\.0\.1:80/);
+        assert.match(output, /instance web\/web-1 127\.0\.0\.1:\d+/);
         assert.match(output, /leader of shard-7: alpha/);
         await Promise.all([service.stop(), aggregator.stop()]);
         assert.match(await aggregator.output(), /alpha leads shard-7 no more/);

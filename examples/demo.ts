@@ -40,7 +40,7 @@ async function play(): Promise<void> {
   const stopShop = await startShop(client, directory);
   const consoleUrl = `http://${endpoints[0]}/console/`;
   say(`A shop with an agent and two aggregators runs. Watch it all at ${consoleUrl}`);
-  const environment = { ENDPOINTS: endpoints.join(","), TTL: String(ttlSeconds) };
+  const environment = { QUORATE_APP_ENDPOINTS: endpoints.join(","), TTL: String(ttlSeconds) };
   await playServices(client, environment);
   await playAggregators(client, environment);
   await playMember(client, members);
@@ -65,10 +65,10 @@ async function playServices(
   const events = watch[Symbol.asyncIterator]();
   await nextEvent(events, "snapshot");
   say(`Three instances of "${service}" register themselves with a TTL of ${ttlSeconds} s.`);
-  const programs = ["one", "two", "three"].map((id, index) =>
-    Program.example("service.ts", [service, id, `10.0.0.${index + 1}:8080`], environment),
+  const programs = ["one", "two", "three"].map((id) =>
+    Program.example("service.ts", [service, id], environment),
   );
-  for (const program of programs) await program.line(/^registered/);
+  for (const program of programs) await program.line(/^called/);
   for (let count = 0; count < 3; count += 1) {
     const event = await nextEvent(events, "up");
     tell(`+ ${event.instance.id} at ${event.instance.address}`);

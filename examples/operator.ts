@@ -1,12 +1,12 @@
 /**
  * For operators: who are the members, who leads, what is registered, how does it do.
  *
- *     ENDPOINTS=127.0.0.1:2379 node --import=./test/support/typescript/register.mjs examples/operator.ts
+ *     node --import=./test/support/typescript/register.mjs examples/operator.ts
  */
 import { connect } from "@quorate/client";
 import { Election, Registry } from "@quorate/recipes";
 
-const endpoints = (process.env["ENDPOINTS"] ?? "127.0.0.1:2379").split(",");
+const endpoints = (process.env["QUORATE_APP_ENDPOINTS"] ?? "127.0.0.1:2379").split(",");
 const shard = process.env["SHARD"] ?? "shard-7";
 
 await using client = connect({ endpoints });

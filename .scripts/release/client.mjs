@@ -1,31 +1,76 @@
-// Lays out the npm package quorate-client: the client and the recipes as one ES module, with their types.
-// It holds what it uses of grpc-js, which alone would install as more than 10 MB.
+// Lays out the npm package quorate-client: packages/app and all that it uses as CommonJS, with its types.
+// An ES module passes its names on, so that a process which loads both has one copy of each class.
 import { readdirSync, readFileSync } from "node:fs";
-import { isBuiltin } from "node:module";
+import { createRequire, isBuiltin } from "node:module";
 import { dirname, join, relative } from "node:path";
 import { build } from "esbuild";
 import { manifest, readJson, root, write } from "./tools.mjs";
 
-const entry = 'export * from "@quorate/client";\nexport * from "@quorate/recipes";\n';
-/** An application shares this one with its own tracing. */
-const shared = "@opentelemetry/api";
+/** The optional peers, with the names that the bundle uses of each. They are loaded at the first use. */
+const peers = {
+  "@grpc/grpc-js": { range: "^1.14.0", names: ["experimental", "connectivityState"] },
+  "@opentelemetry/api": {
+    range: "^1.0.0",
+    names: [
+      "context",
+      "isSpanContextValid",
+      "propagation",
+      "ROOT_CONTEXT",
+      "SpanKind",
+      "SpanStatusCode",
+      "trace",
+    ],
+  },
+  "prom-client": { range: ">=14", names: ["Counter", "Gauge"] },
+};
+
+/** Large packages that few programs need. Each gets a file of its own, which is loaded at the first use. */
+const rare = ["re2js", "yaml"];
+
+/** Jest's sandbox may lack the symbols that Node 20 adds for `using`. */
+const banner = `"use strict";
+Symbol.dispose ??= Symbol.for("nodejs.dispose");
+Symbol.asyncDispose ??= Symbol.for("nodejs.asyncDispose");`;
 
 /**
- * Turns `require("http2")` into an import. An ES module has no `require`, and one that is made with
- * `createRequire` breaks when an application bundles the module again.
+ * Leaves no `require` that must succeed: an application that is bundled as an ES module has none, and
+ * bundlers accept a missing package only within `try`.
  *
  * @type {import("esbuild").Plugin}
  */
-const importBuiltins = {
-  name: "import-builtins",
+const standIns = {
+  name: "stand-ins",
   setup: (build) => {
-    build.onResolve({ filter: /^[^.]/ }, ({ path, kind }) =>
-      kind === "require-call" && isBuiltin(path)
-        ? { path: path.replace("node:", ""), namespace: "builtin" }
-        : undefined,
-    );
+    build.onResolve({ filter: /./ }, ({ path, namespace, kind }) => {
+      if (namespace === "lazy") return { path, external: true };
+      if (kind === "entry-point") return undefined;
+      if (isBuiltin(path)) return { path, namespace: "builtin", sideEffects: false };
+      return path in peers || rare.includes(path)
+        ? { path, namespace: "lazy", sideEffects: false }
+        : undefined;
+    });
     build.onLoad({ filter: /./, namespace: "builtin" }, ({ path }) => ({
-      contents: `import builtin from "node:${path}"; module.exports = builtin;`,
+      contents: `module.exports = process.getBuiltinModule("${path}");`,
+    }));
+    build.onLoad({ filter: /./, namespace: "lazy" }, async ({ path }) => {
+      const missing = `Cannot load the optional package ${path}: run npm install ${path}`;
+      const isPeer = path in peers;
+      const names = isPeer
+        ? Reflect.get(peers, path).names
+        : Object.keys(await import(path)).filter((name) => /^\w+$/.test(name));
+      const load = isPeer
+        ? `try { return loaded ??= require("${path}"); } catch (cause) { throw new Error("${missing}", { cause }); }`
+        : `return loaded ??= require("./${path}.js");`;
+      const getters = names.map(
+        (/** @type {string} */ name) => `get ${name}() { return load().${name}; }`,
+      );
+      return {
+        contents: `let loaded; function load() { ${load} } module.exports = { ${getters.join()} };`,
+      };
+    });
+    build.onLoad({ filter: /client.dist.grpc-js-channel\.js$/ }, () => ({
+      contents:
+        'export { createHttp2Channel as createGrpcJsChannel } from "./http2/http2-channel.js";',
     }));
   },
 };
@@ -34,38 +79,78 @@ const importBuiltins = {
 export async function stageClient(folder) {
   const { metafile } = await build({
     absWorkingDir: root,
-    stdin: { contents: entry, resolveDir: root },
-    outfile: join(folder, "index.js"),
+    entryPoints: {
+      bundle: "packages/app/dist/index.js",
+      ...Object.fromEntries(rare.map((name) => [name, name])),
+    },
+    outdir: folder,
     bundle: true,
     metafile: true,
     platform: "node",
     target: "node20",
-    format: "esm",
-    // Only channelz and ORCA load .proto files, and the client has both switched off.
-    external: [shared, "@grpc/proto-loader"],
-    plugins: [importBuiltins],
-    logOverride: { "commonjs-variable-in-esm": "silent" },
+    format: "cjs",
+    // The names stay, for stack traces.
+    minifyWhitespace: true,
+    lineLimit: 200,
+    banner: { js: banner },
+    plugins: [standIns],
     logLevel: "warning",
   });
-  writeTypes(join(root, "packages/index.d.ts"), entry, folder, new Set());
-  const { version, license, engines, dependencies } = manifest;
+  // V8 parses a file faster if each of its characters takes one byte.
+  const escape = (/** @type {string} */ each) =>
+    `\\u${each.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  write(
+    join(folder, "bundle.js"),
+    readFileSync(join(folder, "bundle.js"), "utf8").replaceAll(/[\x80-\uffff]/g, escape),
+  );
+  const types = "./types/app/dist/index";
+  const entry = join(root, "packages/app/dist/index.d.ts");
+  writeTypes(entry, readFileSync(entry, "utf8"), folder, new Set());
+  write(join(folder, "index.d.mts"), `export * from "${types}.js";\n`);
+  const { version, license, engines } = manifest;
   const own = {
     name: "quorate-client",
     version,
-    description: "Client for Quorate and etcd, with locks, elections and service registration",
+    description: "Service discovery, locks, elections and metric rules on Quorate and etcd",
     license,
-    type: "module",
-    sideEffects: false,
+    type: "commonjs",
     main: "./index.js",
-    types: "./types/index.d.ts",
-    exports: { ".": { types: "./types/index.d.ts", default: "./index.js" } },
-    dependencies: { [shared]: `^${dependencies[shared]}` },
+    types: `${types}.d.ts`,
+    exports: {
+      ".": {
+        import: { types: "./index.d.mts", default: "./index.mjs" },
+        default: { types: `${types}.d.ts`, default: "./index.js" },
+      },
+      "./package.json": "./package.json",
+    },
+    peerDependencies: Object.fromEntries(
+      Object.entries(peers).map(([name, { range }]) => [name, range]),
+    ),
+    peerDependenciesMeta: Object.fromEntries(
+      Object.keys(peers).map((name) => [name, { optional: true }]),
+    ),
     engines,
   };
   write(join(folder, "package.json"), `${JSON.stringify(own, undefined, 2)}\n`);
-  write(join(folder, "LICENSE"), licensesOf(Object.keys(metafile.inputs)));
-  const readmes = ["client", "recipes"].map((name) => read(`packages/${name}/README.md`));
-  const readme = readmes.join("\n").replaceAll(/"@quorate\/(client|recipes)"/g, `"${own.name}"`);
+  const names = Object.keys(createRequire(import.meta.url)(join(folder, "bundle.js")));
+  // Node would scan the bundle for its names if it saw that this passes them on, which takes longer than loading it.
+  write(join(folder, "index.js"), 'const all = require("./bundle.js");\nmodule.exports = all;\n');
+  write(
+    join(folder, "index.mjs"),
+    `import all from "./index.js";\nexport const { ${names.join(", ")} } = all;\n`,
+  );
+  const inputs = Object.values(metafile.outputs).flatMap((output) => Object.keys(output.inputs));
+  write(join(folder, "LICENSE"), licensesOf(inputs));
+  const pages = [
+    "deploy/manual/node.md",
+    "packages/client/README.md",
+    "packages/recipes/README.md",
+    "packages/registry/CLIENTS.md",
+  ];
+  const readme = pages
+    .map(read)
+    .join("\n")
+    .replaceAll(/"@quorate\/[\w/-]+"/g, `"${own.name}"`);
   // Links into the repository would lead nowhere.
   write(join(folder, "README.md"), readme.replaceAll(/\[([^\]]+)\]\((?!https?:|#)[^)]+\)/g, "$1"));
   return folder;
@@ -88,7 +173,12 @@ function writeTypes(path, text, folder, seen) {
     if (!seen.has(target)) writeTypes(target, readFileSync(target, "utf8"), folder, seen);
     return `./${relative(dirname(path), target).replace(/d\.ts$/, "js")}`;
   });
-  write(join(folder, "types", relative(join(root, "packages"), path)), own);
+  // The types of a package that is not installed become `any`.
+  const others = /^(?:import|export) .* from "(?!\.|node:)/gm;
+  write(
+    join(folder, "types", relative(join(root, "packages"), path)),
+    own.replaceAll(others, "// @ts-ignore\n$&"),
+  );
 }
 
 /**

@@ -12,6 +12,7 @@ import { measureReplicas } from "./aggregator/replicas-bench.ts";
 import { measureConsole } from "./console/console-bench.ts";
 import { measureDiscovery } from "./discovery/discovery-bench.ts";
 import { measureFleet } from "./fleet/fleet-bench.ts";
+import { measureLibrary } from "./library/library-bench.ts";
 import { runBench } from "./bench.ts";
 import { questions } from "./catalogue.ts";
 import { helpText, parseOptions, type BenchOptions } from "./options.ts";
@@ -41,6 +42,7 @@ switch (parsed.kind) {
         `${"".padEnd(20)}replicas    one aggregator and a pair, beside release 0.2.0\n` +
         `${"".padEnd(20)}discovery   an agent and its member, beside Consul\n` +
         `${"".padEnd(20)}fleet       discovery for many hosts\n` +
+        `${"".padEnd(20)}library     quorate-client's import and fetch, beside etcd3 and a plain fetch\n` +
         `${"".padEnd(20)}console     its pages on a large store, in Chromium\n`,
     );
     break;
@@ -90,11 +92,18 @@ async function run(options: BenchOptions): Promise<void> {
       process.stdout.write(`${line}\n`);
   const hasConsole = groups.includes("console");
   if (hasConsole) for await (const line of measureConsole()) process.stdout.write(`${line}\n`);
-  if (
-    chosen.length === 0 &&
-    (hasRules || hasAggregator || hasReplicas || hasDiscovery || hasFleet || hasConsole)
-  )
-    return;
+  const hasLibrary = groups.includes("library");
+  if (hasLibrary) for await (const line of measureLibrary()) process.stdout.write(`${line}\n`);
+  const others = [
+    hasRules,
+    hasAggregator,
+    hasReplicas,
+    hasDiscovery,
+    hasFleet,
+    hasConsole,
+    hasLibrary,
+  ];
+  if (chosen.length === 0 && others.includes(true)) return;
   if (chosen.length === 0) {
     process.stderr.write("Cannot measure: no question has that name and group, see --list\n");
     process.exitCode = 2;

@@ -158,6 +158,7 @@ const groups = [
   "discovery",
   "fleet",
   "console",
+  "library",
 ] as const;
 
 function groupOf(text: string): QuestionGroup {

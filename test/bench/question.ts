@@ -61,7 +61,8 @@ export type QuestionGroup =
   | "replicas"
   | "discovery"
   | "fleet"
-  | "console";
+  | "console"
+  | "library";
 
 /** Questions of scale take long, and their stalls are no matter of a percent. */
 export const scaleRepetitionsMax = 3;

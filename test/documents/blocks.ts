@@ -11,7 +11,7 @@
  * - `text output` is what the block before it prints; a line `...` stands for any lines.
  * - `json` and `yaml` are parsed; other languages are only shown.
  *
- * A block that names 127.0.0.1:2379 or runs quoratectl talks to a member started for its README.
+ * A block that names 127.0.0.1:2379 or imports `join`, or runs quoratectl talks to a member started for its README.
  * The port of every other `127.0.0.1:PORT` becomes a free one, the same throughout the README.
  */
 import assert from "node:assert/strict";
@@ -103,8 +103,15 @@ async function run(path: string, block: Block, addresses: Addresses): Promise<st
     return "";
   }
   switch (block.language) {
-    case "ts":
-      return await runTypeScript(nameOf(path, block), await addresses.actual(block.text));
+    case "ts": {
+      const text = await addresses.actual(block.text);
+      const settings = /import .*\bjoin\b.*"quorate-client"/.test(text) && {
+        QUORATE_APP_ENDPOINTS: await addresses.actual("127.0.0.1:2379"),
+        QUORATE_APP_ADDRESS: "127.0.0.1",
+      };
+      const preamble = `Object.assign(process.env, ${JSON.stringify(settings)});\n`;
+      return await runTypeScript(nameOf(path, block), preamble + text);
+    }
     case "sh": {
       await using agent = block.attributes.has("with-agent")
         ? await startAgent([`--endpoints=${await addresses.actual("127.0.0.1:2379")}`])

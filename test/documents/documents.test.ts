@@ -8,10 +8,12 @@ import { memberCatalogue } from "@quorate/telemetry";
 import { agentCatalogue, instanceCatalogue } from "../../packages/agent/src/agent-catalogue.ts";
 import { aggregatorCatalogue } from "../../packages/aggregator/src/aggregator-metrics.ts";
 import { routerCatalogue } from "../../packages/aggregator/src/router-metrics.ts";
+import { appCatalogue } from "../../packages/app/src/metrics.ts";
 import { exporterCatalogue } from "../../packages/exporter/src/standalone/exporter-catalogue.ts";
 import { documents, files, root } from "./documents.ts";
 
 const catalogues = [
+  appCatalogue,
   memberCatalogue,
   exporterCatalogue,
   aggregatorCatalogue,

@@ -20,12 +20,16 @@ for (const npm of versions) {
     testInstallation({ manager: "npm", scope: "local", source, npm });
 }
 
-test("the client is small, has no native module, and works from ESM, CommonJS, TypeScript and a bundle", async () => {
+test("the client is small, has no native module, and works from ESM, CommonJS, TypeScript, a bundle, Jest and Vitest", async () => {
   const folder = scratchFolder();
   writeFileSync(join(folder, "package.json"), "{}");
   await run("npm", ["install", "--no-audit", released("quorate-client-VERSION.tgz")], folder);
   const kibibytes = parseInt(await run("du", ["-sk", "node_modules"], folder));
-  assert.ok(kibibytes * 1024 < 10e6, `it takes ${kibibytes} KiB`);
+  assert.ok(kibibytes * 1024 < 8e6, `it takes ${kibibytes} KiB`);
+  assert.deepEqual(readdirSync(join(folder, "node_modules")), [
+    ".package-lock.json",
+    "quorate-client",
+  ]);
   const files = readdirSync(join(folder, "node_modules"), { recursive: true, encoding: "utf8" });
   assert.deepEqual(
     files.filter((name) => /\.node$|\bserver\b/.test(name)),
@@ -33,22 +37,30 @@ test("the client is small, has no native module, and works from ESM, CommonJS, T
   );
 
   await using store = await ClusterProcesses.start(1);
-  const names = "{ connect, Mutex, openSession }";
-  const job = `
-    void (async () => {
+  const names = "{ connect, join, Mutex, openSession, parseMetric }";
+  writeFileSync(join(folder, "profile.yaml"), `endpoints: ${store.endpoints.join()}`);
+  const work = `
       const client = connect({ endpoints: "${store.endpoints.join()}", defaultDeadlineMillis: 120_000 });
       const session = await openSession(client);
       await new Mutex("job").lock(session);
-      await client.put("greeting", "hello");
+      const app = await join({ profile: "profile.yaml", service: "cart", port: 80, calls: ["cart"], deadlineMillis: 120_000 });
+      (await app.followRules()).predict(parseMetric("up"));
+      await app.withLock("greeting", () => client.put("greeting", "hello"));
       console.log((await client.get("greeting"))?.text());
-      await session.close();
-      client.close();
-    })();`;
+      await Promise.all([session.close(), app.close()]);
+      client.close();`;
+  const job = `void (async () => { ${work} })();`;
   const assertRuns = async (file: string): Promise<void> =>
     assert.equal(await run(process.execPath, [file], folder), "hello\n", file);
   const imported = `import ${names} from "quorate-client";${job}`;
   const required = `const ${names} = require("quorate-client");${job}`;
-  for (const [file, text] of Object.entries({ "a.mjs": imported, "b.cjs": required })) {
+  const both = `import { createRequire } from "node:module"; ${imported}
+    if (createRequire(import.meta.url)("quorate-client").Mutex !== Mutex) throw new Error("two copies");`;
+  for (const [file, text] of Object.entries({
+    "a.mjs": imported,
+    "b.cjs": required,
+    "both.mjs": both,
+  })) {
     writeFileSync(join(folder, file), text);
     await assertRuns(file);
   }
@@ -67,6 +79,26 @@ test("the client is small, has no native module, and works from ESM, CommonJS, T
     const options = { absWorkingDir: folder, entryPoints: ["a.mjs"], bundle: true, minify: true };
     await build({ ...options, platform: "node", format, outfile });
   }
+  const [runners, peers] = [
+    ["jest@30", "vitest@3"],
+    ["@grpc/grpc-js@1.14", "@opentelemetry/api@1", "prom-client@15"],
+  ];
+  await run("npm", ["install", "--no-audit", "--ignore-scripts", ...runners, ...peers], folder);
+  const withPeers = `
+      const [{ Catalog, registerResolver }, prom, { trace }] = [require("quorate-client"), require("prom-client"), require("@opentelemetry/api")];
+      const own = await join({ profile: "profile.yaml", metrics: prom.register, tracer: trace.getTracer("t"), deadlineMillis: 120_000 });
+      registerResolver(new Catalog(own.client));
+      await own.withLock("a", () => 0);
+      expect(await prom.register.metrics()).toMatch("quorate_client_locks_total 1");
+      await own.close();`;
+  const body = `test("works", async () => { ${work} ${withPeers} }, 300_000);`;
+  writeFileSync(
+    join(folder, "jest.test.js"),
+    `const ${names} = require("quorate-client"); ${body}`,
+  );
+  writeFileSync(join(folder, "vitest.test.mjs"), `import ${names} from "quorate-client"; ${body}`);
+  await run("node_modules/.bin/jest", ["--cacheDirectory=cache", "jest.test.js"], folder);
+  await run("node_modules/.bin/vitest", ["run", "--globals", "vitest.test.mjs"], folder);
   rmSync(join(folder, "node_modules"), { recursive: true });
   for (const [, file] of bundles) await assertRuns(file);
 });

@@ -1,5 +1,6 @@
 /** Configuration files. An entry point of its own, because most starts need no YAML parser. */
 import { closeSync, openSync, readSync } from "node:fs";
+import { dirname, resolve } from "node:path";
 import { nearestName } from "@quorate/encoding";
 import { decodeText, systemReason } from "@quorate/platform";
 import {
@@ -54,6 +55,16 @@ export function readFile(path: string, settings: Settings, problems: string[]): 
   const file = parseFile(path, (name) => flags.has(name));
   problems.push(...file.problems.slice(0, maxProblems));
   return sourceOf(file.entries ?? [], settings, problems);
+}
+
+/** Reads a profile: settings whose paths are relative to the file. Otherwise as {@link readFile}. */
+export function readProfile(path: string, settings: Settings, problems: string[]): Source {
+  const entries = [...readFile(path, settings, problems)].map(([flag, entry]) => {
+    if (!["cacert", "cert", "key", "password-file"].includes(flag)) return [flag, entry] as const;
+    const texts = entry.texts.map((each) => resolve(dirname(path), each));
+    return [flag, { ...entry, texts }] as const;
+  });
+  return new Map(entries);
 }
 
 function sourceOf(entries: readonly FileEntry[], settings: Settings, problems: string[]): Source {

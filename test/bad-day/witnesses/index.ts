@@ -1,4 +1,5 @@
 import { aggregation } from "./aggregation.ts";
+import { apps } from "./apps.ts";
 import { consulKeys } from "./consul-keys.ts";
 import { consulLock } from "./consul-lock.ts";
 import { holders } from "./holders.ts";
@@ -21,6 +22,7 @@ export const witnesses: Readonly<Record<string, Witness>> = {
   election,
   holders,
   registry,
+  apps,
   services,
   "consul-keys": consulKeys,
   "consul-lock": consulLock,

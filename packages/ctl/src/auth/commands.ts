@@ -1,4 +1,4 @@
-import { command, type Group, text, toggle } from "@quorate/program";
+import { command, type Group, text, texts, toggle } from "@quorate/program";
 import { rangeFlags } from "../keys/flags.ts";
 import { yes } from "../program/confirm.ts";
 import type { Context } from "../program/context.ts";
@@ -139,8 +139,52 @@ const roleCommands: Group<Context> = {
   ],
 };
 
-/** `quoratectl user`, `role` and `auth`. */
+const appCommands: Group<Context> = {
+  name: "app",
+  summary: "manage the credentials of applications",
+  commands: [
+    command({
+      name: "add",
+      summary: "give an application its credentials, with just the rights that it needs",
+      operands: "NAME",
+      details: `If there is no user NAME, it makes one, and a folder with its profile. With --cluster the user has a
+certificate, which init renews, and otherwise a password. If the user exists, it only gets the rights.
+They are in the role app-NAME.`,
+      examples: [
+        [
+          "app add cart --cluster cluster.yaml --register cart --discover",
+          "on a cluster from init",
+        ],
+        ["app add cart --lock invoices --lead reporter", "more rights, or on any other store"],
+      ],
+      flags: {
+        register: texts({ placeholder: "SERVICE", help: "may register instances of this service" }),
+        discover: toggle({ help: "may find all services" }),
+        lock: texts({ placeholder: "NAME", help: "may take this lock, and those below NAME/" }),
+        lead: texts({
+          placeholder: "NAME",
+          help: "may campaign in this election, and those below NAME/",
+        }),
+        rules: toggle({ help: "may follow the metric rules" }),
+        read: texts({ placeholder: "PREFIX", help: "may read the keys that begin so" }),
+        write: texts({ placeholder: "PREFIX", help: "may read and write the keys that begin so" }),
+        cluster: text({
+          placeholder: "FILE",
+          help: "the list of hosts of quoratectl init, to which it is added",
+        }),
+        out: text({
+          placeholder: "DIRECTORY",
+          help: "the folder for the profile (default NAME); with --cluster, the cluster's folder as for init",
+        }),
+      },
+      load: async () => (await import("./app.ts")).add,
+    }),
+  ],
+};
+
+/** `quoratectl app`, `user`, `role` and `auth`. */
 export const authCommands: ReadonlyArray<Group<Context>> = [
+  appCommands,
   userCommands,
   roleCommands,
   {

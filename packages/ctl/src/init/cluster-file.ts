@@ -76,8 +76,10 @@ function listOf<Item extends z.ZodType>(item: Item): z.ZodArray<Item> {
 }
 
 /** Names become folders, users and common names, of which the last hold 64 characters. */
+export const namePattern: RegExp = /^[a-z\d][a-z\d._-]{0,52}$/;
+
 function named<Value extends z.ZodType>(value: Value): z.ZodRecord<z.ZodString, Value> {
-  return z.record(z.string().regex(/^[a-z\d][a-z\d._-]{0,52}$/), value, {
+  return z.record(z.string().regex(namePattern), value, {
     error: ({ code }) =>
       code === "invalid_key"
         ? 'expected a name of at most 53 small letters, digits, ".", "_" and "-"'

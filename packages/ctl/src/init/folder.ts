@@ -51,8 +51,10 @@ export class Folder {
     return line;
   }
 
-  /** Writes the changed files, for their owner's eyes only. @returns Their names. */
-  async save(): Promise<readonly string[]> {
+  /** Writes the changed files, for their owner's eyes only. Changes outside the prefix are dropped. @returns Their names. */
+  async save(prefix: string = ""): Promise<readonly string[]> {
+    for (const name of this.#changes.keys())
+      if (!name.startsWith(prefix)) this.#changes.delete(name);
     for (const [name, text] of this.#changes) {
       const path = join(this.path, name);
       if (text === undefined) {

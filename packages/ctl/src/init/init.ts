@@ -1,4 +1,5 @@
 import { extname, join, resolve } from "node:path";
+import type { Client } from "@quorate/client";
 import { readBytes } from "@quorate/operations/io";
 import { counted } from "@quorate/operations/text";
 import { decodeSecret } from "@quorate/platform";
@@ -38,8 +39,7 @@ export async function init(
   flags: InitFlags,
   [file = ""]: readonly string[],
 ): Promise<void> {
-  const path = flags.out ?? file.slice(0, -extname(file).length);
-  if (path === "") throw new CommandLineError([`"${file}" has no extension: expected --out`]);
+  const path = folderPathOf(file, flags.out);
   if ([flags.users, flags.renew, flags.replaceAuthority].filter(Boolean).length > 1)
     throw new CommandLineError(["expected only one of --users, --renew and --replace-authority"]);
   if (!flags.replaceAuthority && (flags.force || flags.formerCa !== undefined))
@@ -50,6 +50,22 @@ export async function init(
   const command = `quoratectl init ${file}${flags.out === undefined ? "" : ` --out ${path}`}`;
   if (flags.users) await createUsers(context, folder, cluster, command);
   else await writeFiles(context, folder, cluster, flags, command);
+}
+
+/** The folder that belongs to a list of hosts. */
+export function folderPathOf(file: string, out: string | undefined): string {
+  const path = out ?? file.slice(0, -extname(file).length);
+  if (path === "") throw new CommandLineError([`"${file}" has no extension: expected --out`]);
+  return path;
+}
+
+/** Connects with root's profile in the folder, since flags and variables may be meant for another cluster. */
+export async function connectAsRoot({ globals }: Context, { path }: Folder): Promise<Client> {
+  const variables = { QUORATECTL_PROFILE: join(path, "admin/profile.yaml") };
+  const { endpoints, cacert, cert, key } = await readGlobals(new Map(), variables);
+  return await connectTo({ ...globals, endpoints, cacert, cert, key }, () =>
+    Promise.resolve(undefined),
+  );
 }
 
 async function writeFiles(
@@ -213,7 +229,7 @@ async function createUsers(
   cluster: Cluster,
   command: string,
 ): Promise<void> {
-  const { output, globals } = context;
+  const { output } = context;
   const profile = join(folder.path, "admin/profile.yaml");
   if ((await folder.read("admin/profile.yaml")) === undefined)
     throw new Failure("io", `Cannot find "${profile}": run "${command}" first`);
@@ -221,12 +237,7 @@ async function createUsers(
   let password = decodeSecret(await readBytes(passwordFile));
   if (password === "")
     throw new Failure("invalidInput", `Cannot use "${passwordFile}": it is empty`);
-  // Only the folder's profile counts: flags and variables may be meant for another cluster.
-  const { endpoints, cacert, cert, key } = await readGlobals(new Map(), {
-    QUORATECTL_PROFILE: profile,
-  });
-  const connection = { ...globals, endpoints, cacert, cert, key };
-  await using client = await connectTo(connection, () => Promise.resolve(undefined));
+  await using client = await connectAsRoot(context, folder);
   const present = await awaitUsers(context, client);
   const recorded = (await folder.read(storeRecord))?.trim();
   const { header } = await client.auth.authStatus({});

@@ -1,4 +1,3 @@
-import { dirname, resolve } from "node:path";
 import {
   CommandLineError,
   configFile,
@@ -81,9 +80,6 @@ export const globalFlags: Settings = {
   }),
 };
 
-/** The settings of a profile that name files. */
-const pathFlags = ["cacert", "cert", "key", "password-file"];
-
 /** Fills in the flags that were not given from `QUORATECTL_` and `ETCDCTL_` variables. */
 export function withEnvironment(given: Source, environment: Environment): Source {
   // Values are trimmed, since environment files leave white space around them. Users and passwords are
@@ -114,15 +110,10 @@ export function profileOf(flags: Source, environment: Environment): string {
 export async function readGlobals(flags: Source, environment: Environment): Promise<GlobalValues> {
   const given = withEnvironment(flags, environment);
   const problems: string[] = [];
-  const read = async (path: string | undefined): Promise<Source> =>
-    path ? (await import("@quorate/program/file")).readFile(path, settings, problems) : new Map();
-  const profilePath = profileOf(flags, environment);
-  const profile = [...(await read(profilePath))].map(([flag, entry]) => {
-    if (!pathFlags.includes(flag)) return [flag, entry] as const;
-    const texts = entry.texts.map((path) => resolve(dirname(profilePath), path));
-    return [flag, { ...entry, texts }] as const;
-  });
-  const filed = await read(given.get("config-file")?.texts.at(-1));
+  const read = async (how: "readFile" | "readProfile", path: string | undefined): Promise<Source> =>
+    path ? (await import("@quorate/program/file"))[how](path, settings, problems) : new Map();
+  const profile = await read("readProfile", profileOf(flags, environment));
+  const filed = await read("readFile", given.get("config-file")?.texts.at(-1));
   const values = toValues(settings, new Map([...profile, ...filed, ...given]), problems);
   if (values === undefined) throw new CommandLineError(problems);
   return values;

@@ -113,7 +113,7 @@ export function readEnvironment(
     const [, prefix = "", rest] = /^(ETCD_|QUORATE_)(.*)$/.exec(variable) ?? [];
     if (rest === undefined || variable === noInternalsVariable) continue;
     // Of the programs that may run beside a member.
-    if (/^QUORATE_(AGENT|AGGREGATOR|EXPORTER)_/.test(variable)) continue;
+    if (/^QUORATE_(AGENT|AGGREGATOR|APP|EXPORTER)_/.test(variable)) continue;
     const name = rest.toLowerCase().replaceAll("_", "-");
     const current = currentName(name);
     if (current === undefined || current === "version" || current === "help") {

@@ -1,0 +1,245 @@
+import { once } from "node:events";
+import { isIPv6 } from "node:net";
+import { hostname } from "node:os";
+import { type CallOptions, type Client, InvalidOptionsError } from "@quorate/client";
+import { callOptionNames, checkOptions, explainRefusal } from "@quorate/client/internal";
+import { Deadline, LinkedSignal, type Logger, messageOf, sleep, within } from "@quorate/platform";
+import { type Registration, type RegistrationEvent, Registry } from "@quorate/recipes";
+import { firstAddress } from "@quorate/registry/probes";
+import { Matcher, type MatcherOptions } from "@quorate/rule-store";
+import { Caller } from "./caller.ts";
+import { AppMetrics } from "./metrics.ts";
+import {
+  addressOf,
+  checkJoinOptions,
+  connectBy,
+  type JoinOptions,
+  loggerOf,
+  type ServiceServer,
+} from "./options.ts";
+import { type LeadOptions, Owners, type Work } from "./owners.ts";
+
+/** Options of {@link App.close}. Its `deadlineMillis` is 10,000 by default. */
+export type CloseOptions = CallOptions;
+
+const defaultMillis = 10_000;
+/** The time that callers get to learn that an instance has deregistered. */
+const noticeMillis = 1_000;
+
+/**
+ * Connects to the store with the settings of the environment, and registers the service if there is one.
+ *
+ * @throws InvalidOptionsError; the store's error if it refuses the client, or is not reached within the deadline.
+ * @example
+ * ```ts
+ * import { join } from "quorate-client";
+ *
+ * await using app = await join({ service: "cart", port: 8080, endpoints: "127.0.0.1:2379" });
+ * await app.withLock("invoices", ({ token }) => console.log("billing with token", token));
+ * ```
+ */
+export async function join(options: JoinOptions = {}): Promise<App> {
+  checkJoinOptions(options);
+  const logger = loggerOf(options);
+  return await App.open(options.client ?? connectBy(options, logger), options, logger);
+}
+
+/** A program that has joined a cluster. {@link join} makes one, and a process needs no more. */
+export class App implements AsyncDisposable {
+  /** The client, for keys and for the recipes. */
+  readonly client: Client;
+  readonly #options: JoinOptions;
+  readonly #logger: Logger;
+  readonly #metrics: AppMetrics;
+  readonly #owners: Owners;
+  readonly #caller: Caller;
+  readonly #matchers = new Set<Matcher>();
+  #registration: Registration | undefined;
+  #closing: Promise<void> | undefined;
+
+  private constructor(client: Client, options: JoinOptions, logger: Logger) {
+    [this.client, this.#options, this.#logger] = [client, options, logger];
+    this.#metrics = new AppMetrics(options.metrics);
+    this.#owners = new Owners(client, options.ttlSeconds ?? 10, logger, this.#metrics);
+    this.#caller = new Caller(client, this.#metrics);
+  }
+
+  /** @internal */
+  static async open(client: Client, options: JoinOptions, logger: Logger): Promise<App> {
+    const app = new App(client, options, logger);
+    try {
+      await app.#open();
+      return app;
+    } catch (error) {
+      app.#disconnect();
+      throw error;
+    }
+  }
+
+  /** The registration of the service; undefined if there is no service. */
+  get registration(): Registration | undefined {
+    return this.#registration;
+  }
+
+  /**
+   * Works like the global `fetch`, with the name of a service as the host, and balances over its healthy instances.
+   *
+   * If one fails, the request goes to another: always if no connection came about, and otherwise only for GET,
+   * HEAD and OPTIONS. It can be passed on without `bind`.
+   * @throws NoInstanceError if the service has no available instance; what `fetch` throws.
+   */
+  readonly fetch = (input: string | URL | Request, init?: RequestInit): Promise<Response> =>
+    this.#caller.fetch(input, init);
+
+  /**
+   * Waits for a lock, also through outages of the store, runs the work and releases the lock. It is not re-entrant.
+   *
+   * @param options - `deadlineMillis` limits only the wait; `signal` also aborts the signal of the work.
+   * @returns The result of the work.
+   * @throws What the work throws; OwnershipLostError if the lock was lost before the work ended; WaitCancelledError.
+   */
+  withLock<Result>(name: string, work: Work<Result>, options: CallOptions = {}): Promise<Result> {
+    return this.#owners.withLock(name, work, options);
+  }
+
+  /**
+   * Campaigns, runs the work when elected, and campaigns again after every loss, once the work has ended.
+   *
+   * It goes on leading when the work returns. If the work throws, it logs that and lets another candidate lead.
+   * @returns A promise that resolves when the application closes, or the signal aborts.
+   * @throws An error of the first campaign that waiting cannot mend, such as a missing permission.
+   */
+  lead(name: string, work: Work<unknown>, options: LeadOptions = {}): Promise<void> {
+    const value =
+      options.value ?? this.#registration?.instance.id ?? `${hostname()}:${process.pid}`;
+    return this.#owners.lead(name, work, { ...options, value });
+  }
+
+  /** Follows the metric rules until the application closes. @returns The matcher, once it has read them. */
+  async followRules(options: MatcherOptions = {}): Promise<Matcher> {
+    const matcher = new Matcher(this.client, options);
+    this.#matchers.add(matcher);
+    try {
+      await matcher.ready;
+      return matcher;
+    } catch (error) {
+      this.#matchers.delete(matcher);
+      matcher.close();
+      throw error;
+    }
+  }
+
+  /**
+   * Deregisters and resigns, lets the server's requests finish, stops the work under locks, and disconnects. It
+   * ends within the deadline, even without a store; what is left then expires with its TTL. Idempotent.
+   */
+  async close(options: CloseOptions = {}): Promise<void> {
+    checkOptions("close", options, callOptionNames);
+    await (this.#closing ??= this.#close(options));
+  }
+
+  /** Calls {@link App.close}. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close();
+  }
+
+  async #open(): Promise<void> {
+    const { service, calls = [], deadlineMillis = defaultMillis, signal } = this.#options;
+    const { clock } = this.client.runtime;
+    const untilMillis = clock.monotonicMillis() + deadlineMillis;
+    const left = () => ({
+      deadlineMillis: Math.max(1, untilMillis - clock.monotonicMillis()),
+      ...(signal && { signal }),
+    });
+    // Wrong settings must fail here, and not at the first lock. The key need not be readable.
+    await this.client.get("/", left()).catch((error: unknown) => {
+      if (Reflect.get(Object(error), "code") === "permission-denied") return;
+      const flag = service === undefined ? [] : ["--register", service];
+      throw explainRefusal(error, this.client, {
+        doing: "join",
+        access: "read",
+        prefixes: [],
+        flag,
+      });
+    });
+    await Promise.all(calls.map((name) => this.#caller.keep(name, left().deadlineMillis, signal)));
+    if (service === undefined) return;
+    const { id, tags = [], metadata = {}, health, ttlSeconds = 10 } = this.#options;
+    const address = await this.#addressOf(left());
+    const instance = {
+      service,
+      id: id ?? address.replaceAll(/[^\w.:-]/g, ""),
+      address,
+      tags,
+      metadata,
+    };
+    const onEvent = (event: RegistrationEvent): void => this.#report(service, event);
+    const options = { ...left(), ttlSeconds, onEvent, ...(health && { health }) };
+    this.#registration = await new Registry(this.client).register(instance, options);
+  }
+
+  async #addressOf({
+    deadlineMillis,
+    signal,
+  }: CallOptions & { deadlineMillis: number }): Promise<string> {
+    const { server } = this.#options;
+    if (server?.listening === false)
+      await within(this.client.runtime.timers, deadlineMillis, once(server, "listening"), signal);
+    const bound = server?.address();
+    const { address = "::", port: own } = typeof bound === "string" ? {} : (bound ?? {});
+    const port = this.#options.port ?? own;
+    if (port === undefined)
+      throw new InvalidOptionsError(["server: expected one that listens on a port"]);
+    const host = addressOf(this.#options) ?? (/^[0.:]+$/.test(address) ? firstAddress() : address);
+    if (!isIPv6(host) && !/^[\w.-]+$/.test(host))
+      throw new InvalidOptionsError([
+        `address: found ${JSON.stringify(host)}, expected a host without a port`,
+      ]);
+    return `${isIPv6(host) ? `[${host}]` : host}:${port}`;
+  }
+
+  #report(service: string, { state, cause }: RegistrationEvent): void {
+    this.#metrics.set("quorate_client_registered", { service }, Number(state === "registered"));
+    if (cause !== undefined)
+      this.#logger.warn("The instance is not registered", {
+        service,
+        state,
+        reason: messageOf(cause),
+      });
+  }
+
+  /** Each call of the store may take a quarter of the time, and requests may run until the last quarter. */
+  async #close({ deadlineMillis = defaultMillis, signal }: CloseOptions): Promise<void> {
+    const { timers } = this.client.runtime;
+    using deadline = new Deadline(timers, deadlineMillis);
+    using drainDeadline = new Deadline(timers, 0.75 * deadlineMillis);
+    using over = new LinkedSignal(deadline.signal, signal);
+    using drained = new LinkedSignal(drainDeadline.signal, signal);
+    const limits = { deadlineMillis: deadlineMillis / 4, signal: over.signal };
+    this.#owners.resign();
+    if (this.#registration !== undefined) {
+      await this.#registration.close(limits);
+      await sleep(timers, Math.min(noticeMillis, limits.deadlineMillis), over.signal);
+    }
+    if (this.#options.server !== undefined) await this.#drain(this.#options.server, drained.signal);
+    await this.#owners.close(limits);
+    this.#disconnect();
+  }
+
+  async #drain(server: ServiceServer, signal: AbortSignal): Promise<void> {
+    const closed = new Promise<true>((resolve) => server.close(() => resolve(true)));
+    // Node keeps a connection open after the response that was under way.
+    while (!(await within(this.client.runtime.timers, 50, closed, signal))) {
+      server.closeIdleConnections?.();
+      if (!signal.aborted) continue;
+      this.#logger.warn("Requests have not finished in time, and are cut off");
+      return server.closeAllConnections?.();
+    }
+  }
+
+  #disconnect(): void {
+    this.#caller[Symbol.dispose]();
+    for (const matcher of this.#matchers) matcher.close();
+    if (this.#options.client === undefined) this.client.close();
+  }
+}

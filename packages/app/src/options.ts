@@ -1,0 +1,187 @@
+/** The options of `join`, and the settings that it reads from the environment. */
+import type { Server as HttpServer } from "node:http";
+import type { Server } from "node:net";
+import type { Tracer } from "@opentelemetry/api";
+import {
+  type CallOptions,
+  type Client,
+  connectToStore,
+  createHttp2Channel,
+  InvalidOptionsError,
+} from "@quorate/client";
+import { optionProblems, type OptionNames } from "@quorate/client/internal";
+import { escapeControls, type Logger, noopLogger } from "@quorate/platform";
+import { type Environment, readVariables, storeSettings, text, toValues } from "@quorate/program";
+import { readProfile } from "@quorate/program/file";
+import type { RegistrationOptions } from "@quorate/recipes";
+import type { Registry } from "prom-client";
+
+/** A server of `node:http`, as Express' `listen` returns it, or any other of `node:net`. */
+export type ServiceServer = Server &
+  Partial<Pick<HttpServer, "closeIdleConnections" | "closeAllConnections">>;
+
+/** Options of {@link join}. Its `deadlineMillis` is 10,000 by default. */
+export interface JoinOptions extends CallOptions {
+  /** The name to register under. It needs `port` or `server`. @default none: nothing is registered */
+  readonly service?: string;
+  /** The port at which others reach it. @default that of `server` */
+  readonly port?: number;
+  /** The service's server. Closing lets its requests finish, and then closes it. @default none */
+  readonly server?: ServiceServer;
+  /** The host at which others reach it. @default QUORATE_APP_ADDRESS, the server's address, or the host's first IPv4 address */
+  readonly address?: string;
+  /** Tells it from other instances of the service. @default `address:port` */
+  readonly id?: string;
+  /** Labels of the instance. @default none */
+  readonly tags?: readonly string[];
+  /** Free text by key. @default none */
+  readonly metadata?: Readonly<Record<string, string>>;
+  /** The instance is withdrawn while this throws. @default always healthy */
+  readonly health?: NonNullable<RegistrationOptions["health"]>;
+  /** How long its registration, locks and leaderships outlast the process. @default 10 */
+  readonly ttlSeconds?: number;
+  /** Services that are looked up at once, instead of at their first `fetch`. @default none */
+  readonly calls?: readonly string[];
+  /** The file with the endpoints and credentials. @default QUORATE_APP_PROFILE */
+  readonly profile?: string;
+  /** The members of the store. @default QUORATE_APP_ENDPOINTS, those of the profile, or 127.0.0.1:2379 */
+  readonly endpoints?: string | readonly string[];
+  /** A client to use in place of those settings. It stays open. @default a new one */
+  readonly client?: Client;
+  /** Gets the metrics. @default none */
+  readonly metrics?: Pick<Registry, "getSingleMetric" | "registerMetric">;
+  /** Makes a span for each call of the store. @default none */
+  readonly tracer?: Tracer;
+  /** Gets a line for each trouble that no call reports. @default console */
+  readonly logger?: { warn(message: string): void };
+}
+
+const optionNames: OptionNames<JoinOptions> = {
+  service: true,
+  port: true,
+  server: true,
+  address: true,
+  id: true,
+  tags: true,
+  metadata: true,
+  health: true,
+  ttlSeconds: true,
+  calls: true,
+  profile: true,
+  endpoints: true,
+  client: true,
+  metrics: true,
+  tracer: true,
+  logger: true,
+  deadlineMillis: true,
+  signal: true,
+};
+
+const prefix = "QUORATE_APP_";
+const plain = text({ help: "" });
+/** The settings of a profile and of the variables. The last three are for `quoratectl`, which reads the same file. */
+const settings = {
+  ...storeSettings,
+  user: plain,
+  password: plain,
+  dialTimeout: plain,
+  commandTimeout: plain,
+  output: plain,
+};
+
+/** @throws InvalidOptionsError with every mistake. */
+export function checkJoinOptions(options: JoinOptions): void {
+  const problems = optionProblems(options, optionNames);
+  if (problems.length > 0) throw new InvalidOptionsError(problems);
+  const { service, port, server, ttlSeconds = 1, calls = [], client } = options;
+  const given = (...names: (keyof JoinOptions)[]) =>
+    names.filter((name) => options[name] !== undefined);
+  if (service === undefined)
+    problems.push(
+      ...given("port", "address", "id", "tags", "metadata", "health").map(
+        (name) => `${name}: expected a service as well`,
+      ),
+    );
+  else if (port === undefined && server === undefined)
+    problems.push("service: expected a port or a server as well");
+  if (port !== undefined && !(Number.isInteger(port) && port >= 1 && port <= 65_535))
+    problems.push(`port: found ${JSON.stringify(port)}, expected a number from 1 to 65535`);
+  if (server !== undefined && typeof server?.address !== "function")
+    problems.push("server: expected what Express' listen() or Nest's getHttpServer() returns");
+  if (!Number.isInteger(ttlSeconds) || ttlSeconds < 1)
+    problems.push("ttlSeconds: expected a whole number from 1");
+  if (!Array.isArray(calls)) problems.push('calls: expected a list such as ["prices"]');
+  if (client !== undefined)
+    problems.push(
+      ...given("profile", "endpoints", "tracer").map(
+        (name) => `${name}: expected no client beside it`,
+      ),
+    );
+  if (problems.length > 0) throw new InvalidOptionsError(problems);
+}
+
+/** The address that the options or the variables give. */
+export function addressOf(options: JoinOptions): string | undefined {
+  return options.address ?? (readEnvironment()[`${prefix}ADDRESS`] || undefined);
+}
+
+/**
+ * Makes the client. Options override variables, and those the profile.
+ *
+ * @throws InvalidOptionsError; FileSystemError if a certificate or a password cannot be read.
+ */
+export function connectBy(options: JoinOptions, logger: Logger): Client {
+  const problems: string[] = [];
+  const variables = readEnvironment();
+  const path = options.profile ?? variables[`${prefix}PROFILE`];
+  const given = readVariables(settings, prefix, variables);
+  const filed = path ? readProfile(path, settings, problems) : [];
+  const values = toValues(settings, new Map([...filed, ...given]), problems);
+  if (values === undefined) throw new InvalidOptionsError(problems);
+  const { endpoints = values.endpoints, tracer } = options;
+  const [, user, password = values.password] = /^([^:]+)(?::(.*))?$/s.exec(values.user ?? "") ?? [];
+  if ((user === undefined) !== ((password ?? values.passwordFile) === undefined))
+    throw new InvalidOptionsError([
+      `expected both ${prefix}USER and ${prefix}PASSWORD, or neither`,
+    ]);
+  const passwordFile = password === undefined ? values.passwordFile : undefined;
+  return connectToStore(
+    {
+      ...values,
+      endpoints: typeof endpoints === "string" ? endpoints.split(/\s*,\s*/) : endpoints,
+      user,
+      passwordFile,
+    },
+    {
+      logger,
+      runtime: { createChannel: createHttp2Channel },
+      ...(tracer && { tracer }),
+      ...(user !== undefined && password !== undefined && { auth: { user, password } }),
+    },
+  );
+}
+
+/** Passes warnings and errors on, each as one line of text, which every logger accepts. */
+export function loggerOf({ logger = console }: JoinOptions): Logger {
+  const warn: Logger["warn"] = (message, fields = {}) => {
+    const details = Object.entries(fields).map(([name, value]) => `${name}: ${String(value)}`);
+    logger.warn(escapeControls(`quorate: ${[message, ...details].join("; ")}`));
+  };
+  const own: Logger = {
+    ...noopLogger,
+    warn,
+    error: warn,
+    child: () => own,
+    isEnabled: (level) => level === "warn" || level === "error",
+  };
+  return own;
+}
+
+/** Environment files leave white space around values. */
+function readEnvironment(): Environment {
+  // oxlint-disable-next-line node/no-process-env -- A library has no main file that could pass it in.
+  const all = Object.entries(process.env);
+  return Object.fromEntries(
+    all.map(([name, value]) => [name, name.endsWith("_PASSWORD") ? value : value?.trim()]),
+  );
+}

@@ -1,0 +1,311 @@
+/**
+ * Runs work under a lock or a leadership. All of them share one session, which is replaced when it is lost.
+ *
+ * The store may give a name to the next task while work that has lost it is still stopping. Work in this process
+ * then waits for that; work elsewhere cannot, and is told apart by its token.
+ */
+import {
+  type CallOptions,
+  type Client,
+  ClientClosedError,
+  EtcdError,
+  InvalidArgumentError,
+  type Txn,
+} from "@quorate/client";
+import { callOptionNames, checkOptions, isRefusal } from "@quorate/client/internal";
+import {
+  Backoff,
+  codeOf,
+  Deadline,
+  deferred,
+  LinkedSignal,
+  type Logger,
+  messageOf,
+  sleep,
+  within,
+} from "@quorate/platform";
+import { FailureLog } from "@quorate/platform/internal";
+import { inBackground } from "@quorate/platform/tracing";
+import {
+  Election,
+  Mutex,
+  openSession,
+  type Ownership,
+  type Session,
+  WaitCancelledError,
+} from "@quorate/recipes";
+import type { AppMetrics } from "./metrics.ts";
+
+/** What work gets while it holds a lock or leads. */
+export interface Owned {
+  /** Aborts when the work must stop: the lock or the leadership is lost, or the application closes. */
+  readonly signal: AbortSignal;
+  /** The fencing token, which is greater than that of every earlier owner. */
+  readonly token: number;
+  /** Begins a transaction that succeeds only while this ownership lasts. */
+  readonly txn: () => Txn;
+}
+
+/** The function that runs under a lock or a leadership. */
+export type Work<Result> = (owned: Owned) => Result | Promise<Result>;
+
+/** Options of {@link App.lead}. */
+export interface LeadOptions {
+  /** Ends the campaign and the work. @default none */
+  readonly signal?: AbortSignal;
+  /** What observers of the election see. @default the instance's id, or the host's name and the process id */
+  readonly value?: string;
+}
+
+interface Job<Result> {
+  readonly name: string;
+  readonly kind: "lock" | "leadership";
+  /** Ends the wait. */
+  readonly signal: AbortSignal;
+  readonly take: (session: Session) => Promise<Ownership>;
+  readonly run: (ownership: Ownership) => Promise<Result>;
+}
+
+const foreverMillis = 2 ** 31 - 1;
+const pauseMillis = 200;
+/** A release that takes longer goes on in the background. */
+const releaseMillis = 1_000;
+/** The pauses after a leader's work has failed, in which another candidate takes over. */
+const failureBounds = { firstMillis: 1_000, lastMillis: 30_000 };
+/** Errors after which a new attempt, perhaps with a new session, can succeed. */
+const passingCodes = new Set(["session-lost", "lease-lost", "lease-not-found", "already-queued"]);
+
+/** The locks and leaderships of an application. */
+export class Owners {
+  readonly #client: Client;
+  readonly #ttlSeconds: number;
+  readonly #logger: Logger;
+  readonly #metrics: AppMetrics;
+  readonly #resigned = new AbortController();
+  readonly #closed = new AbortController();
+  /** The work that runs under each name. */
+  readonly #running = new Map<string, Promise<void>>();
+  readonly #elections = new Set<string>();
+  #session: Session | undefined;
+  #opening: Promise<Session> | undefined;
+
+  constructor(client: Client, ttlSeconds: number, logger: Logger, metrics: AppMetrics) {
+    [this.#client, this.#ttlSeconds, this.#logger, this.#metrics] = [
+      client,
+      ttlSeconds,
+      logger,
+      metrics,
+    ];
+  }
+
+  async withLock<Result>(name: string, work: Work<Result>, options: CallOptions): Promise<Result> {
+    const mutex = new Mutex(name);
+    this.#check(`take the lock "${name}"`, name, work);
+    checkOptions(`take the lock "${name}"`, options, callOptionNames);
+    const { clock, timers } = this.#client.runtime;
+    const askedMillis = clock.monotonicMillis();
+    using deadline =
+      options.deadlineMillis === undefined
+        ? undefined
+        : new Deadline(timers, options.deadlineMillis);
+    using ended = new LinkedSignal(options.signal, this.#closed.signal);
+    using waiting = new LinkedSignal(ended.signal, deadline?.signal);
+    const { signal } = waiting;
+    const run = async (lock: Ownership): Promise<Result> => {
+      const seconds = (clock.monotonicMillis() - askedMillis) / 1_000;
+      this.#metrics.add("quorate_client_locks_total", {});
+      this.#metrics.add("quorate_client_lock_wait_seconds_total", {}, seconds);
+      const result = await work(ownedOf(lock, new LinkedSignal(lock.lost, ended.signal).signal));
+      // Another holder may have worked at the same time, so the result must not pass for a success.
+      if (!lock.isHeld()) throw lock.lost.reason;
+      return result;
+    };
+    const take = (session: Session) => mutex.lock(session, { signal });
+    return await this.#own({ name, kind: "lock", signal, take, run });
+  }
+
+  async lead(
+    name: string,
+    work: Work<unknown>,
+    options: LeadOptions & { readonly value: string },
+  ): Promise<void> {
+    const election = new Election(this.#client, name);
+    this.#check(`campaign for "${name}"`, name, work);
+    checkOptions(`campaign for "${name}"`, options, { signal: true, value: true });
+    using ended = new LinkedSignal(options.signal, this.#resigned.signal);
+    const { promise, resolve, reject } = deferred();
+    this.#elections.add(name);
+    this.#metrics.set("quorate_client_leader", { election: name }, 0);
+    inBackground(this.#client.runtime, () =>
+      this.#campaign(election, work, options.value, ended.signal).then(resolve, reject),
+    );
+    await promise.finally(() => this.#elections.delete(name));
+  }
+
+  /** Ends all campaigns, so that others take over while requests still drain here. */
+  resign(): void {
+    this.#resigned.abort(new ClientClosedError());
+  }
+
+  /** Tells all work to stop, and ends the session once it has. */
+  async close(options: Required<CallOptions>): Promise<void> {
+    this.#closed.abort(new ClientClosedError());
+    const { timers } = this.#client.runtime;
+    await within(timers, foreverMillis, Promise.all(this.#running.values()), options.signal);
+    if (this.#running.size > 0) {
+      const names = [...this.#running.keys()];
+      this.#logger.warn("Work has not stopped in time; its locks and leaderships will expire", {
+        names,
+      });
+      this.#session?.detach();
+    } else await this.#session?.close(options).catch(() => undefined);
+  }
+
+  #check(doing: string, name: string, work: unknown): void {
+    if (this.#closed.signal.aborted) throw new ClientClosedError();
+    if (typeof work !== "function" || name === "")
+      throw new InvalidArgumentError(`Cannot ${doing}: expected a name and a function`);
+    if (this.#elections.has(name))
+      throw new InvalidArgumentError(
+        `Cannot ${doing}: this process campaigns under that name already`,
+      );
+  }
+
+  async #campaign(
+    election: Election,
+    work: Work<unknown>,
+    value: string,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { name } = election;
+    const { timers, random } = this.#client.runtime;
+    const backoff = new Backoff(failureBounds, random);
+    let isAdmitted = false;
+    const take = (session: Session) =>
+      election.campaign(session, value, { signal }).catch((error: unknown) => {
+        isAdmitted ||= codeOf(error) === "session-lost";
+        throw error;
+      });
+    const run = async (leadership: Ownership): Promise<void> => {
+      isAdmitted = true;
+      // This is not disposed of: what failed work has left running is stopped by the release.
+      const stop = new LinkedSignal(leadership.lost, signal);
+      const show = (flag: number) =>
+        this.#metrics.set("quorate_client_leader", { election: name }, flag);
+      stop.signal.addEventListener("abort", () => show(0));
+      show(1);
+      try {
+        await work(ownedOf(leadership, stop.signal));
+        // Work that has only started something, such as a timer, leads on.
+        while (await sleep(timers, foreverMillis, stop.signal));
+      } catch (error) {
+        if (!stop.aborted) throw error;
+      }
+    };
+    while (!signal.aborted) {
+      try {
+        await this.#own({ name, kind: "leadership", signal, take, run });
+        backoff.reset();
+      } catch (error) {
+        if (error instanceof WaitCancelledError && error.cause === signal.reason) return;
+        // Once it has worked, a refusal may be of a store that is being restored.
+        if (!isAdmitted || this.#client.closed.aborted) throw error;
+        this.#logger.warn("Cannot lead; campaigning again", { name, error: messageOf(error) });
+        await sleep(timers, backoff.next(), signal);
+      }
+    }
+  }
+
+  /** Waits for the name, through outages and lost sessions, runs the job and releases the name. */
+  async #own<Result>(job: Job<Result>): Promise<Result> {
+    const { name, kind, signal } = job;
+    const { timers } = this.#client.runtime;
+    const failures = new FailureLog((error) =>
+      this.#logger.warn(`Cannot get a ${kind} so far`, { name, error }),
+    );
+    while (!signal.aborted) {
+      const ownership = await this.#take(job).catch(async (error: unknown) => {
+        if (signal.aborted) return;
+        if (!isPassing(error)) throw error;
+        failures.failed(error);
+        await sleep(timers, pauseMillis, signal);
+      });
+      if (ownership === undefined) continue;
+      const earlier = this.#running.get(name);
+      if (earlier !== undefined) await this.#outwait(earlier, ownership, signal);
+      if (this.#running.has(name) || !ownership.isHeld() || isAborted(signal))
+        await this.#release(ownership);
+      else return await this.#run(job, ownership);
+    }
+    const reason = failures.reason === undefined ? "" : ` (${failures.reason})`;
+    throw new WaitCancelledError(`get the ${kind} "${name}"${reason}`, signal.reason);
+  }
+
+  async #take({ take, signal }: Job<unknown>): Promise<Ownership | undefined> {
+    if (this.#session?.isAlive() === true) return await take(this.#session);
+    this.#opening ??= openSession(this.#client, {
+      ttlSeconds: this.#ttlSeconds,
+      signal: this.#closed.signal,
+    })
+      .then((session) => (this.#session = session))
+      .finally(() => (this.#opening = undefined));
+    const session = await within(this.#client.runtime.timers, foreverMillis, this.#opening, signal);
+    return session && (await take(session));
+  }
+
+  async #outwait(
+    earlier: Promise<void>,
+    { lost, key }: Ownership,
+    signal: AbortSignal,
+  ): Promise<void> {
+    using waiting = new LinkedSignal(lost, signal);
+    const hasEnded = earlier.then(() => true);
+    while (
+      !(await within(
+        this.#client.runtime.timers,
+        this.#ttlSeconds * 1_000,
+        hasEnded,
+        waiting.signal,
+      )) &&
+      !waiting.aborted
+    )
+      this.#logger.warn("Earlier work has not stopped, although its signal has aborted", { key });
+  }
+
+  async #run<Result>({ name, kind, run }: Job<Result>, ownership: Ownership): Promise<Result> {
+    const { promise, resolve } = deferred();
+    this.#running.set(name, promise);
+    const onLost = (): void => {
+      this.#metrics.add("quorate_client_losses_total", { kind });
+      this.#logger.warn(`A ${kind} is lost`, { name, reason: messageOf(ownership.lost.reason) });
+    };
+    ownership.lost.addEventListener("abort", onLost);
+    try {
+      return await run(ownership);
+    } finally {
+      ownership.lost.removeEventListener("abort", onLost);
+      this.#running.delete(name);
+      resolve();
+      await this.#release(ownership);
+    }
+  }
+
+  async #release(ownership: Ownership): Promise<void> {
+    const released = Promise.resolve(ownership[Symbol.asyncDispose]());
+    await within(this.#client.runtime.timers, releaseMillis, released, ownership.session.lost);
+  }
+}
+
+function ownedOf(ownership: Ownership, signal: AbortSignal): Owned {
+  return { signal, token: ownership.token, txn: () => ownership.txn() };
+}
+
+function isPassing(error: unknown): boolean {
+  if (passingCodes.has(String(codeOf(error)))) return true;
+  return error instanceof EtcdError && error.isTransient && !isRefusal(error);
+}
+
+/** A function call makes the compiler forget earlier checks. */
+function isAborted(signal: AbortSignal): boolean {
+  return signal.aborted;
+}

@@ -1,0 +1,149 @@
+/** `app.fetch`, draining and spans, with real sockets. */
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer, type RequestListener } from "node:http";
+import { text } from "node:stream/consumers";
+import { after, test } from "node:test";
+import { context, trace } from "@opentelemetry/api";
+import { AsyncLocalStorageContextManager } from "@opentelemetry/context-async-hooks";
+import {
+  InMemorySpanExporter,
+  SimpleSpanProcessor,
+  TracerProvider,
+} from "@opentelemetry/sdk-trace";
+import * as all from "@quorate/app";
+import * as ofClient from "@quorate/client";
+import { deferred } from "@quorate/platform";
+import * as ofRecipes from "@quorate/recipes";
+import { startMemberInProcess } from "../../../test/support/member-in-process.ts";
+import { TcpProxy } from "../../../test/support/tcp-proxy.ts";
+
+const member = await startMemberInProcess();
+after(() => member[Symbol.asyncDispose]());
+
+const usual = {
+  endpoints: member.endpoint,
+  deadlineMillis: 60_000,
+  ttlSeconds: 600,
+  logger: { warn() {} },
+};
+
+/** Starts instances that respond with their id. Each notes the requests that reach it. */
+async function serve(service: string, ids: string, handle?: RequestListener) {
+  const seen: string[] = [];
+  const instances = await Promise.all(
+    ids.split("").map(async (id) => {
+      const server = createServer((request, response) => {
+        seen.push(`${request.method} ${request.url}`);
+        if (handle === undefined) void text(request).then((body) => response.end(id + body));
+        else handle(request, response);
+      }).listen(0, "127.0.0.1");
+      const app = await all.join({ ...usual, service, id, server });
+      return { app, server, kill: () => server.close().closeAllConnections() };
+    }),
+  );
+  const close = () => Promise.all(instances.map(({ app }) => app.close({ deadlineMillis: 200 })));
+  return { instances, seen, [Symbol.asyncDispose]: async () => void (await close()) };
+}
+
+test("the package has all names of the client and the recipes", () => {
+  assert.deepEqual(
+    Object.keys({ ...ofClient, ...ofRecipes }).filter((name) => !(name in all)),
+    [],
+  );
+});
+
+test("fetch balances, and loses no request to a killed instance, also without the store", async () => {
+  await using service = await serve("Prices", "abc");
+  await using proxy = await TcpProxy.start(Number(member.endpoint.split(":")[1]));
+  const app = await all.join({ ...usual, endpoints: proxy.endpoint, calls: ["prices"] });
+  const call = async (count: number, init?: RequestInit) => {
+    const bodies = [];
+    while (count-- > 0)
+      bodies.push(await (await app.fetch("http://prices/items?id=7", init)).text());
+    return [...new Set(bodies)].sort().join();
+  };
+  await assert.rejects(app.fetch("http://none/"), {
+    code: "no-instance",
+    message: /none is registered/,
+  });
+  await proxy.refuse();
+  proxy.cut();
+  service.instances[0]?.kill();
+  assert.equal(await call(6, { method: "POST", body: "!" }), "b!,c!");
+  service.instances[1]?.kill();
+  assert.equal(await call(6), "c");
+  const request = new Request("http://prices/", { headers: { a: "b" } });
+  assert.equal(await (await app.fetch(request)).text(), "c");
+  assert.equal(service.seen[0], "POST /items?id=7");
+  service.instances[2]?.kill();
+  await assert.rejects(call(1), /fetch failed/);
+  await app.close({ deadlineMillis: 100 });
+});
+
+test("fetch repeats a request that was sent only if it is safe, and at no more than three instances", async () => {
+  await using service = await serve("crashing", "abcde", (request) => request.socket.destroy());
+  await using app = await all.join(usual);
+  for (const method of ["POST", "PUT", "GET"])
+    await assert.rejects(app.fetch("http://crashing/", { method }), /fetch failed/);
+  assert.deepEqual(service.seen, ["POST /", "PUT /", "GET /", "GET /", "GET /"]);
+});
+
+test("a POST is not repeated when its instance redirects it and then refuses connections", async () => {
+  await using service = await serve("orders", "ab", (request, response) => {
+    if (request.method === "GET") return void response.end("thanks");
+    service.instances
+      .find(({ server }) => Reflect.get(request.socket, "server") === server)
+      ?.server.close();
+    response.writeHead(303, { location: "/done", connection: "close" }).end();
+  });
+  await using app = await all.join(usual);
+  const response = await app.fetch("http://orders/new", { method: "POST", body: "1" });
+  assert.deepEqual([await response.text(), service.seen], ["thanks", ["POST /new", "GET /done"]]);
+});
+
+test("closing deregisters, and then lets a request finish that takes a lock", async () => {
+  const [arrived, mayEnd] = [deferred(), deferred()];
+  await using service = await serve("slow", "a", (_request, response) => {
+    arrived.resolve();
+    void mayEnd.promise.then(() => app.withLock("slow", () => response.end("done")));
+  });
+  const { app, server } = service.instances[0] ?? assert.fail();
+  await using caller = await all.join(usual);
+  const response = caller.fetch("http://slow/");
+  await arrived.promise;
+  const closed = Promise.all([app.close({ deadlineMillis: 600_000 }), once(server, "close")]);
+  while (server.listening) await new Promise((resolve) => setTimeout(resolve, 20));
+  assert.deepEqual((await new all.Registry(caller.client).resolve("slow")).instances, []);
+  mayEnd.resolve();
+  assert.equal(await (await response).text(), "done");
+  await closed;
+});
+
+test("a caller's calls are below its span, and those in the background are not", async (t) => {
+  context.setGlobalContextManager(new AsyncLocalStorageContextManager().enable());
+  t.after(() => context.disable());
+  const exporter = new InMemorySpanExporter();
+  const tracer = new TracerProvider({
+    spanProcessors: [new SimpleSpanProcessor({ exporter })],
+  }).getTracer("test");
+  const [span, led] = [tracer.startSpan("request"), deferred()];
+  await using app = await context.with(trace.setSpan(context.active(), span), async () => {
+    const own = await all.join({ ...usual, tracer, service: "traced", port: 80 });
+    await own.withLock("traced", () => undefined);
+    return own;
+  });
+  const parents = () =>
+    new Set(exporter.getFinishedSpans().map((each) => each.parentSpanContext?.spanId));
+  assert.deepEqual(parents(), new Set([span.spanContext().spanId]));
+  exporter.reset();
+  await context.with(trace.setSpan(context.active(), span), () => {
+    void app.lead("traced-leader", () => led.resolve());
+    return Promise.all([app.followRules(), led.promise]);
+  });
+  await using other = ofClient.connect({ endpoints: member.endpoint });
+  const { key } = app.registration ?? assert.fail();
+  await other.delete(key);
+  while ((await other.get(key)) === undefined);
+  assert.deepEqual(parents(), new Set([undefined]));
+});

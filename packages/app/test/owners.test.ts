@@ -1,0 +1,150 @@
+/** Locks, leaders and closing, on virtual time. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { join, type Owned } from "@quorate/app";
+import { connect } from "@quorate/client";
+import { deferred } from "@quorate/platform";
+import { SeededRandom, SimClock, SimScheduler, SimTimers } from "@quorate/platform/sim";
+import { Registry } from "prom-client";
+import { MemoryStore } from "../../recipes/test/memory-store.ts";
+
+function start() {
+  const scheduler = new SimScheduler();
+  const [store, random] = [new MemoryStore(scheduler), new SeededRandom(1n)];
+  const pass = (millis: number) => scheduler.advanceAndDrain(millis);
+  const warnings: string[] = [];
+  const open = async (options: object = {}) => {
+    const [clock, timers] = [new SimClock(scheduler), new SimTimers(scheduler)];
+    const runtime = { clock, timers, random, createChannel: store.factory };
+    const client = connect({ endpoints: "a:1", runtime });
+    const joined = join({ client, logger: { warn: (line) => warnings.push(line) }, ...options });
+    await pass(100);
+    return await joined;
+  };
+  const keys = () => [...store.copy().pairs.keys()].map((key) => key.replace(/\/[^/]*$/, ""));
+  return { store, pass, open, warnings, keys };
+}
+
+test("after an outage one candidate leads within five seconds, and the former has been told", async () => {
+  const { store, pass, open } = start();
+  const [terms, metrics]: [Owned[], Registry] = [[], new Registry()];
+  for (const app of [await open({ metrics }), await open(), await open()])
+    void app.lead("reporter", (owned) => terms.push(owned));
+  for (const [before, seconds] of [30, 11, 300].entries()) {
+    await pass(60_000);
+    assert.equal(terms.length, before + 1, "work that returns leads on");
+    store.stop();
+    await pass(seconds * 1_000);
+    assert.ok(terms.every(({ signal }) => signal.aborted));
+    store.start();
+    await pass(5_000);
+    assert.deepEqual(
+      terms.filter(({ signal }) => !signal.aborted),
+      [terms[before + 1]],
+    );
+    assert.ok(Number(terms[before + 1]?.token) > Number(terms[before]?.token));
+  }
+  assert.match(
+    await metrics.metrics(),
+    /^quorate_client_losses_total\{kind="leadership"\} [123]$/m,
+  );
+});
+
+test("a leader whose work throws is logged, and lets another lead", async () => {
+  const { pass, open, warnings } = start();
+  const [one, other, leaders] = [await open(), await open(), [] as string[]];
+  let signal: AbortSignal | undefined;
+  void one.lead("reporter", (owned) => {
+    signal = owned.signal;
+    throw new Error("no disk");
+  });
+  await pass(10);
+  const stop = new AbortController();
+  const led = other.lead("reporter", () => leaders.push("other"), { signal: stop.signal });
+  await pass(5_000);
+  assert.deepEqual([leaders, signal?.aborted], [["other"], true]);
+  assert.match(warnings[0] ?? "", /campaigning again; name: reporter; error: no disk/);
+  await assert.rejects(
+    other.withLock("reporter", () => 0),
+    /campaigns under that name/,
+  );
+  stop.abort();
+  await Promise.all([pass(100), led]);
+});
+
+test("work that has lost its lock is told, fails, and never overlaps with the next", async () => {
+  const { store, pass, open, keys } = start();
+  const [app, mayEnd, events] = [await open(), deferred(), [] as string[]];
+  const first = app.withLock("invoices", async ({ signal }) => {
+    signal.addEventListener("abort", () => events.push("told"));
+    await mayEnd.promise;
+    events.push("first ends");
+  });
+  const lost = assert.rejects(first, { code: "ownership-lost" });
+  await pass(100);
+  const second = app.withLock("invoices", () => events.push("second runs"));
+  await pass(100);
+  store.stop();
+  const hurried = app.withLock("other", () => assert.fail(), { deadlineMillis: 25_000 });
+  const cancelled = assert.rejects(hurried, { code: "wait-cancelled", message: /No connection/ });
+  await pass(30_000);
+  store.start();
+  await pass(30_000);
+  assert.deepEqual(events, ["told"]);
+  mayEnd.resolve();
+  await Promise.all([pass(100), lost, second, cancelled]);
+  assert.deepEqual(events, ["told", "first ends", "second runs"]);
+  await Promise.all([
+    assert.rejects(
+      app.withLock("invoices", () => Promise.reject(new Error("no"))),
+      /no/,
+    ),
+    pass(100),
+  ]);
+  assert.deepEqual(keys(), []);
+});
+
+test("closing deregisters and resigns first, and waits for work under locks", async () => {
+  const { pass, open, keys } = start();
+  const [app, mayEnd] = [await open({ service: "cart", port: 80, address: "::1" }), deferred()];
+  assert.equal(app.registration?.instance.address, "[::1]:80");
+  void app.lead("reporter", () => undefined);
+  const work = app.withLock("invoices", ({ signal }) => mayEnd.promise.then(() => signal.aborted));
+  await pass(100);
+  const closed = app.close();
+  await pass(3_000);
+  assert.deepEqual(keys(), ["invoices"]);
+  mayEnd.resolve();
+  assert.deepEqual((await Promise.all([pass(100), closed, work]))[2], true);
+  assert.deepEqual(keys(), []);
+  await assert.rejects(
+    app.withLock("invoices", () => 0),
+    { code: "client-closed" },
+  );
+});
+
+test("closing keeps its deadline without a store, and with work that does not stop", async () => {
+  const { store, pass, open, warnings } = start();
+  const health = () => new Promise<void>(() => undefined);
+  const app = await open({ service: "cart", port: 80, health });
+  void app.withLock("invoices", health);
+  await pass(4_000);
+  store.stop();
+  let isClosed = false;
+  void app.close({ deadlineMillis: 2_000 }).then(() => (isClosed = true));
+  await pass(2_001);
+  assert.ok(isClosed);
+  assert.match(warnings.join(), /has not stopped in time.*invoices/);
+});
+
+test("join names every mistake in its options", async () => {
+  for (const [options, message] of [
+    [{ servce: "cart" }, /unknown option "servce".*service/],
+    [{ service: "cart" }, /expected a port or a server/],
+    [{ service: "cart", port: "80", calls: "a" }, /port: found "80".*calls: expected a list/],
+    [{ port: 80 }, /expected a service/],
+    [{ service: "cart", server: () => 0 }, /listen\(\)/],
+    [{ profile: "/none.yaml" }, /none\.yaml/],
+  ] as const)
+    await assert.rejects(join(options as object), { code: "invalid-options", message });
+});

@@ -1,0 +1,102 @@
+/** `quoratectl app add`, and the library with what it writes. */
+import assert from "node:assert/strict";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { join as joinCluster } from "@quorate/app";
+import { freePorts } from "../../../test/support/free-port.ts";
+import { startMemberInProcess } from "../../../test/support/member-in-process.ts";
+import { quoratectl } from "./host.ts";
+
+const scratch = mkdtempSync(join(tmpdir(), "quorate-app-"));
+after(() => rmSync(scratch, { recursive: true }));
+
+const usual = { deadlineMillis: 60_000, ttlSeconds: 600, logger: { warn() {} } };
+
+async function run(...words: readonly string[]): Promise<string> {
+  const { code, stdout, stderr } = await quoratectl([...words, "--command-timeout=2m"]);
+  assert.equal(code, 0, stderr);
+  return stdout;
+}
+
+/** Each job is refused with a command, and works after it. */
+async function assertGrants(output: string, asRoot: readonly string[]): Promise<void> {
+  const [, profile = ""] = /QUORATE_APP_PROFILE=(.+)/.exec(output) ?? [];
+  await using app = await joinCluster({ ...usual, profile });
+  const stop = new AbortController();
+  const register = () =>
+    joinCluster({ ...usual, profile, service: "cart", port: 80 }).then((own) =>
+      own.close({ deadlineMillis: 100 }),
+    );
+  for (const [flags, job] of [
+    ["--register cart", register],
+    [
+      "--discover",
+      () =>
+        app.fetch("http://none/").catch((error) => assert.ok(error.code === "no-instance", error)),
+    ],
+    ["--lock invoices", () => app.withLock("invoices", () => undefined)],
+    ["--lead reporter", () => app.lead("reporter", () => stop.abort(), { signal: stop.signal })],
+    ["--rules", () => app.followRules()],
+  ] as const) {
+    const message = new RegExp(`the user "cart" may not .* run: quoratectl app add cart ${flags}$`);
+    await assert.rejects(job(), { code: "permission-denied", message });
+    assert.match(
+      await run("app", "add", "cart", ...flags.split(" "), ...asRoot),
+      /credentials stay/,
+    );
+    await job();
+  }
+  await assert.rejects(app.client.put("other", ""), { code: "permission-denied" });
+}
+
+test("on a cluster from init, an application gets a certificate, and rights that init keeps", async () => {
+  const [client, peer] = await freePorts(2);
+  const [list, folder] = [join(scratch, "cluster.yaml"), join(scratch, "cluster")];
+  writeFileSync(
+    list,
+    `# Ours.
+settings: { member: { bcrypt-cost: 4, backup-dir: null, data-dir: ${scratch}/data } }
+hosts: { one: { address: 127.0.0.1, roles: [member], ports: { client: ${client}, peer: ${peer} } } }`,
+  );
+  await run("init", list);
+  const settings = readFileSync(join(folder, "hosts/one/member/settings.yaml"), "utf8");
+  writeFileSync(
+    join(scratch, "member.yaml"),
+    settings.replaceAll("/etc/quorate", `${folder}/hosts/one`),
+  );
+  await using _member = await startMemberInProcess([`--config-file=${scratch}/member.yaml`]);
+  await run("init", list, "--users");
+  const asRoot = [`--profile=${folder}/admin/profile.yaml`];
+  assert.match((await quoratectl(["app", "add", "cart", ...asRoot])).stderr, /Add --cluster FILE/);
+  await assertGrants(await run("app", "add", "cart", `--cluster=${list}`), asRoot);
+  assert.match(readFileSync(list, "utf8"), /^# Ours[^]*clients:\n +cart: \{\}/);
+  await run("init", list, "--renew");
+  await run("init", list, "--users");
+  await using app = await joinCluster({ ...usual, profile: `${folder}/clients/cart/profile.yaml` });
+  await app.withLock("invoices/7", () => undefined);
+  const untrusting = joinCluster({
+    endpoints: `https://127.0.0.1:${client}`,
+    deadlineMillis: 2_000,
+  });
+  await assert.rejects(untrusting, { code: "unavailable" });
+});
+
+test("on another store it gets a password, and a client without one is told what to run", async () => {
+  await using member = await startMemberInProcess(["--bcrypt-cost=4"]);
+  const asRoot = [`--endpoints=${member.endpoint}`, "--user=root:secret"];
+  await run("user", "add", "root:secret", ...asRoot);
+  await run("auth", "enable", "--yes", ...asRoot);
+  const anonymous = joinCluster({
+    ...usual,
+    endpoints: member.endpoint,
+    service: "cart",
+    port: 80,
+  });
+  await assert.rejects(anonymous, /has no credentials.*quoratectl app add NAME --register cart$/);
+  await assertGrants(await run("app", "add", "cart", `--out=${scratch}/cart`, ...asRoot), asRoot);
+  writeFileSync(join(scratch, "cart/password"), "wrong");
+  const refused = joinCluster({ ...usual, profile: join(scratch, "cart/profile.yaml") });
+  await assert.rejects(refused, /check the credentials of the user "cart"/);
+});
