@@ -27,10 +27,12 @@ const peers = {
 /** Large packages that few programs need. Each gets a file of its own, which is loaded at the first use. */
 const rare = ["re2js", "yaml"];
 
-/** Jest's sandbox may lack the symbols that Node 20 adds for `using`. */
+/** Jest's sandbox may lack the symbols that Node 20 adds for `using`. Its fake timers must not stop a real connection. */
 const banner = `"use strict";
 Symbol.dispose ??= Symbol.for("nodejs.dispose");
-Symbol.asyncDispose ??= Symbol.for("nodejs.asyncDispose");`;
+Symbol.asyncDispose ??= Symbol.for("nodejs.asyncDispose");
+const { setTimeout, clearTimeout, setImmediate, clearImmediate } = process.getBuiltinModule("node:timers");
+const { queueMicrotask } = globalThis, { nextTick: realNextTick } = process;`;
 
 /**
  * Leaves no `require` that must succeed: an application that is bundled as an ES module has none, and
@@ -93,6 +95,7 @@ export async function stageClient(folder) {
     minifyWhitespace: true,
     lineLimit: 200,
     banner: { js: banner },
+    define: { "process.nextTick": "realNextTick" },
     plugins: [standIns],
     logLevel: "warning",
   });

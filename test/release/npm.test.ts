@@ -91,7 +91,13 @@ test("the client is small, has no native module, and works from ESM, CommonJS, T
       await own.withLock("a", () => 0);
       expect(await prom.register.metrics()).toMatch("quorate_client_locks_total 1");
       await own.close();`;
-  const body = `test("works", async () => { ${work} ${withPeers} }, 300_000);`;
+  const inRunner = `
+      const server = require("node:http").createServer((_, response) => response.end()).listen(0, "127.0.0.1");
+      const all = await Promise.all([{ port: 1, address: "127.0.0.1" }, { server }].map((where) => join({ profile: ".", service: "half", deadlineMillis: 120_000, ...where })));
+      for (const _ of all) await all[0].fetch("http://half/", { method: "POST" });
+      await Promise.all(all.map((each) => each.close()));
+      (globalThis.vi ?? jest).useFakeTimers();`;
+  const body = `test("works", async () => { ${inRunner} ${work} ${withPeers} }, 300_000);`;
   writeFileSync(
     join(folder, "jest.test.js"),
     `const ${names} = require("quorate-client"); ${body}`,

@@ -1,7 +1,12 @@
 import { once } from "node:events";
 import { isIPv6 } from "node:net";
 import { hostname } from "node:os";
-import { type CallOptions, type Client, InvalidOptionsError } from "@quorate/client";
+import {
+  type CallOptions,
+  type Client,
+  InvalidOptionsError,
+  TransportError,
+} from "@quorate/client";
 import { callOptionNames, checkOptions, explainRefusal } from "@quorate/client/internal";
 import { Deadline, LinkedSignal, type Logger, messageOf, sleep, within } from "@quorate/platform";
 import { type Registration, type RegistrationEvent, Registry } from "@quorate/recipes";
@@ -20,7 +25,10 @@ import {
 import { type LeadOptions, Owners, type Work } from "./owners.ts";
 
 /** Options of {@link App.close}. Its `deadlineMillis` is 10,000 by default. */
-export type CloseOptions = CallOptions;
+export interface CloseOptions extends CallOptions {
+  /** The server whose requests may finish, if it did not exist yet for `join`. @default that of `join` */
+  readonly server?: ServiceServer;
+}
 
 const defaultMillis = 10_000;
 /** The time that callers get to learn that an instance has deregistered. */
@@ -134,7 +142,7 @@ export class App implements AsyncDisposable {
    * ends within the deadline, even without a store; what is left then expires with its TTL. Idempotent.
    */
   async close(options: CloseOptions = {}): Promise<void> {
-    checkOptions("close", options, callOptionNames);
+    checkOptions("close", options, { ...callOptionNames, server: true });
     await (this.#closing ??= this.#close(options));
   }
 
@@ -155,6 +163,7 @@ export class App implements AsyncDisposable {
     await this.client.get("/", left()).catch((error: unknown) => {
       if (Reflect.get(Object(error), "code") === "permission-denied") return;
       const flag = service === undefined ? [] : ["--register", service];
+      if (error instanceof TransportError && error.isTransient) throw explainFailure(error);
       throw explainRefusal(error, this.client, {
         doing: "join",
         access: "read",
@@ -174,7 +183,10 @@ export class App implements AsyncDisposable {
       metadata,
     };
     const onEvent = (event: RegistrationEvent): void => this.#report(service, event);
-    const options = { ...left(), ttlSeconds, onEvent, ...(health && { health }) };
+    const check = async (checked: AbortSignal): Promise<void> => {
+      if ((await health?.(checked)) === false) throw new Error("The health check returned false");
+    };
+    const options = { ...left(), ttlSeconds, onEvent, ...(health && { health: check }) };
     this.#registration = await new Registry(this.client).register(instance, options);
   }
 
@@ -200,16 +212,16 @@ export class App implements AsyncDisposable {
 
   #report(service: string, { state, cause }: RegistrationEvent): void {
     this.#metrics.set("quorate_client_registered", { service }, Number(state === "registered"));
-    if (cause !== undefined)
-      this.#logger.warn("The instance is not registered", {
-        service,
-        state,
-        reason: messageOf(cause),
-      });
+    if (cause !== undefined) {
+      const fields = { service, state, reason: messageOf(cause) };
+      this.#logger.warn("The instance is not registered", fields);
+    } else if (state === "registered" && this.#registration !== undefined)
+      this.#logger.warn("The instance is registered again", { service });
   }
 
   /** Each call of the store may take a quarter of the time, and requests may run until the last quarter. */
-  async #close({ deadlineMillis = defaultMillis, signal }: CloseOptions): Promise<void> {
+  async #close(options: CloseOptions): Promise<void> {
+    const { deadlineMillis = defaultMillis, signal, server = this.#options.server } = options;
     const { timers } = this.client.runtime;
     using deadline = new Deadline(timers, deadlineMillis);
     using drainDeadline = new Deadline(timers, 0.75 * deadlineMillis);
@@ -221,7 +233,7 @@ export class App implements AsyncDisposable {
       await this.#registration.close(limits);
       await sleep(timers, Math.min(noticeMillis, limits.deadlineMillis), over.signal);
     }
-    if (this.#options.server !== undefined) await this.#drain(this.#options.server, drained.signal);
+    if (server !== undefined) await this.#drain(server, drained.signal);
     await this.#owners.close(limits);
     this.#disconnect();
   }
@@ -242,4 +254,12 @@ export class App implements AsyncDisposable {
     for (const matcher of this.#matchers) matcher.close();
     if (this.#options.client === undefined) this.client.close();
   }
+}
+
+/** Names the settings that decide where and how the client connects. */
+function explainFailure(error: TransportError): TransportError {
+  const names = /certificate/.test(error.message) ? "_CACERT, _CERT and _KEY" : "_ENDPOINTS";
+  const reason = error.message.replace(/^\S+ failed: /, "");
+  const message = `Cannot join: ${reason}. Check QUORATE_APP_PROFILE, or QUORATE_APP${names}.`;
+  return new TransportError(error.code, message, error, error);
 }

@@ -1,6 +1,6 @@
 /** `fetch` for the names of services. */
 import type { Client } from "@quorate/client";
-import { codeOf, within } from "@quorate/platform";
+import { within } from "@quorate/platform";
 import {
   Catalog,
   CatalogError,
@@ -177,10 +177,9 @@ export class Caller implements Disposable {
 
 /** EHOSTUNREACH can also end a connection that was established. */
 function isUnsent(cause: unknown): boolean {
-  const { syscall = "connect" }: { syscall?: string } = Object(cause);
-  return (
-    unsentCodes.has(String(codeOf(cause))) && (syscall === "connect" || syscall === "getaddrinfo")
-  );
+  // Under Jest, Node's errors are no instances of the test's Error.
+  const { code = "", syscall = "connect" }: { code?: string; syscall?: string } = Object(cause);
+  return unsentCodes.has(code) && (syscall === "connect" || syscall === "getaddrinfo");
 }
 
 function withPort(instance: Instance, port: number): Instance {

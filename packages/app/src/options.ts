@@ -1,6 +1,10 @@
 /** The options of `join`, and the settings that it reads from the environment. */
+import { readFileSync, statSync } from "node:fs";
 import type { Server as HttpServer } from "node:http";
 import type { Server } from "node:net";
+import { join } from "node:path";
+import { createSecureContext } from "node:tls";
+import { inspect } from "node:util";
 import type { Tracer } from "@opentelemetry/api";
 import {
   type CallOptions,
@@ -8,12 +12,12 @@ import {
   connectToStore,
   createHttp2Channel,
   InvalidOptionsError,
+  type StoreConnection,
 } from "@quorate/client";
 import { optionProblems, type OptionNames } from "@quorate/client/internal";
-import { escapeControls, type Logger, noopLogger } from "@quorate/platform";
+import { escapeControls, type Logger, messageOf, noopLogger } from "@quorate/platform";
 import { type Environment, readVariables, storeSettings, text, toValues } from "@quorate/program";
 import { readProfile } from "@quorate/program/file";
-import type { RegistrationOptions } from "@quorate/recipes";
 import type { Registry } from "prom-client";
 
 /** A server of `node:http`, as Express' `listen` returns it, or any other of `node:net`. */
@@ -36,8 +40,8 @@ export interface JoinOptions extends CallOptions {
   readonly tags?: readonly string[];
   /** Free text by key. @default none */
   readonly metadata?: Readonly<Record<string, string>>;
-  /** The instance is withdrawn while this throws. @default always healthy */
-  readonly health?: NonNullable<RegistrationOptions["health"]>;
+  /** The instance is withdrawn while this throws, returns false or takes a third of the TTL. @default always healthy */
+  readonly health?: (signal: AbortSignal) => unknown;
   /** How long its registration, locks and leaderships outlast the process. @default 10 */
   readonly ttlSeconds?: number;
   /** Services that are looked up at once, instead of at their first `fetch`. @default none */
@@ -105,7 +109,7 @@ export function checkJoinOptions(options: JoinOptions): void {
   else if (port === undefined && server === undefined)
     problems.push("service: expected a port or a server as well");
   if (port !== undefined && !(Number.isInteger(port) && port >= 1 && port <= 65_535))
-    problems.push(`port: found ${JSON.stringify(port)}, expected a number from 1 to 65535`);
+    problems.push(`port: found ${inspect(port)}, expected a number from 1 to 65535`);
   if (server !== undefined && typeof server?.address !== "function")
     problems.push("server: expected what Express' listen() or Nest's getHttpServer() returns");
   if (!Number.isInteger(ttlSeconds) || ttlSeconds < 1)
@@ -135,7 +139,10 @@ export function connectBy(options: JoinOptions, logger: Logger): Client {
   const variables = readEnvironment();
   const path = options.profile ?? variables[`${prefix}PROFILE`];
   const given = readVariables(settings, prefix, variables);
-  const filed = path ? readProfile(path, settings, problems) : [];
+  const isFolder = path && statSync(path, { throwIfNoEntry: false })?.isDirectory();
+  const filed = path
+    ? readProfile(isFolder ? join(path, "profile.yaml") : path, settings, problems)
+    : [];
   const values = toValues(settings, new Map([...filed, ...given]), problems);
   if (values === undefined) throw new InvalidOptionsError(problems);
   const { endpoints = values.endpoints, tracer } = options;
@@ -145,6 +152,7 @@ export function connectBy(options: JoinOptions, logger: Logger): Client {
       `expected both ${prefix}USER and ${prefix}PASSWORD, or neither`,
     ]);
   const passwordFile = password === undefined ? values.passwordFile : undefined;
+  checkPair(values);
   return connectToStore(
     {
       ...values,
@@ -154,11 +162,24 @@ export function connectBy(options: JoinOptions, logger: Logger): Client {
     },
     {
       logger,
+      explainsRefusals: true,
       runtime: { createChannel: createHttp2Channel },
       ...(tracer && { tracer }),
       ...(user !== undefined && password !== undefined && { auth: { user, password } }),
     },
   );
+}
+
+/** OpenSSL's own error names no file. One that cannot be read is reported by the client. */
+function checkPair({ certFile, keyFile }: Pick<StoreConnection, "certFile" | "keyFile">): void {
+  if (certFile === undefined || keyFile === undefined) return;
+  try {
+    createSecureContext({ cert: readFileSync(certFile), key: readFileSync(keyFile) });
+  } catch (error) {
+    if ("syscall" in Object(error)) return;
+    const problem = `expected a certificate and its key (${messageOf(error)})`;
+    throw new InvalidOptionsError([`"${certFile}" and "${keyFile}": ${problem}`]);
+  }
 }
 
 /** Passes warnings and errors on, each as one line of text, which every logger accepts. */

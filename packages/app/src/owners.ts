@@ -121,7 +121,17 @@ export class Owners {
       return result;
     };
     const take = (session: Session) => mutex.lock(session, { signal });
-    return await this.#own({ name, kind: "lock", signal, take, run });
+    const holder = this.#running.get(name);
+    const warn = (): void => {
+      if (this.#running.get(name) === holder)
+        this.#logger.warn("A lock still waits for work of this process; is withLock nested?", {
+          name,
+        });
+    };
+    const timer = holder && timers.setTimer(this.#ttlSeconds * 1_000, warn);
+    return await this.#own({ name, kind: "lock", signal, take, run }).finally(() =>
+      timer?.cancel(),
+    );
   }
 
   async lead(
@@ -144,12 +154,12 @@ export class Owners {
 
   /** Ends all campaigns, so that others take over while requests still drain here. */
   resign(): void {
-    this.#resigned.abort(new ClientClosedError());
+    this.#resigned.abort(closing());
   }
 
   /** Tells all work to stop, and ends the session once it has. */
   async close(options: Required<CallOptions>): Promise<void> {
-    this.#closed.abort(new ClientClosedError());
+    this.#closed.abort(closing());
     const { timers } = this.#client.runtime;
     await within(timers, foreverMillis, Promise.all(this.#running.values()), options.signal);
     if (this.#running.size > 0) {
@@ -308,4 +318,8 @@ function isPassing(error: unknown): boolean {
 /** A function call makes the compiler forget earlier checks. */
 function isAborted(signal: AbortSignal): boolean {
   return signal.aborted;
+}
+
+function closing(): Error {
+  return new DOMException("The application is closing", "AbortError");
 }

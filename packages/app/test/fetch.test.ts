@@ -112,7 +112,10 @@ test("closing deregisters, and then lets a request finish that takes a lock", as
   await using caller = await all.join(usual);
   const response = caller.fetch("http://slow/");
   await arrived.promise;
-  const closed = Promise.all([app.close({ deadlineMillis: 600_000 }), once(server, "close")]);
+  const closed = Promise.all([
+    app.close({ deadlineMillis: 600_000, server }),
+    once(server, "close"),
+  ]);
   while (server.listening) await new Promise((resolve) => setTimeout(resolve, 20));
   assert.deepEqual((await new all.Registry(caller.client).resolve("slow")).instances, []);
   mayEnd.resolve();

@@ -137,11 +137,26 @@ test("closing keeps its deadline without a store, and with work that does not st
   assert.match(warnings.join(), /has not stopped in time.*invoices/);
 });
 
+test("a health check that returns false withdraws the instance, and a nested lock is reported", async () => {
+  const { pass, open, keys, warnings } = start();
+  let isWell = false;
+  const app = await open({ service: "cart", port: 80, health: () => isWell });
+  void app.withLock("a", () => app.withLock("a", () => undefined));
+  await pass(11_000);
+  assert.deepEqual(keys(), ["a", "a"]);
+  isWell = true;
+  await pass(4_000);
+  assert.match(
+    warnings.join(),
+    /not registered.*returned false.*is withLock nested.*registered again/,
+  );
+});
+
 test("join names every mistake in its options", async () => {
   for (const [options, message] of [
     [{ servce: "cart" }, /unknown option "servce".*service/],
     [{ service: "cart" }, /expected a port or a server/],
-    [{ service: "cart", port: "80", calls: "a" }, /port: found "80".*calls: expected a list/],
+    [{ service: "cart", port: "80", calls: "a" }, /port: found '80'.*calls: expected a list/],
     [{ port: 80 }, /expected a service/],
     [{ service: "cart", server: () => 0 }, /listen\(\)/],
     [{ profile: "/none.yaml" }, /none\.yaml/],

@@ -24,6 +24,7 @@ import {
   type PutOptions,
   type PutResult,
 } from "./operation.ts";
+import { type CallableMethod, safetyOf } from "./method-safety.ts";
 import { checkOptions } from "./option-names.ts";
 import {
   callOptionNames,
@@ -40,6 +41,7 @@ import {
   type RangeOptions,
   type RangeResult,
 } from "./range-request.ts";
+import { explainRefusal, needOf } from "./refusal.ts";
 import type { Runtime } from "./runtime.ts";
 import {
   serviceClients,
@@ -232,7 +234,7 @@ export class Client implements AsyncDisposable {
     checkOptions("read", options, rangeNames);
     const request = toRangeRequest(range, options, this.#namespace);
     const call = callOptions(options, options.serializable !== true);
-    const response = await this.#core.transport.unary(services.kv.range, request, call);
+    const response = await this.#call(services.kv.range, request, call);
     return toRangeResult(response, this.#namespace.length);
   }
 
@@ -284,11 +286,7 @@ export class Client implements AsyncDisposable {
   async put(key: Bytes, value: Bytes, options: PutOptions & CallOptions = {}): Promise<PutResult> {
     checkOptions("put", options, putNames);
     const request = toPutRequest(key, value, options, this.#namespace);
-    const response = await this.#core.transport.unary(
-      services.kv.put,
-      request,
-      callOptions(options),
-    );
+    const response = await this.#call(services.kv.put, request, callOptions(options));
     return toPutResult(response, this.#namespace.length);
   }
 
@@ -305,7 +303,7 @@ export class Client implements AsyncDisposable {
     checkOptions("delete", options, deleteNames);
     const request = toDeleteRequest(range, options, this.#namespace);
     const call = callOptions(options);
-    const response = await this.#core.transport.unary(services.kv.deleteRange, request, call);
+    const response = await this.#call(services.kv.deleteRange, request, call);
     return toDeleteResult(response, this.#namespace.length);
   }
 
@@ -328,7 +326,7 @@ export class Client implements AsyncDisposable {
   txn(): Txn {
     return new Txn({
       sender: (request, { isReadOnly, ...options }) =>
-        this.#core.transport.unary(services.kv.txn, request, {
+        this.#call(services.kv.txn, request, {
           ...options,
           safety: isReadOnly ? "read" : "write",
           requireLeader: !isReadOnly,
@@ -460,6 +458,19 @@ export class Client implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.close();
+  }
+
+  #call<Request, Response>(
+    method: CallableMethod<Request, Response>,
+    request: Request,
+    options: TransportCallOptions,
+  ): Promise<Response> {
+    const response = this.#core.transport.unary(method, request, options);
+    if (this.#core.options.explainsRefusals !== true) return response;
+    return response.catch((error: unknown) => {
+      const isWrite = (options.safety ?? safetyOf(method.path)) === "write";
+      throw explainRefusal(error, this, needOf(request, isWrite, this.#namespace.length));
+    });
   }
 }
 

@@ -60,6 +60,8 @@ export interface ClientOptions {
   readonly logger?: Logger;
   /** OpenTelemetry tracer: one span for each call. @default none */
   readonly tracer?: Tracer;
+  /** Whether a refused call for keys names them, and the command that grants them. @default false @internal */
+  readonly explainsRefusals?: boolean;
   /** Replaceable time and randomness. @default those of the process */
   readonly runtime?: Partial<{
     readonly clock: Clock;
@@ -117,6 +119,7 @@ const clientNames: OptionNames<ClientOptions> = {
   endpointSyncMillis: true,
   logger: true,
   tracer: true,
+  explainsRefusals: true,
   runtime: true,
 };
 

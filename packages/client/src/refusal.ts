@@ -3,9 +3,16 @@ import { X509Certificate } from "node:crypto";
 import { deferred, messageOf } from "@quorate/platform";
 
 import { toText } from "./bytes.ts";
-import type { Client } from "./client.ts";
 import { isTlsMismatch } from "./connect-failure.ts";
 import { EtcdError, ServerError } from "./errors.ts";
+import type { Runtime } from "./runtime.ts";
+import type { Transport } from "./transport.ts";
+
+/** The parts of a `Client` that say who it is. */
+interface Client {
+  readonly runtime: Runtime;
+  readonly wire: { readonly transport: Transport; readonly namespace: Uint8Array };
+}
 
 /** The permission that a job needs. @internal */
 export interface Need {
@@ -28,8 +35,9 @@ export function isRefusal(error: unknown): boolean {
 
 /** Gives a refusal of the user a message that helps, and keeps its code. Other errors stay as they are. @internal */
 export function explainRefusal(error: unknown, client: Client, need: Need): unknown {
-  if (!(error instanceof ServerError) || !isRefusal(error) || error.cause !== undefined)
-    return error;
+  if (!(error instanceof ServerError) || !isRefusal(error)) return error;
+  // A recipe knows better than the call what is needed.
+  if (error.cause instanceof ServerError) return explainRefusal(error.cause, client, need);
   const [user, namespace] = [userOf(client), toText(client.wire.namespace)];
   const prefixes = need.prefixes.map((prefix) => namespace + prefix);
   const flags =
@@ -44,6 +52,19 @@ export function explainRefusal(error: unknown, client: Client, need: Need): unkn
   }[String(error.code)];
   const message = `Cannot ${need.doing} (${error.message}): ${advice ?? `check the credentials of ${who}`}`;
   return Object.assign(new ServerError(error.code, message, error), { cause: error });
+}
+
+/** What a request needs, by the keys of its operations up to their last slash. @internal */
+export function needOf(request: unknown, isWrite: boolean, namespaceLength: number): Need {
+  const keysOf = (value: unknown): readonly string[] =>
+    Object.entries(Object(value)).flatMap(([name, each]) => {
+      if (each instanceof Uint8Array)
+        return name === "key" ? toText(each.subarray(namespaceLength)) : [];
+      return typeof each === "object" && name !== "compare" ? keysOf(each) : [];
+    });
+  const prefixes = new Set(keysOf(request).map((key) => /^.+\//s.exec(key)?.[0] ?? key));
+  const access = isWrite ? "write" : "read";
+  return { doing: access, access, prefixes: [...prefixes] };
 }
 
 /** The wait for the first read of something that is followed in the background. @internal */

@@ -1,10 +1,10 @@
 /** `quoratectl app add`, and the library with what it writes. */
 import assert from "node:assert/strict";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { join as joinCluster } from "@quorate/app";
+import { join as joinCluster, op } from "@quorate/app";
 import { freePorts } from "../../../test/support/free-port.ts";
 import { startMemberInProcess } from "../../../test/support/member-in-process.ts";
 import { quoratectl } from "./host.ts";
@@ -48,7 +48,8 @@ async function assertGrants(output: string, asRoot: readonly string[]): Promise<
     );
     await job();
   }
-  await assert.rejects(app.client.put("other", ""), { code: "permission-denied" });
+  const write = app.withLock("invoices", ({ txn }) => txn().then(op.put("state/7", "")).commit());
+  await assert.rejects(write, { code: "permission-denied", message: /add cart --write state\/$/ });
 }
 
 test("on a cluster from init, an application gets a certificate, and rights that init keeps", async () => {
@@ -80,7 +81,10 @@ hosts: { one: { address: 127.0.0.1, roles: [member], ports: { client: ${client},
     endpoints: `https://127.0.0.1:${client}`,
     deadlineMillis: 2_000,
   });
-  await assert.rejects(untrusting, { code: "unavailable" });
+  await assert.rejects(untrusting, { code: "unavailable", message: /Check QUORATE_APP_PROFILE/ });
+  cpSync(`${folder}/admin/tls.key`, `${folder}/clients/cart/tls.key`);
+  const mixed = joinCluster({ profile: `${folder}/clients/cart` });
+  await assert.rejects(mixed, /tls.key": expected a certificate and its key/);
 });
 
 test("on another store it gets a password, and a client without one is told what to run", async () => {

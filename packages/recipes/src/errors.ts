@@ -28,7 +28,11 @@ export class OwnershipLostError extends RecipeError {
   readonly key: string;
 
   constructor(key: string, reason: OwnershipLoss, cause?: unknown) {
-    super(`Ownership of "${key}" is lost: ${reason}`, cause === undefined ? undefined : { cause });
+    const why = { session: " lost", key: " deleted", released: "" }[reason];
+    super(
+      `Ownership of "${key}" is lost: ${reason}${why}`,
+      cause === undefined ? undefined : { cause },
+    );
     this.key = key;
     this.reason = reason;
   }

@@ -156,8 +156,8 @@ export class Matcher implements AsyncDisposable {
     this.#cache = new RecentMap(options.maxCachedMatches ?? 200_000);
     const { promise, resolve: settle } = deferred();
     const keys = { ...m3Keys(), ...options.keys };
-    const prefixes = [commonPrefix(keys.namespaces, keys.ruleSetPrefix)];
-    const flag = prefixes[0]?.startsWith("_kv/") === true ? ["--rules"] : undefined;
+    const prefix = commonPrefix(keys.namespaces, keys.ruleSetPrefix);
+    const [prefixes, flag] = prefix.startsWith("_kv/") ? [["_kv/"], ["--rules"]] : [[prefix]];
     const first = new FirstRead(client, {
       doing: "read the rules",
       access: "read",

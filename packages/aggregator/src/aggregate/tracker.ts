@@ -220,11 +220,9 @@ export class Tracker {
       for (const output of outputs) {
         if (output.group !== group) continue;
         const own = lags.size === 0 ? undefined : lags.get(output);
-        const { lastMillis } = this.#state;
         // An output that lags may have windows open from before its rule.
-        const wasFed =
-          lastMillis >= fromMillis || own === undefined || this.feeds(row, output, fromMillis - 1);
-        const afterMillis = own === undefined ? endMillis - 1 : wasFed ? lastMillis : fromMillis;
+        const sinceMillis = Math.max(this.#state.lastMillis, fromMillis);
+        const afterMillis = own === undefined ? endMillis - 1 : sinceMillis;
         this.#carry(row, output, this.#state, afterMillis, own?.untilMillis ?? endMillis, 1);
       }
     }

@@ -138,7 +138,7 @@ export class Deliveries {
     const isPatient = waitedMillis <= patientLatenesses * this.#latenessMillis;
     // A leader that has seen no request yet knows only that senders had delivered the closed windows.
     if (newestMillis === -Infinity && closedMillis > 0 && isPatient)
-      return { newestMillis: closedMillis, sinceMillis: 0, pace: "silent", backlogs };
+      backlogs.push({ source: "every sender", reachedMillis: closedMillis + this.#latenessMillis });
     const sinceMillis = nowMillis - arrivedMillis;
     return { newestMillis, sinceMillis, pace: this.#paceAt(nowMillis), backlogs };
   }
