@@ -462,7 +462,14 @@ export class Output {
     this.#liveSeries = liveSeries;
     const startMillis = endMillis - this.plan.windowMillis;
     const isWanted = results.wants(this, startMillis);
-    if (!isWanted || startMillis - this.#activeMillis > results.ttlMillis) {
+    // The shard may have been away while this output was idle, and another owner has then restarted its totals.
+    const wasAway =
+      this.#activeMillis < startMillis &&
+      this.#resultMillis > -Infinity &&
+      [this.#activeMillis, startMillis - this.plan.windowMillis].some(
+        (millis) => !results.wants(this, millis),
+      );
+    if (!isWanted || wasAway || startMillis - this.#activeMillis > results.ttlMillis) {
       this.#memories = [];
       this.#histogramTotal = undefined;
       this.#resultMillis = -Infinity;

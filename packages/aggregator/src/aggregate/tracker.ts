@@ -221,7 +221,7 @@ export class Tracker {
         if (output.group !== group) continue;
         const own = lags.size === 0 ? undefined : lags.get(output);
         // An output that lags may have windows open from before its rule.
-        const sinceMillis = Math.max(this.#state.lastMillis, fromMillis);
+        const sinceMillis = Math.max(this.#state.lastMillis, isLive ? fromMillis : -Infinity);
         const afterMillis = own === undefined ? endMillis - 1 : sinceMillis;
         this.#carry(row, output, this.#state, afterMillis, own?.untilMillis ?? endMillis, 1);
       }

@@ -5,6 +5,7 @@ import type { Watermark } from "../model/routed-part.ts";
 import {
   heartbeatMillis,
   maxDrift,
+  patienceMillis,
   patientLatenesses,
   senderRetryMillis,
   tickMillis,
@@ -36,6 +37,9 @@ const maxBackoffMillis = 70_000;
 /** An entrance that is this far behind has missed a heartbeat, or holds requests up. */
 const behindMillis = 2 * heartbeatMillis;
 
+/** Stands in for the entrances of a shard set that has never had a sample, until one is heard. */
+const beforeFirst = "/first";
+
 export class Watermarks {
   /** The monotonic times at which senders were last held up here, and at which an entrance was last overloaded. */
   blockedMillis: number = -Infinity;
@@ -59,16 +63,18 @@ export class Watermarks {
    */
   begin(receivedMillis: number | undefined, closedMillis: number = 0): void {
     this.#silentLooks = 0;
-    if (this.#entrances.size > 0 || receivedMillis === undefined) return;
+    if (this.#entrances.size > 0) return;
     const wallMillis = this.#clock.wallMillis();
-    const lastMillis = receivedMillis > wallMillis ? Math.max(0, closedMillis) : receivedMillis;
+    const sinceMillis = receivedMillis ?? wallMillis;
+    const lastMillis = sinceMillis > wallMillis ? Math.max(0, closedMillis) : sinceMillis;
     const ageMillis = Math.max(0, wallMillis - lastMillis);
     const heardMillis = this.#clock.monotonicMillis() - ageMillis;
     const openMillis = closedMillis > 0 ? lastMillis - closedMillis - this.#latenessMillis : 0;
     const unknown = {
-      entrance: "",
+      entrance: receivedMillis === undefined ? beforeFirst : "",
       sentMillis: 0,
-      heldMillis: Math.max(0, openMillis),
+      // Before the first leader of a shard set, routers may have waited for any length of time.
+      heldMillis: receivedMillis === undefined ? patienceMillis : Math.max(0, openMillis),
       blockedMillis: 0,
     };
     this.#entrances.set("", { ...unknown, heardMillis });
@@ -140,6 +146,7 @@ export class Watermarks {
 
   /** If all entrances have been silent, senders had nowhere to go. */
   #endSilence(nowMillis: number): void {
+    this.#entrances.delete(beforeFirst);
     const heard = [...this.#entrances.values()].map(({ heardMillis }) => heardMillis);
     const silentMillis = nowMillis - Math.max(...heard);
     const isShort = silentMillis <= Math.max(behindMillis, this.#latenessMillis / 5);

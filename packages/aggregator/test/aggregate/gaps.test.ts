@@ -170,6 +170,16 @@ test("a backlog that arrives after a cut-over counts at the new owner alone", ()
   assert.deepEqual(next, [totals({ 100.001: 0, 120: 40 }), []]);
 });
 
+test("a total starts from 0 when its shard returns, even if it was idle all the time", () => {
+  const { ownership } = new Harness(rules).aggregation.options;
+  const owns = (_: string, startMillis: number) => startMillis < 80_000 || startMillis >= 100_000;
+  const it = new Harness(rules, { ownership: { ...ownership, owns } });
+  it.add([...scrapes("a", 5, 35), ['x_total{pod="a"}', 45, "stale"]]);
+  it.close(100);
+  it.add(scrapes("b", 105, 115));
+  assert.deepEqual(it.close(120), totals({ 100.001: 0, 120: 10 }));
+});
+
 test("the backlog of one sender among others makes no spike", () => {
   const it = begun("a", "b");
   it.add(scrapes("a", 45, 175));
