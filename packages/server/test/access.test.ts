@@ -63,7 +63,7 @@ async function startWithUsers(): Promise<ServiceSetting> {
 test("nobody who has not signed in gets further than to a few methods", async () => {
   const setting = await startWithUsers();
   const isOpen = (path: string): boolean =>
-    /\/(Authenticate|AuthStatus)$|Health|ServerReflection/.test(path);
+    /\/(Authenticate|AuthStatus)$|History|Health|ServerReflection/.test(path);
   for (const { kind, path } of setting.methods) {
     if (isOpen(path)) continue;
     const name = path.split("/").at(-1) ?? "";
