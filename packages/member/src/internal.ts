@@ -13,12 +13,14 @@ export {
   moveDataAside,
 } from "./joining/rebuild.ts";
 export { toCommitted } from "./apply/applier.ts";
-export { writeGeneration } from "./recovery/generation-file.ts";
+export { checkAgainstBackup, haveDiverged } from "./recovery/backup-check.ts";
+export { readGeneration, writeGeneration } from "./recovery/generation-file.ts";
 export type { Plan, Wish } from "./recovery/plan.ts";
 export { urlPairsOf } from "./recovery/report.ts";
 export { Recovery, StandbyError, surveyIntervalMillis } from "./recovery/recovery.ts";
 export {
   type BackupReport,
+  type Generation,
   type Order,
   type Report,
   type Standby,

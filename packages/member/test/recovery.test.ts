@@ -134,6 +134,22 @@ for (const [kind, reports] of [
   });
 }
 
+test("a plan counts the writes that the former cluster has beyond a recovery, and names their prefixes", () => {
+  const origin = { revision: 8_000, atMillis: hour };
+  const prefixes = [
+    ["shop/", 8_113],
+    ["old/", 7_999],
+  ] as const;
+  const reports = [
+    holder("x", { ...other, ...led, voters: 1, generation: 5, revision: 3e13, origin }),
+    holder("y", { lastIndex: 9_000, appliedIndex: 9_000, prefixes }, "other-cluster"),
+  ];
+  assert.match(
+    planRecovery({ reports, silent: [], nowMillis: hour }, { source: "best" }).losses.join(),
+    /"y": up to 113 since revision 8,000 \(1970-01-01 01:00:00 UTC\), most recently under "shop\/"\./,
+  );
+});
+
 const [founded, recovered] = [0, 5].map((generation) => ({ generation, isUnstarted: false }));
 // prettier-ignore
 const objections = [

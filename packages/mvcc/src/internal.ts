@@ -3,3 +3,4 @@ export { SnapshotEndedError } from "./errors.ts";
 export type { OpenSnapshot, SnapshotRow } from "./backend/backend.ts";
 export type { HistoryHashes } from "./store.ts";
 export { maxReserveBytes, requireFreeSpace } from "./backend/free-space.ts";
+export { revisionKey } from "./revision-key.ts";

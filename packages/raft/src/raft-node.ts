@@ -20,6 +20,7 @@
  * What only a leader does is in `leadership.ts`. Section numbers (§) refer to Ongaro's thesis.
  */
 import { assert, assertNever } from "@quorate/encoding";
+import { TwinLeaderError } from "./twin-leader-error.ts";
 import { isMember, isVoter } from "./configuration-change.ts";
 import type { ConfigurationChange, SnapshotMark } from "./configuration.ts";
 import { Election } from "./election.ts";
@@ -588,7 +589,7 @@ export class RaftNode {
   }
 
   #followLeader(leader: MemberId): void {
-    assert(this.#leadership === undefined, `two leaders in term ${this.#term}`);
+    if (this.#leadership !== undefined) throw new TwinLeaderError(leader, this.#term);
     if (this.#election !== undefined || this.#leader !== leader) {
       this.#becomeFollower(this.#term, leader);
     }

@@ -1,5 +1,5 @@
 /** The files of one member in a directory of scheduled backups. */
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import type { BackupReport } from "@quorate/member/internal";
 import type { FileSystem } from "@quorate/platform";
 import { readText, replaceFile } from "@quorate/platform/internal";
@@ -15,13 +15,23 @@ export interface BackupFile {
 }
 
 /** What the last backup holds, as recorded in `.NAME.last`. */
-export type Saved = Pick<BackupReport, "clusterId" | "revision" | "appliedIndex" | "urls">;
+export type Saved = Pick<
+  BackupReport,
+  "clusterId" | "revision" | "appliedIndex" | "urls" | "memberId" | "history"
+>;
 
 const namePattern = /^(\d{4}-\d\d-\d\d)T(\d\d-\d\d-\d\d)Z\.db(\.part|\.pending)?$/;
+const timeLength = "-2026-12-20T03-00-00Z.db".length;
 
 /** `2026-12-20T03-00-00Z`: no file system objects to it. */
 export function nameOfTime(millis: number): string {
   return `${new Date(millis).toISOString().slice(0, 19).replaceAll(":", "-")}Z`;
+}
+
+/** The time in the name of a backup; 0 if it has none. */
+export function timeOfBackup(file: string): number {
+  const [, day = "", clock = ""] = namePattern.exec(file.slice(1 - timeLength)) ?? [];
+  return Date.parse(`${day}T${clock.replaceAll("-", ":")}Z`) || 0;
 }
 
 /** The files of the member `name`, oldest first. */
@@ -42,8 +52,23 @@ export async function listBackupFiles(
     .toSorted((one, other) => one.atMillis - other.atMillis);
 }
 
-/** The member's newest backup; undefined if it has none. @throws FileSystemError */
+/** The member's newest backup, or else that of any other name, since it may have been renamed. @throws FileSystemError */
 export async function findNewestBackup(
+  fileSystem: FileSystem,
+  directory: string,
+  name: string,
+): Promise<BackupReport | undefined> {
+  const own = await findNewestOf(fileSystem, directory, name);
+  if (own !== undefined) return own;
+  const files = (await fileSystem.list(directory)).filter((file) => file.endsWith("Z.db"));
+  const [newest] = files.toSorted((one, other) =>
+    other.slice(-timeLength) < one.slice(-timeLength) ? -1 : 1,
+  );
+  const found = newest && (await findNewestOf(fileSystem, directory, newest.slice(0, -timeLength)));
+  return found ? { ...found, isOfOtherName: true } : undefined;
+}
+
+async function findNewestOf(
   fileSystem: FileSystem,
   directory: string,
   name: string,
@@ -60,9 +85,9 @@ export async function findNewestBackup(
 export async function setAsideIfDamaged(
   fileSystem: FileSystem,
   path: string,
-  name: string,
   error: unknown,
 ): Promise<void> {
+  const name = basename(path).slice(0, -timeLength);
   if (!(error instanceof Error && error.cause instanceof BoltError)) return;
   await fileSystem.rename(path, `${path}.damaged`);
   const last = await readLast(fileSystem, dirname(path), name);
@@ -70,7 +95,7 @@ export async function setAsideIfDamaged(
     await writeLast(fileSystem, dirname(path), name, { ...last, revision: 0, appliedIndex: 0 });
 }
 
-/** Reads `.NAME.last`. Releases up to 0.2.0 recorded no index, and 0.3.0 no URLs. */
+/** Reads `.NAME.last`. Releases up to 0.2.0 recorded no index, and 0.3.0 neither URLs nor the member. */
 export async function readLast(
   fileSystem: FileSystem,
   directory: string,
@@ -83,7 +108,14 @@ export async function readLast(
     const [peer = "", client = ""] = pair.split(",");
     return URL.canParse(client) ? [[peer, client] as const] : [];
   });
-  return { clusterId, revision: Number(revision) || 0, appliedIndex: Number(index) || 0, urls };
+  const [, memberId, history = ""] = / member=(\w+):([\w-]*)/.exec(text) ?? [];
+  return {
+    clusterId,
+    revision: Number(revision) || 0,
+    appliedIndex: Number(index) || 0,
+    urls,
+    ...(memberId && { memberId, history: Buffer.from(history, "base64url").toString() }),
+  };
 }
 
 /** Replaces `.NAME.last`. */
@@ -91,8 +123,12 @@ export function writeLast(
   fileSystem: FileSystem,
   directory: string,
   name: string,
-  { clusterId, revision, appliedIndex, urls = [] }: Saved,
+  { clusterId, revision, appliedIndex, urls = [], memberId, history = "" }: Saved,
 ): Promise<void> {
-  const text = [clusterId, revision, appliedIndex, ...urls.map((pair) => pair.join())].join(" ");
+  const member = memberId
+    ? [`member=${memberId}:${Buffer.from(history).toString("base64url")}`]
+    : [];
+  const pairs = urls.map((pair) => pair.join());
+  const text = [clusterId, revision, appliedIndex, ...pairs, ...member].join(" ");
   return replaceFile(fileSystem, join(directory, `.${name}.last`), text);
 }

@@ -1,5 +1,12 @@
 import { crc32c } from "@quorate/encoding";
-import { decodeStored, isTombstoneKey, isVersionKey, keyFromBytes, mainOf } from "@quorate/mvcc";
+import {
+  decodeStored,
+  isTombstoneKey,
+  isVersionKey,
+  keyFromBytes,
+  mainOf,
+  type StoredKeyValue,
+} from "@quorate/mvcc";
 import { NodeFileSystem, NodeTimers, nextTurn } from "@quorate/platform";
 import { BoltError, BoltReader, damaged } from "./bolt-reader.ts";
 import { checkSum, lacksChecksum } from "./checksum.ts";
@@ -71,8 +78,13 @@ function revisionOf(rowKey: string): number {
 }
 
 function keyOf(row: Uint8Array): string {
+  return keyFromBytes(decodeRow(row).key);
+}
+
+/** Decodes a version of a key. @throws {@link BoltError} */
+export function decodeRow(row: Uint8Array): StoredKeyValue {
   try {
-    return keyFromBytes(decodeStored(row).key);
+    return decodeStored(row);
   } catch (cause) {
     throw damaged('a row of bucket "key" is invalid', cause);
   }

@@ -3,3 +3,4 @@ export { type SendChunk, streamEtcdSnapshot } from "./etcd-database.ts";
 export { findNewestBackup, setAsideIfDamaged } from "./backup-files.ts";
 export { completeRecovery, prepareRecovery } from "./recover-directory.ts";
 export { type Plan, recoverySocketName } from "@quorate/member/internal";
+export { readPrefixOfBackup, readPrefixOfOldData } from "./read-prefix.ts";

@@ -14,6 +14,7 @@ import { moveDataAside, type Order, toCommitted, writeGeneration } from "@quorat
 import type { FileSystem, Runtime } from "@quorate/platform";
 import { replaceFile } from "@quorate/platform/internal";
 import { computeClusterId } from "@quorate/state-machine";
+import { timeOfBackup } from "./backup-files.ts";
 import { streamEtcdSnapshot, writeAt } from "./etcd-database.ts";
 import { type Directories, restoreDirectory } from "./restore-directory.ts";
 
@@ -71,15 +72,21 @@ export async function prepareRecovery(
       await saveWholeLog(await open(source), snapshotPath, dependencies);
       await fileSystem.removeDirectory(source);
     }
-    const raise = (saved: number): number =>
-      firstRevision(Math.max(saved, order.revision), clock.wallMillis());
+    const origin = {
+      revision: 0,
+      atMillis: order.kind === "continue" ? clock.wallMillis() : timeOfBackup(order.file),
+    };
+    const raise = (saved: number): number => {
+      origin.revision = saved;
+      return firstRevision(Math.max(saved, order.revision), clock.wallMillis());
+    };
     await restoreDirectory(
       { snapshotPath, raise },
       { dataDirectory: join(staging, "new"), walDirectory: undefined },
       { ...dependencies, openStorage: ({ dataDirectory }) => open(dataDirectory) },
     );
-    const { generation } = order;
-    await writeGeneration(fileSystem, join(staging, "new"), { generation, isUnstarted: false });
+    const generation = { generation: order.generation, isUnstarted: false, origin };
+    await writeGeneration(fileSystem, join(staging, "new"), generation);
     await fileSystem.syncDirectory(target.dataDirectory);
     await replaceFile(fileSystem, join(staging, "ready"), "");
   } catch (error) {
@@ -127,10 +134,10 @@ function stagingOf({ dataDirectory }: Directories): string {
  * Saves the state with all entries of the log applied. A member learns late how far its log is committed, so entries
  * that a client was promised cannot be told from the others.
  */
-async function saveWholeLog(
+export async function saveWholeLog(
   storage: OpenedStorage,
   path: string,
-  { fileSystem, timers }: RecoverDependencies,
+  { fileSystem, timers }: Pick<RecoverDependencies, "fileSystem" | "timers">,
 ): Promise<void> {
   const { state, raftState } = storage;
   try {
@@ -158,7 +165,7 @@ async function copyMember(from: Directories, to: string, fileSystem: FileSystem)
 }
 
 /** Copies the files of a directory, durably. */
-async function copyFiles(from: string, to: string, fileSystem: FileSystem): Promise<void> {
+export async function copyFiles(from: string, to: string, fileSystem: FileSystem): Promise<void> {
   const buffer = new Uint8Array(1024 * 1024);
   await fileSystem.makeDirectory(to);
   for (const name of await fileSystem.list(from)) {

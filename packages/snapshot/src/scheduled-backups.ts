@@ -16,7 +16,7 @@
  */
 import { stat } from "node:fs/promises";
 import { basename, join } from "node:path";
-import { urlPairsOf } from "@quorate/member/internal";
+import { haveDiverged, urlPairsOf } from "@quorate/member/internal";
 import type { Member } from "@quorate/member";
 import { maxReserveBytes, requireFreeSpace } from "@quorate/mvcc/internal";
 import type {
@@ -77,7 +77,7 @@ export interface BackupRuntime {
 
 type BackupSource = SnapshotSource &
   Pick<Member, "hasJoined" | "isQuarantined" | "readIndex"> &
-  Partial<Pick<Member, "clusterId">>;
+  Partial<Pick<Member, "clusterId" | "memberId" | "recentHistory">>;
 
 /** Follows the name of a backup that is being written. */
 const partSuffix = ".part";
@@ -123,6 +123,13 @@ export class ScheduledBackups {
     return (this.#member.clusterId ?? 0n).toString(16);
   }
 
+  get #position(): Saved {
+    const { state, memberId, recentHistory: history } = this.#member;
+    const { appliedIndex, store } = state;
+    const position = { clusterId: this.#clusterId, revision: store.currentRevision, appliedIndex };
+    return { ...position, memberId: memberId?.toString(16), history };
+  }
+
   #wait(millis: number): void {
     if (this.#closed.signal.aborted) return;
     const { timers, logger, meter } = this.#runtime;
@@ -153,7 +160,8 @@ export class ScheduledBackups {
     const hasUsers = this.#member.state.auth.isEnabled;
     this.#isLastOpen ||= this.#member.hasJoined && !hasUsers;
     const before = await readLast(fileSystem, directory, this.#name);
-    const isForeign = before !== undefined && before.clusterId !== this.#clusterId;
+    const isCurrent = this.#member.hasJoined && !this.#member.isRestoring;
+    const isForeign = before !== undefined && (!isCurrent || isOfOtherData(before, this.#position));
     // A recovered cluster needs a backup of its own at once, and so does one whose last backup lacks its users.
     if (left > 0 && !isForeign && !(this.#isLastOpen && hasUsers)) return left;
     // One that is still joining has nothing to save.
@@ -183,8 +191,7 @@ export class ScheduledBackups {
     const { fileSystem, logger } = this.#runtime;
     const { directory } = this.#options;
     const last = await readLast(fileSystem, directory, this.#name);
-    const isOther =
-      last !== undefined && (last.clusterId !== saved.clusterId || saved.revision < last.revision);
+    const isOther = last !== undefined && isOfOtherData(last, saved);
     if (isOther && earlier.length > 0) {
       const aside = join(directory, `before-${nameOfTime(nowMillis)}`);
       await fileSystem.makeDirectory(aside);
@@ -228,8 +235,7 @@ export class ScheduledBackups {
     if (member.isQuarantined)
       throw new Error("Cannot write a snapshot: the data of this member differ from the others'");
     await whenCurrent(member, signal);
-    const { appliedIndex, store } = member.state;
-    const saved = { clusterId: this.#clusterId, revision: store.currentRevision, appliedIndex };
+    const saved = this.#position;
     const unfinished = path + partSuffix;
     const file = await fileSystem.open(unfinished, "create");
     try {
@@ -268,6 +274,15 @@ export class ScheduledBackups {
       position += bytes.length;
     });
   }
+}
+
+/** Whether the present data are no continuation of a backup. */
+function isOfOtherData(last: Saved, present: Saved): boolean {
+  return (
+    last.clusterId !== present.clusterId ||
+    last.revision > present.revision ||
+    haveDiverged(last.history, present.history)
+  );
 }
 
 async function isOnDiskOf(path: string, others: readonly string[]): Promise<boolean> {

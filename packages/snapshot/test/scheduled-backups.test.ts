@@ -8,6 +8,7 @@ import { noopLogger } from "@quorate/platform";
 import { SimFileSystem, SimScheduler, SimTimers } from "@quorate/platform/sim";
 import { StateMachine } from "@quorate/state-machine";
 import { until } from "../../../test/support/deadline.ts";
+import { findNewestBackup } from "../src/backup-files.ts";
 import { ScheduledBackups } from "../src/scheduled-backups.ts";
 import { readerOf } from "./snapshot-setting.ts";
 
@@ -104,6 +105,12 @@ test("the backups of a new cluster begin at once, and do not displace those of t
   const own = ["one-2030-01-01T02-31-00Z.db", "one-2030-01-01T03-31-00Z.db"];
   assert.deepEqual(listed(fileSystem), [aside, ...own]);
   assert.deepEqual(fileSystem.names(`/backups/${aside}`), [nameAt(0), nameAt(1)]);
+});
+
+test("a member that was renamed finds its backups", async () => {
+  const { fileSystem, pass } = await startBackups([]);
+  await pass(1.5 * hour);
+  assert.equal((await findNewestBackup(fileSystem, "/backups", "renamed"))?.file, nameAt(1));
 });
 
 test("after a restart the last backup counts", async () => {

@@ -126,6 +126,18 @@ export class TermHistory {
     );
   }
 
+  /** An index up to which both logs have the same entries; undefined if the outlines share no term. */
+  sharedIndex(other: TermHistory): number | undefined {
+    const checksumIn = (history: TermHistory, term: number): number | undefined =>
+      history.#samples.find((each) => each.term === term)?.checksum;
+    const shared = this.#spans.flatMap(({ term, first, last }) => {
+      const same = other.#spans.find((each) => each.term === term && each.first === first);
+      const isReused = checksumIn(this, term) !== checksumIn(other, term);
+      return same === undefined || isReused ? [] : Math.min(last, same.last);
+    });
+    return shared.at(-1);
+  }
+
   /** Whether the two cannot describe the same log. O(terms²). */
   divergesFrom(other: TermHistory): boolean {
     // A member that was restored a moment ago holds nothing that a leader has committed.

@@ -1,15 +1,17 @@
 /** The file `member/generation` has a member's {@link Generation}. A cluster that was never recovered has none. */
-import { type FileSystem, parseFields } from "@quorate/platform";
+import { type FileSystem, parseFields, toFields } from "@quorate/platform";
 import { readText, replaceFile } from "@quorate/platform/internal";
 import type { Generation } from "./report.ts";
 
 /** Reads the generation of a data directory. */
 export async function readGeneration(files: FileSystem, directory: string): Promise<Generation> {
   const text = await readText(files, `${directory}/member/generation`);
-  const { generation, isUnstarted } = parseFields(text ?? "");
+  const { generation, isUnstarted, origin } = parseFields(text ?? "");
+  const { revision, atMillis } = toFields(origin);
   return {
     generation: typeof generation === "number" ? generation : 0,
     isUnstarted: isUnstarted === true,
+    ...(typeof revision === "number" && { origin: { revision, atMillis: Number(atMillis) } }),
   };
 }
 

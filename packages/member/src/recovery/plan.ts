@@ -1,10 +1,12 @@
 /** Works out from the reports what `quoratectl recover` should do, and says it in sentences. */
+import { count, describeWrites, type Fork, forkOf } from "./losses.ts";
 import type { BackupReport, Order, Report, UrlPair } from "./report.ts";
 import { type Holder, namesOf, type Side, sidesOf, strangersOf } from "./rivals.ts";
 
 /** The operator's choice of data. */
 export type Wish =
-  | { readonly source: "best" | "upload" | "empty" }
+  | { readonly source: "best" | "empty" }
+  | { readonly source: "upload"; readonly revision?: number }
   | { readonly source: "member"; readonly name: string };
 
 /** What was found at the URLs of `--join`. */
@@ -145,9 +147,13 @@ function choose(survey: Survey, sides: readonly Side[], wish: Wish): Choice {
         ...(isEmpty
           ? ["All keys, leases and users."]
           : ["All writes since the file was saved.", revivalWarning]),
-        ...sides.map(
-          (side) => `The data on ${namesOf(side)} reach revision ${count(side.revision)}.`,
-        ),
+        ...sides.map((side) => {
+          const saved = wish.source === "upload" ? wish.revision : undefined;
+          const writes =
+            saved &&
+            ` If the file is of this cluster, its later writes are ${describeWrites(side, { revision: saved })}.`;
+          return `The data on ${namesOf(side)} reach revision ${count(side.revision)}.${writes || ""}`;
+        }),
       ],
     };
   }
@@ -186,7 +192,7 @@ function keep(side: Side, others: readonly Side[]): Choice {
     data: side.clusterId,
     targets: side.members.map(({ name }) => name).toSorted(),
     action: `Keep the cluster of ${namesOf(side)}, at revision ${count(side.revision)}.`,
-    losses: others.map(lossOf),
+    losses: others.map((other) => lossOf(other, forkOf(other, side.members))),
     advice: others.map(alternativeOf),
   };
 }
@@ -203,7 +209,7 @@ function continueWith(survivor: Holder, others: readonly Side[], survey: Survey)
     losses: [
       `Any later write, which ${quoted(survivor)} has not received.`,
       ...(isQuarantined ? ["Its data were found to differ from those of other members."] : []),
-      ...others.map(lossOf),
+      ...others.map((other) => lossOf(other, forkOf(other, [survivor]))),
     ],
     advice: [...hopesOf(survey), ...others.map(alternativeOf)],
   };
@@ -216,7 +222,11 @@ function restore({ name, backup }: Saved, sides: readonly Side[], survey: Survey
     data: backup.file,
     targets: [name],
     action: `Restore the backup of ${timeOf(backup)}, which ${JSON.stringify(name)} has.`,
-    losses: [`All writes since then: up to ${age}.`, revivalWarning, ...sides.map(lossOf)],
+    losses: [
+      `All writes since then: up to ${age}.`,
+      revivalWarning,
+      ...sides.map((side) => lossOf(side)),
+    ],
     advice: [...hopesOf(survey), ...sides.map(alternativeOf)],
   };
 }
@@ -241,13 +251,21 @@ function hasLog({ members }: Side): boolean {
   return members.some(({ data }) => data.lastIndex > 0);
 }
 
-function lossOf(side: Side): string {
-  return `The writes that are only on ${namesOf(side)}, up to revision ${count(side.revision)} there. That includes changes of users.`;
+function lossOf(side: Side, fork?: Fork): string {
+  const extent =
+    fork === undefined
+      ? `, up to revision ${count(side.revision)} there`
+      : `: ${describeWrites(side, fork)}`;
+  return `The writes that are only on ${namesOf(side)}${extent}. That includes changes of users.`;
 }
 
 function alternativeOf(side: Side): string {
   const [first] = side.members.toSorted(compareLogs);
-  return `To keep the data of ${namesOf(side)} instead, add --from ${first?.name}.`;
+  const saved =
+    side.isLastCopy && first?.backup !== undefined && isNewer(first.backup, first)
+      ? ` Its backup ${first.backup.file} is newer, at revision ${count(first.backup.revision)}; to restore that, give a copy with --backup.`
+      : "";
+  return `To keep the data of ${namesOf(side)} instead, add --from ${first?.name}.${saved}`;
 }
 
 /** Sound data come first, then the log that Raft would elect. */
@@ -315,10 +333,6 @@ const states = {
 
 function quoted({ name }: Report): string {
   return JSON.stringify(name);
-}
-
-function count(value: number): string {
-  return String(value).replaceAll(/\B(?=(\d{3})+$)/g, ",");
 }
 
 /** The time in the name of the file, which ends in `2026-12-20T03-00-00Z.db`. */

@@ -7,7 +7,9 @@ import { toMemberId } from "@quorate/raft";
 import type { AskPeer, JoinRequest, JoinResponse } from "../joining/join-messages.ts";
 import { moveDataAside } from "../joining/rebuild.ts";
 import type { Member } from "../member.ts";
+import { checkAgainstBackup, hasMajorityLost } from "./backup-check.ts";
 import { readGeneration, writeGeneration } from "./generation-file.ts";
+import { changedPrefixes } from "./losses.ts";
 import { type Plan, planRecovery, type Survey, type Wish } from "./plan.ts";
 import {
   type BackupReport,
@@ -84,6 +86,8 @@ export class Recovery {
   #data: DataReport | undefined;
   #generation = founded;
   #backup: BackupReport | undefined;
+  /** The backup that is newer than the data, if that is why they cannot be used. */
+  #missedBackup: BackupReport | undefined;
   #order: Order | undefined;
   #orderedGeneration = 0;
   /** The id of this process' member, once a peer has said that it was removed. */
@@ -98,6 +102,11 @@ export class Recovery {
   /** Whether an order waits for {@link Recovery.standBy}. */
   get isOrdered(): boolean {
     return this.#order !== undefined;
+  }
+
+  /** The generation of this process' data. */
+  get generation(): Generation {
+    return this.#generation;
   }
 
   /** The state of this process. */
@@ -129,6 +138,7 @@ export class Recovery {
   async beginEmpty(isExisting: boolean): Promise<string> {
     const { dataDirectory } = this.#options;
     [this.#data, this.#generation, this.standby] = [undefined, founded, starting];
+    this.#missedBackup = undefined;
     await this.#readBackup();
     if (this.#backup !== undefined) return `the backup ${this.#backup.file}`;
     const names = await this.#dependencies.files.list(dataDirectory);
@@ -150,12 +160,23 @@ export class Recovery {
    * @throws {@link StandbyError}
    */
   async admit(member: Member): Promise<void> {
-    const { files, clock } = this.#dependencies;
+    const { files, clock, timers } = this.#dependencies;
     this.#generation = await readGeneration(files, this.#options.dataDirectory);
-    [this.#member, this.standby] = [member, undefined];
+    await within(timers, this.#options.surveyMillis, this.#readBackup());
+    [this.#member, this.standby, this.#missedBackup] = [member, undefined, undefined];
+    try {
+      checkAgainstBackup(member, this.#generation, this.#backup, "");
+    } catch (error) {
+      this.#missedBackup = this.#backup;
+      this.release({ reason: "unusable-data", message: messageOf(error) });
+      throw error;
+    }
     const survey = await this.#survey(this.#options.surveyMillis);
     const objection = await this.#findObjection(survey, true);
-    if (objection !== undefined) throw new StandbyError(objection);
+    if (objection !== undefined) {
+      this.release(objection);
+      throw new StandbyError(objection);
+    }
     if (!this.#generation.isUnstarted) return;
     const seen = sidesOf(survey.reports).map(({ generation }) => generation + 1);
     await this.#raise(Math.max(clock.wallMillis(), ...seen));
@@ -183,7 +204,7 @@ export class Recovery {
 
   /** Notes the data of a member that is about to be closed. */
   release(standby: Standby): void {
-    const { data } = this.report;
+    const { data } = this.#withPrefixes(this.report);
     this.#data = data && { ...data, hasLeader: false };
     [this.#member, this.standby] = [undefined, standby];
   }
@@ -206,7 +227,7 @@ export class Recovery {
       if (objection?.mustRejoin === true) return await this.#moveAside(objection);
       if (reason === "other-cluster" && objection === undefined) return;
       if (reason === "other-cluster") this.standby = objection;
-      if (reason === "unusable-data" && (await rebuild())) return;
+      if (reason === "unusable-data" && this.#mayRebuild(survey) && (await rebuild())) return;
       const [message, atMillis] = [this.standby?.message ?? "", clock.monotonicMillis()];
       if (message === logged.message && atMillis - logged.atMillis < reminderMillis) continue;
       logged = { message, atMillis };
@@ -219,7 +240,8 @@ export class Recovery {
     await this.#readBackup();
     const survey = await this.#survey(planMillis);
     const urls = this.#member && urlPairsOf(this.#member.state.members.members);
-    return planRecovery({ ...survey, urls }, wish);
+    const reports = survey.reports.map((each, at) => (at === 0 ? this.#withPrefixes(each) : each));
+    return planRecovery({ ...survey, reports, urls }, wish);
   }
 
   /** Gives the order of a plan to its targets. @throws Error if one of them does not confirm it. */
@@ -230,6 +252,21 @@ export class Recovery {
       typeof report === "object" && targets.includes(report.name) ? this.#ask(url, order) : [],
     );
     await Promise.all(sent);
+  }
+
+  #withPrefixes(own: Report): Report {
+    if (own.data === undefined || this.#member?.isRestoring !== false) return own;
+    return { ...own, data: { ...own.data, prefixes: changedPrefixes(this.#member.state.store) } };
+  }
+
+  /** A member that is older than its backup must not join a majority that has lost the same writes, and hide their loss. */
+  #mayRebuild({ reports }: Survey): boolean {
+    const [backup, others] = [this.#missedBackup, reports.slice(1)];
+    if (backup === undefined) return true;
+    if (!others.some(({ data }) => data?.hasLeader === true)) return false;
+    const message = `its backup ${backup.file} has writes that the majority has lost; run "quoratectl recover"`;
+    if (hasMajorityLost(backup, others)) this.standby = { reason: "last-copy", message };
+    return this.standby?.reason !== "last-copy";
   }
 
   #accept(order: Order): void {
@@ -266,7 +303,7 @@ export class Recovery {
   }
 
   async #raise(generation: number): Promise<void> {
-    const raised = { generation, isUnstarted: false };
+    const raised = { ...this.#generation, generation, isUnstarted: false };
     await writeGeneration(this.#dependencies.files, this.#options.dataDirectory, raised);
     this.#generation = raised;
   }

@@ -22,7 +22,19 @@ export interface Generation {
   readonly generation: number;
   /** Whether `snapshot restore` has made these data, and they have not served yet. */
   readonly isUnstarted: boolean;
+  /** The revision and the time of the data from which a recovery has begun. Only the member that made it knows them. */
+  readonly origin?: Origin | undefined;
 }
+
+/** The point up to which a recovered cluster has the writes of the former one. */
+export interface Origin {
+  readonly revision: number;
+  /** 0 for a file that was uploaded. */
+  readonly atMillis: number;
+}
+
+/** A prefix of keys, with the last revision that has changed one of them. */
+export type ChangedPrefix = readonly [prefix: string, revision: number];
 
 /** The data of a member. */
 export interface DataReport extends Generation {
@@ -42,6 +54,8 @@ export interface DataReport extends Generation {
   /** The revision of the applied entries. The log may have more. */
   readonly revision: number;
   readonly appliedIndex: number;
+  /** What it has written lately, newest first. A member reports that when it stands by, or makes a plan. */
+  readonly prefixes?: readonly ChangedPrefix[] | undefined;
 }
 
 /** The newest scheduled backup of a member. */
@@ -55,6 +69,11 @@ export interface BackupReport {
   readonly appliedIndex: number;
   /** The members' URLs at that time, for a process that has lost its member list. Only its own report has them. */
   readonly urls?: readonly UrlPair[];
+  /** The member that saved it, and the end of its `TermHistory`. Only its own report has them. */
+  readonly memberId?: string | undefined;
+  readonly history?: string | undefined;
+  /** Whether it was saved under another name: by this member before it was renamed, or in a shared directory. */
+  readonly isOfOtherName?: boolean;
 }
 
 /** A peer URL and a client URL of one member. */

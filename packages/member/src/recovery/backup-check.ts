@@ -1,0 +1,54 @@
+/** Compares data with a member's newest backup, which may show that a disk was put back to an older image. */
+import { TermHistory } from "../consensus/term-history.ts";
+import type { Member } from "../member.ts";
+import { MismatchedDataError } from "../storage.ts";
+import type { BackupReport, Generation, Report } from "./report.ts";
+
+/** A member's data are older than a backup beside them, so writes are lost. */
+class OutdatedDataError extends MismatchedDataError {}
+
+/**
+ * Checks the data of a member that has not started yet.
+ *
+ * @param advice - Ends the message.
+ * @throws {@link OutdatedDataError}
+ */
+export function checkAgainstBackup(
+  member: Member,
+  { generation }: Generation,
+  backup: BackupReport | undefined,
+  advice: string,
+): void {
+  const { lastIndex } = member.status().log;
+  // A recovery or restore that came after the backup has chosen these data. A newcomer has none yet.
+  if (backup === undefined || generation >= backup.atMillis || member.term <= 1) return;
+  if (member.isRestoring) return;
+  const revision = member.state.store.currentRevision;
+  const isOlder =
+    backup.clusterId === member.clusterId.toString(16)
+      ? backup.memberId === member.memberId.toString(16) && lastIndex < backup.appliedIndex
+      : backup.revision > revision && backup.isOfOtherName !== true;
+  if (!isOlder) return;
+  throw new OutdatedDataError(
+    `Cannot use the data: at revision ${revision} they are older than this member's backup ${backup.file}, ` +
+      `at revision ${backup.revision}, as after its disk was put back to an older copy${advice}`,
+  );
+}
+
+/** Whether a majority among these reports has lost writes that a backup of their cluster has. */
+export function hasMajorityLost(backup: BackupReport, reports: readonly Report[]): boolean {
+  const voters = reports.flatMap(({ data }) =>
+    data?.isVoter === true && data.clusterId === backup.clusterId ? data : [],
+  );
+  const lacking = voters.filter(
+    ({ lastIndex, history }) =>
+      lastIndex < backup.appliedIndex || haveDiverged(history, backup.history),
+  );
+  return lacking.some((each) => lacking.length > each.voters / 2);
+}
+
+/** Whether two encoded histories cannot be of the same log. */
+export function haveDiverged(one: string = "", other: string = ""): boolean {
+  const [first, second] = [TermHistory.decode(one), TermHistory.decode(other)];
+  return first !== undefined && second !== undefined && first.divergesFrom(second);
+}

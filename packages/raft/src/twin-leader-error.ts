@@ -1,0 +1,13 @@
+/** A leader has met another leader of its own term. Only voters that have forgotten their votes can elect one. */
+export class TwinLeaderError extends Error {
+  override readonly name = "TwinLeaderError";
+  readonly code = "twin-leader";
+
+  constructor(other: bigint, term: number) {
+    super(
+      `Cannot go on as the leader: there are two leaders in term ${term}, this member and ${other.toString(16)}. ` +
+        "The disks of other members were put back to older copies, and this one may hold the last copy of writes; " +
+        'keep its data, start it again, and run "quoratectl doctor"',
+    );
+  }
+}
