@@ -91,9 +91,7 @@ export class Agent {
     this.#logger = logger;
     this.#guard = new StoreGuard(client, {
       kept: directory && { files: new NodeFileSystem(), directory: directory.path },
-      ranges: [{ prefix: `${prefix}catalog/` }],
-      // An agent that checks no tokens gives nobody a new right, and writes its node again.
-      followsWipe: () => this.#api.anonymous.kind === "open",
+      own: { program: "agent", name: node },
     });
     this.#catalog = new Catalog(client, {
       ...options,

@@ -83,7 +83,7 @@ export class AggregatorProcess {
     const { clock, timers, random } = client.runtime;
     this.#options = options;
     this.#dependencies = dependencies;
-    this.storeGuard = guardStore(dependencies, options.prefix, options.dataDirectory);
+    this.storeGuard = guardStore(dependencies, options, options.dataDirectory);
     const instruments = this.registry.add(aggregatorCatalogue);
     this.registry.onCollect(() => {
       for (const [kind, value] of this.storeGuard.conflicts)

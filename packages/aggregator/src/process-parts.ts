@@ -18,7 +18,7 @@ import { aggregationRuleRoutes } from "@quorate/operations/api";
 import { PlacementStore } from "@quorate/placement";
 import { routerPrefix } from "@quorate/placement/internal";
 import { type Deferred, type FileSystem, type Logger, parseFields } from "@quorate/platform";
-import { m3Keys, ruleRoutes, RuleStore } from "@quorate/rule-store";
+import { ruleRoutes, RuleStore } from "@quorate/rule-store";
 import { createMetricsHandler, type MetricRegistry } from "@quorate/telemetry";
 import type { Counting } from "./counts/counting.ts";
 import type { SeriesTaps } from "./input/series-taps.ts";
@@ -46,15 +46,15 @@ export interface ProcessDependencies {
   readonly storeGuard?: StoreGuard;
 }
 
-/** Keeps a process away from a store that has lost its users, or its rules and placement. */
+/** Keeps a process away from a store that has lost its users or its history. */
 export function guardStore(
   { client, files }: ProcessDependencies,
-  prefix: string,
+  { role, id }: ProgramOptions,
   directory: string | undefined,
 ): StoreGuard {
   return new StoreGuard(client, {
     kept: directory === undefined ? undefined : { files, directory },
-    ranges: [m3Keys().namespaces, `${prefix}placement`],
+    own: { program: role === "router" ? role : "aggregator", name: id },
   });
 }
 

@@ -56,8 +56,7 @@ export class RouterProcess {
     const tickets = recalled && new KeptFields(files, options.dataDirectory, "router-tickets");
     this.#options = options;
     this.#dependencies = dependencies;
-    this.#storeGuard =
-      dependencies.storeGuard ?? guardStore(dependencies, options.prefix, undefined);
+    this.#storeGuard = dependencies.storeGuard ?? guardStore(dependencies, options, undefined);
     const { registry } = this;
     const instruments = registry.add(routerCatalogue);
     const inputs = new Inputs(options, {

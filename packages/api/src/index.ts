@@ -528,6 +528,10 @@ export {
   encodeFollowResponse,
   decodePartChange,
   encodePartChange,
+  decodeHistoryRequest,
+  encodeHistoryRequest,
+  decodeHistoryResponse,
+  encodeHistoryResponse,
   type FollowRequest,
   type FollowRequestInit,
   type WantedPart,
@@ -536,6 +540,10 @@ export {
   type FollowResponseInit,
   type PartChange,
   type PartChangeInit,
+  type HistoryRequest,
+  type HistoryRequestInit,
+  type HistoryResponse,
+  type HistoryResponseInit,
 } from "./gen/quoratepb.ts";
 export {
   decodeCampaignRequest,

@@ -1,4 +1,5 @@
 // For other packages and for tests. These names may change or go in any release.
+export { type AcceptedStore, acceptedStoreKey } from "./accepted-store.ts";
 export { catalogParts, deputyCount, maxProbeLeases } from "./catalog-parts.ts";
 export { isHistoryGrowing, type HistoryFacts } from "./history-growth.ts";
 export {

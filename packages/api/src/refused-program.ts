@@ -10,7 +10,7 @@ export interface RefusedProgram {
   readonly program: string;
   /** The program's node or id. */
   readonly name: string;
-  /** `sign-in` or `permission`; `none` takes an earlier announcement back. */
+  /** `sign-in`, `permission`, or `store` if it is the program that refuses; `none` takes an earlier announcement back. */
   readonly reason: string;
 }
 
@@ -22,6 +22,8 @@ export function formatRefusedProgram({ program, name, reason }: RefusedProgram):
 /** The announcement in a user name; undefined for any other name. */
 export function parseRefusedProgram(user: string): RefusedProgram | undefined {
   const [, program = "", name = "", reason] =
-    /^quorate-refused\/([a-z]{1,16})\/([\w.-]{1,128})\/(sign-in|permission|none)$/.exec(user) ?? [];
+    /^quorate-refused\/([a-z]{1,16})\/([\w.-]{1,128})\/(sign-in|permission|store|none)$/.exec(
+      user,
+    ) ?? [];
   return reason === undefined ? undefined : { program, name, reason };
 }

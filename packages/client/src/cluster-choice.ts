@@ -4,17 +4,17 @@
  * Every response names its cluster. That is too late for a write, so a new connection is asked for its
  * cluster first. When the client meets another cluster than its own:
  *
- *   the other's revision is higher by a recovery's bump    change over, and never return
+ *   the other states a later generation, from a recovery   change over, and never return
  *   some endpoint still serves the own cluster             refuse the other
  *   none does                                              change over
  */
-import { messageOf, onAbort, sleep } from "@quorate/platform";
+import { messageOf, onAbort, sleep, within } from "@quorate/platform";
 
 import type { Channel, ChannelCall } from "./channel.ts";
 import type { Endpoint } from "./endpoint.ts";
 import type { EndpointSet } from "./endpoint-set.ts";
 import { EtcdError, ServerError } from "./errors.ts";
-import { isOtherCluster, isRecoveryOf, KnownStore, type StoreState } from "./known-store.ts";
+import { isOtherCluster, KnownStore, type StoreState } from "./known-store.ts";
 import { Probe } from "./probe.ts";
 import type { ResolvedOptions } from "./resolved-options.ts";
 import type { ResponseTimes } from "./response-times.ts";
@@ -63,7 +63,10 @@ export class ClusterChoice {
     Endpoint,
     { refusal: Promise<string | undefined>; untilMillis: number }
   >();
-  readonly #superseded = new Set<bigint>();
+  /** The clusters that the client has left for a recovery, with the generation of that recovery. */
+  readonly #superseded = new Map<bigint, number>();
+  /** The highest generation that the own cluster has stated. It is asked only when there is another one. */
+  #generation = 0;
   readonly #calls = new Set<ChannelCall>();
   #hasMetOther = false;
   #logged: string | undefined;
@@ -154,7 +157,7 @@ export class ClusterChoice {
     const visit = async (probe: Probe, found: StoreState): Promise<void> => {
       ids.add(found.clusterId);
       const known = this.known.state;
-      if (isOtherCluster(found, known) && isRecoveryOf(found, known))
+      if (isOtherCluster(found, known) && (await generationOf(probe)) > this.#generation)
         await this.#decide(probe, found);
     };
     const { endpoints, budget } = this.#owner;
@@ -197,9 +200,12 @@ export class ClusterChoice {
     const [own, other] = [idOf(known.clusterId), idOf(found.clusterId)];
     const objection = await judge?.objection(probe, found);
     if (objection !== undefined) return this.#object(objection);
-    if (this.#superseded.has(found.clusterId))
+    const generation = isOther ? await generationOf(probe) : 0;
+    if (isOther && generation < (this.#superseded.get(found.clusterId) ?? 0))
       return `The endpoint serves cluster ${other}, which a recovery has replaced with ${own}`;
-    const isRecovery = isRecoveryOf(found, known);
+    if (generation > this.#generation) await this.#askGeneration(known);
+    if (known.clusterId !== this.known.state.clusterId) return await this.#decide(probe, found);
+    const isRecovery = generation > this.#generation;
     if (isOther && !isRecovery && (await this.#isServed(known))) {
       this.isSplit = true;
       return `The endpoint serves cluster ${other}, expected ${own}, which serves too; correct the endpoints, or run "quoratectl recover"`;
@@ -209,7 +215,8 @@ export class ClusterChoice {
       this.known.note(found);
       return undefined;
     }
-    if (isRecovery) this.#superseded.add(known.clusterId);
+    if (isRecovery) this.#superseded.set(known.clusterId, generation);
+    this.#generation = generation;
     this.#owner.runtime.logger?.warn("Changing over to another cluster", {
       from: own,
       to: other,
@@ -240,6 +247,23 @@ export class ClusterChoice {
     this.#logged = reason;
     // A load balancer may lead the next connection to the right cluster.
     endpoint.reconnect();
+  }
+
+  /** Learns the generation of the own cluster from its members that respond soon, with a leader or without. */
+  async #askGeneration({ clusterId }: StoreState): Promise<void> {
+    const { endpoints, options, runtime, closedSignal } = this.#owner;
+    const ask = async (name: string): Promise<void> => {
+      const channel = endpoints.find(name)?.channel;
+      if (!(await channel?.connect(options.connectMillis, closedSignal)) || !channel) return;
+      const { header, generation = 0 } = (await this.#probe(name, channel, false).history()) ?? {};
+      if (header?.clusterId === clusterId && clusterId === this.known.state.clusterId)
+        this.#generation = Math.max(this.#generation, generation);
+    };
+    await within(
+      runtime.timers,
+      options.connectMillis,
+      Promise.allSettled(endpoints.names.map(ask)),
+    );
   }
 
   /** Whether any endpoint leads to a member of this cluster that has a leader. */
@@ -292,6 +316,10 @@ export class ClusterChoice {
       calls: this.#calls,
     });
   }
+}
+
+async function generationOf(probe: Probe): Promise<number> {
+  return (await probe.history())?.generation ?? 0;
 }
 
 /** A cluster id as the tools print it. @internal */

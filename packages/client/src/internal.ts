@@ -11,3 +11,4 @@ export { type ProgramReport, programReporter } from "./program-report.ts";
 export { RefusalAnnouncer } from "./refusal-announcer.ts";
 export { askAuthRevision, StoreGuard } from "./store-guard.ts";
 export { explainRefusal, FirstRead, isRefusal, type Need } from "./refusal.ts";
+export { acceptStore, readHistory } from "./store-history.ts";

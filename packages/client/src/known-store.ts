@@ -43,17 +43,6 @@ export function isOtherCluster(one: StoreState, other: StoreState): boolean {
   return one.clusterId !== 0n && other.clusterId !== 0n && one.clusterId !== other.clusterId;
 }
 
-/**
- * Whether a cluster may be a recovery of another. `quoratectl recover` takes the revision from the clock, which gives
- * more than 10^12. A restore by hand raises it by 10^9 above that of its backup, which the lost cluster may have passed since.
- */
-export function isRecoveryOf(
-  { revision: later }: StoreState,
-  { revision: earlier }: StoreState,
-): boolean {
-  return later - earlier >= 500_000_000 || (later > earlier && later > 1e12);
-}
-
 /** The header of a response, if it has one. */
 export function headerOf(response: unknown): StoreState | undefined {
   return hasHeader(response) ? response.header : undefined;

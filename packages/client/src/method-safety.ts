@@ -25,6 +25,7 @@ const readPaths: ReadonlySet<string> = new Set([
   services.maintenance.status.path,
   services.maintenance.hash.path,
   services.maintenance.hashKv.path,
+  services.history.get.path,
   services.auth.authStatus.path,
   services.auth.authenticate.path,
   services.auth.userGet.path,

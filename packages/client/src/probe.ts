@@ -1,4 +1,4 @@
-import { services } from "@quorate/api";
+import { type HistoryResponse, services } from "@quorate/api";
 import { codeOf, deferred } from "@quorate/platform";
 
 import { CallError, type Channel, type ChannelCall } from "./channel.ts";
@@ -58,6 +58,11 @@ export class Probe {
     return header;
   }
 
+  /** What the server states about its history, if anything. @param isConfirmed - Whether a quorum must confirm it. */
+  history(isConfirmed: boolean = false): Promise<HistoryResponse | undefined> {
+    return ifStated(this.#send(services.history.get, { isConfirmed }, undefined));
+  }
+
   /** Makes a call that changes nothing, and signs in if this server does not know the token. */
   async ask<Request, Response>(
     method: CallableMethod<Request, Response>,
@@ -109,6 +114,14 @@ export class Probe {
     if (isAboutToken(error) && token === this.#token) this.#token = undefined;
     throw error;
   }
+}
+
+/** The result of a call of `History.Get`; undefined if the store states nothing, as etcd and members up to 0.3.0. @internal */
+export function ifStated(call: Promise<HistoryResponse>): Promise<HistoryResponse | undefined> {
+  return call.catch((error: unknown) => {
+    if (error instanceof EtcdError && error.code === "unimplemented") return undefined;
+    throw error;
+  });
 }
 
 function isAboutToken(error: unknown): boolean {

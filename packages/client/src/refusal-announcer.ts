@@ -26,15 +26,16 @@ export class RefusalAnnouncer {
   /** Announces an error if it is a refusal. Members forget that after 30 s, so call it more often. */
   async failed(error: unknown, signal: AbortSignal): Promise<void> {
     const reason = error instanceof EtcdError ? reasons.get(error.code) : undefined;
-    if (reason !== undefined) await this.#announce(reason, signal);
+    if (reason !== undefined) await this.announce(reason, signal);
   }
 
   /** Takes an announcement back. */
   async succeeded(signal: AbortSignal): Promise<void> {
-    if (this.#isAnnounced) await this.#announce("none", signal);
+    if (this.#isAnnounced) await this.announce("none", signal);
   }
 
-  async #announce(reason: string, signal: AbortSignal): Promise<void> {
+  /** Announces a reason of {@link RefusedProgram}. */
+  async announce(reason: string, signal: AbortSignal): Promise<void> {
     this.#isAnnounced = reason !== "none";
     const name = formatRefusedProgram({ ...this.#own, reason });
     await using anonymous = this.#client.withToken(undefined);

@@ -1,38 +1,40 @@
 import { dirname } from "node:path";
 import { services } from "@quorate/api";
+import type { RefusedProgram } from "@quorate/api/internal";
 import { codeOf, type FileSystem, messageOf, parseFields, sleep } from "@quorate/platform";
 import { readText, replaceFile } from "@quorate/platform/internal";
 
 import { toError } from "./classify-error.ts";
 import type { Client } from "./client.ts";
 import { type ClusterChoice, idOf, type StoreJudge } from "./cluster-choice.ts";
-import { type KeyRange, toWireRange } from "./key-range.ts";
-import { isOtherCluster, isRecoveryOf, type StoreState } from "./known-store.ts";
+import { isOtherCluster, type StoreState } from "./known-store.ts";
 import type { Probe } from "./probe.ts";
+import { RefusalAnnouncer } from "./refusal-announcer.ts";
 import { statusCode } from "./status-code.ts";
+import { readHistory } from "./store-history.ts";
 
 /** What a {@link StoreGuard} guards. */
 export interface StoreGuardOptions {
   /** Where the store is remembered. @default only in memory */
   readonly kept?: { readonly files: FileSystem; readonly directory: string } | undefined;
-  /** The program's keys. A new store without any of them is empty. @default no store counts as empty */
-  readonly ranges?: readonly KeyRange[];
-  /** Whether a store may be used that was wiped and has kept its cluster id. @default it may not */
-  readonly followsWipe?: () => boolean;
+  /** The name under which the doctor shows that the program refuses the store. @default it is not shown */
+  readonly own?: Omit<RefusedProgram, "reason">;
 }
 
 const guards = new WeakMap<Client, StoreGuard>();
 
+const acceptAdvice = 'To accept the store as it is, run "quoratectl recover --accept"';
 const pollMillis = 5_000;
 const pollsPerSurvey = 6;
 /** One survey in so many makes new connections. Handshakes are what a large fleet costs the members most. */
 const surveysPerHandshake = 20;
-/** The revision on disk only has to tell a wiped store, and a recovery, from the known one. */
+/** The revision on disk only has to tell a wiped store from the known one. */
 const maxUnsavedRevisions = 1_000_000;
 
 /**
- * Keeps a program away from a store that has lost its users or its data. All calls of the client, and of
- * those made from it, then fail as in an outage, so that the program keeps what it has and admits nobody new.
+ * Keeps a program that has known users away from a store that has lost them, or whose history has broken off
+ * without an operator's word. All calls of the client, and of those made from it, then fail as in an outage, so
+ * that the program keeps what it has and admits nobody new. etcd states no history, so there only the users count.
  */
 export class StoreGuard implements StoreJudge {
   readonly recalled: Promise<void>;
@@ -43,7 +45,11 @@ export class StoreGuard implements StoreJudge {
   readonly #closed = new AbortController();
   #hadUsers = false;
   #askedMillis = -Infinity;
-  #saved = { clusterId: 0n, revision: 0, hadUsers: false };
+  /** When an operator last vouched for each cluster that may be used. */
+  readonly #vouchedMillis = new Map<bigint, number>();
+  /** The cluster that an operator has accepted without users. */
+  #openClusterId: bigint | undefined;
+  #saved = { clusterId: 0n, revision: 0, hadUsers: false, vouchedMillis: 0 };
   #saving: Promise<void> = Promise.resolve();
 
   /** Make it before the client's first call. */
@@ -73,11 +79,17 @@ export class StoreGuard implements StoreJudge {
     const { runtime, closed } = this.#client;
     const { budget } = this.#client.wire.transport;
     const { signal } = this.#closed;
+    const announcer = this.#options.own && new RefusalAnnouncer(this.#client, this.#options.own);
     void (async () => {
       // Programs that have started together do not survey together.
       for (let polls = runtime.random.nextInt(pollsPerSurvey); !closed.aborted; polls += 1) {
         if (runtime.clock.monotonicMillis() - this.#askedMillis >= pollMillis && !budget.isLow)
           await askAuthRevision(this.#client, signal).catch(() => undefined);
+        if (this.problem === undefined) await this.noteHistory(signal);
+        if (signal.aborted || closed.aborted) return;
+        await (this.problem === undefined
+          ? announcer?.succeeded(signal)
+          : announcer?.announce("store", signal));
         if (!(await sleep(runtime.timers, pollMillis, signal))) return;
         if (this.#choice.isSplit) await this.#choice.survey();
         else if (polls % pollsPerSurvey === 0 && !budget.isLow)
@@ -92,20 +104,44 @@ export class StoreGuard implements StoreJudge {
   }
 
   async objection(probe: Probe, found: StoreState): Promise<string | undefined> {
-    const known = this.#choice.known.state;
-    const isOther = isOtherCluster(found, known);
-    const [own, other] = [idOf(known.clusterId), idOf(found.clusterId)];
-    if (isOther && isRecoveryOf(known, found) && !(await this.#isEmpty(probe, Infinity)))
-      return this.#advise(
-        `The store is cluster ${other}, which is older than the recovered cluster ${own}`,
-        '; if it finds nothing to do, give it a snapshot of this store with "--backup FILE"',
-      );
-    const mayBeNew = isOther
-      ? !isRecoveryOf(found, known)
-      : found.revision < known.revision && this.#options.followsWipe?.() !== true;
-    if (mayBeNew && (await this.#isEmpty(probe, isOther ? Infinity : known.revision)))
-      return this.#advise(`The store is empty, expected the data of cluster ${own}`);
     if (!this.#hadUsers) return undefined;
+    const known = this.#choice.known.state;
+    const knownMillis = this.#vouchedMillis.get(known.clusterId) ?? 0;
+    const isOther = isOtherCluster(found, known);
+    // A lower revision may only mean that this member lags.
+    const stated = await probe.history(!isOther && found.revision < known.revision);
+    if (stated === undefined) return await this.#objectionToSilentStore(probe);
+    const { header = found, vouchedMillis } = stated;
+    if (!stated.hasUsers && !stated.isOpenOnPurpose) return usersProblem(acceptAdvice);
+    const isBroken = isOther || header.revision < known.revision;
+    if (isBroken && vouchedMillis <= knownMillis) {
+      const change = isOther
+        ? `is cluster ${idOf(found.clusterId)} instead of ${idOf(known.clusterId)}`
+        : `has gone back from revision ${known.revision}`;
+      return `The store ${change}, and no operator has vouched for that. If data were lost, run "quoratectl recover". ${acceptAdvice}`;
+    }
+    const lastMillis = this.#vouchedMillis.get(found.clusterId) ?? 0;
+    this.#vouchedMillis.set(found.clusterId, Math.max(lastMillis, vouchedMillis));
+    if (stated.isOpenOnPurpose) this.#openClusterId = found.clusterId;
+    // Several connections may find the same rollback at once.
+    if (isBroken && !isOther && lastMillis === knownMillis) {
+      this.#choice.known.replace(header);
+      this.#choice.doubt(true);
+    }
+    return undefined;
+  }
+
+  /** Reads the operator's last word for a store whose users have appeared since its connections were checked. */
+  async noteHistory(signal: AbortSignal | undefined): Promise<void> {
+    const { clusterId } = this.#choice.known.state;
+    if (!this.#hadUsers || this.#vouchedMillis.has(clusterId)) return;
+    const stated = await readHistory(this.#client, signal).catch(() => null);
+    if (stated === null || clusterId !== this.#choice.known.state.clusterId) return;
+    this.#vouchedMillis.set(clusterId, stated?.vouchedMillis ?? 0);
+    this.#save();
+  }
+
+  async #objectionToSilentStore(probe: Probe): Promise<string | undefined> {
     const { authStatus, authenticate } = services.auth;
     const users = await usersOf({
       status: () => probe.ask(authStatus, {}),
@@ -116,40 +152,21 @@ export class StoreGuard implements StoreJudge {
         return "some";
       throw error;
     });
-    return users === undefined ? this.#usersProblem() : undefined;
+    const forget = this.#path === undefined ? "" : `delete ${this.#path} and `;
+    const advice = `To accept the store as it is, ${forget}restart this program`;
+    return users === undefined ? usersProblem(advice) : undefined;
   }
 
   /** @throws An error of the client if the store has had users, and has none. */
   noteUsers(hasUsers: boolean): void {
     this.#askedMillis = this.#client.runtime.clock.monotonicMillis();
-    this.#hadUsers ||= hasUsers;
+    if (hasUsers) [this.#hadUsers, this.#openClusterId] = [true, undefined];
+    else if (this.#openClusterId === this.#choice.known.state.clusterId) this.#hadUsers = false;
     if (hasUsers === this.#hadUsers) return this.#save();
-    const details = (this.#choice.problem = this.#usersProblem());
+    const details = (this.#choice.problem = usersProblem(acceptAdvice));
     this.#choice.doubt();
     const [grpcCode, method] = [statusCode.unavailable, services.auth.authStatus.path];
     throw toError({ grpcCode, details, method, safety: "read", endpoint: "" });
-  }
-
-  /** @param belowRevision - A store that has reached it was not wiped: its member has only lagged. */
-  async #isEmpty(probe: Probe, belowRevision: number): Promise<boolean> {
-    const { ranges = [] } = this.#options;
-    for (const range of ranges) {
-      const request = { ...toWireRange(range), countOnly: true };
-      const { count, header } = await probe.ask(services.kv.range, request);
-      if (count > 0 || (header?.revision ?? 0) >= belowRevision) return false;
-    }
-    return ranges.length > 0;
-  }
-
-  #usersProblem(): string {
-    const enable =
-      'or enable them again ("quoratectl auth enable", "quoratectl init FILE --users")';
-    return this.#advise("The store has no users, although it had some", `, ${enable}`);
-  }
-
-  #advise(problem: string, alternative: string = ""): string {
-    const forget = this.#path === undefined ? "" : `delete ${this.#path} and `;
-    return `${problem}. Run "quoratectl recover"${alternative}. To accept the store as it is, ${forget}restart this program`;
   }
 
   async #recall(): Promise<void> {
@@ -158,13 +175,15 @@ export class StoreGuard implements StoreJudge {
     try {
       const text = await readText(kept.files, path);
       if (text === undefined) return;
-      const { clusterId, revision, hadUsers } = parseFields(text);
+      const { clusterId, revision, hadUsers, vouchedMillis: millis } = parseFields(text);
       this.#hadUsers = hadUsers !== false;
       this.#choice.known.replace({
         clusterId: BigInt(`0x${String(clusterId)}`),
         revision: Number(revision) || 0,
       });
-      this.#saved = { ...this.#choice.known.state, hadUsers: this.#hadUsers };
+      const [{ state }, vouchedMillis] = [this.#choice.known, Number(millis) || 0];
+      if (vouchedMillis > 0) this.#vouchedMillis.set(state.clusterId, vouchedMillis);
+      this.#saved = { ...state, hadUsers: this.#hadUsers, vouchedMillis };
     } catch (error) {
       this.#hadUsers = true;
       this.#client.runtime.logger?.error(
@@ -178,10 +197,13 @@ export class StoreGuard implements StoreJudge {
     const [{ kept }, path, saved] = [this.#options, this.#path, this.#saved];
     const [{ clusterId, revision }, hadUsers] = [this.#choice.known.state, this.#hadUsers];
     const hasGrown = revision > saved.revision + Math.min(saved.revision, maxUnsavedRevisions);
-    const isSaved = clusterId === saved.clusterId && hadUsers === saved.hadUsers && !hasGrown;
+    const vouchedMillis = this.#vouchedMillis.get(clusterId) ?? 0;
+    const isSame = clusterId === saved.clusterId && vouchedMillis === saved.vouchedMillis;
+    const isSaved =
+      isSame && hadUsers === saved.hadUsers && !hasGrown && revision >= saved.revision;
     if (kept === undefined || path === undefined || isSaved || this.#closed.signal.aborted) return;
-    this.#saved = { clusterId, revision, hadUsers };
-    const text = `${JSON.stringify({ clusterId: idOf(clusterId), revision, hadUsers })}\n`;
+    this.#saved = { clusterId, revision, hadUsers, vouchedMillis };
+    const text = `${JSON.stringify({ ...this.#saved, clusterId: idOf(clusterId) })}\n`;
     this.#saving = this.#saving
       .then(() => kept.files.makeDirectory(dirname(path)))
       .then(() => replaceFile(kept.files, path, text))
@@ -193,6 +215,10 @@ export class StoreGuard implements StoreJudge {
         });
       });
   }
+}
+
+function usersProblem(advice: string): string {
+  return `The store has no users, although it had some. Run "quoratectl recover", or enable them again ("quoratectl auth enable", "quoratectl init FILE --users"). ${advice}`;
 }
 
 /**
@@ -211,6 +237,7 @@ export async function askAuthRevision(
     signIn: (request) => auth.authenticate(request, options),
   });
   guards.get(client)?.noteUsers(users !== undefined);
+  await guards.get(client)?.noteHistory(signal);
   // Without a revision, roles are read every 30 s.
   return users === "some" ? Math.floor(runtime.clock.monotonicMillis() / 30_000) : users;
 }

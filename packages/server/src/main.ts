@@ -71,7 +71,9 @@ async function run({ options, settings, warnings }: Start): Promise<void> {
   });
   const systemd = new SystemdNotifier(process.env, logger);
   const die = (error: unknown): void => {
-    logger.lastWords("stopping at once: cannot go on safely", { error: describe(error) });
+    const isExplained = ["twin-leader", "last-copy"].includes(Reflect.get(Object(error), "code"));
+    const reason = isExplained && error instanceof Error ? error.message : describe(error);
+    logger.lastWords("stopping at once: cannot go on safely", { error: reason });
     process.exit(1);
   };
   process.on("uncaughtException", die);

@@ -8,7 +8,7 @@ import {
   type OpenedStorage,
   openNodeStorage,
 } from "@quorate/member";
-import { Admission } from "@quorate/member/internal";
+import { Admission, type Generation } from "@quorate/member/internal";
 import {
   deferred,
   type Logger,
@@ -38,6 +38,7 @@ import { findOwnAddress } from "./peer/own-address.ts";
 import { PeerSockets } from "./peer/peer-sockets.ts";
 import { SocketPeerTransport } from "./peer/socket-peer-transport.ts";
 import { Publisher } from "./publish.ts";
+import { admitAlone } from "./recovery/lone-start.ts";
 import type { RecoveryHost } from "./recovery/recovery-host.ts";
 import { Access } from "./services/auth/access.ts";
 import { compactThroughLog } from "./services/kv/compaction.ts";
@@ -199,7 +200,12 @@ async function startOn(
   });
   const ask = createAsk(joining?.token, runtime.peerSockets, timers);
   const admission: Admission | undefined = joining && new Admission(member, { ...runtime, ask });
+  let generation: () => Generation;
   try {
+    const own = recovery ?? {
+      generation: await admitAlone(member, options.member, storage.fileSystem, runtime),
+    };
+    generation = () => own.generation;
     for (const url of options.member.listenPeerUrls) await transport?.listen(url);
     await recovery?.admit(member);
   } catch (error) {
@@ -218,9 +224,13 @@ async function startOn(
   );
   findPeerUrls = () => address.peerUrls(knownPeerUrls() ?? []);
   collectMember(metrics, member, options.member);
+  metrics.registry.onCollect(() => {
+    const { syncMillis } = storage.wal.status();
+    metrics.instruments.quorate_wal_sync_pending_seconds.set(syncMillis / 1_000);
+  });
   const { electionTimeoutMillis } = options.cluster;
   metrics.instruments.quorate_election_timeout_seconds.set(electionTimeoutMillis / 1_000);
-  const context = { ...contextOf(member, options, runtime), audit };
+  const context = { ...contextOf(member, options, runtime), audit, generation };
   const listeners = await openClientListeners(context, options, runtime);
   member.start();
   const publisher = new Publisher(

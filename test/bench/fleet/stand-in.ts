@@ -64,7 +64,7 @@ export class StandIn {
     const findPlace = (): Promise<string> => Promise.resolve(name);
     const disk = { files: this.#files, random: this.#random, findPlace };
     const directory = await openNodeDirectory("/agent", disk);
-    const guard = new StoreGuard(client, { ranges: [{ prefix: `${prefix}catalog/` }] });
+    const guard = new StoreGuard(client);
     const catalog = new Catalog(client, { isPartial: true });
     const node = new LocalNode(catalog, { name, address, directory });
     const closed = new AbortController();

@@ -230,7 +230,12 @@ test("an agent that has known users admits nobody new when they are gone, and sa
   const login = ["--user=root", `--password-file=${directory}/password`];
   await using agent = await startAgent(cluster.endpoints, ...login, `--data-dir=${directory}`);
   await root.auth.authDisable({});
-  await untilText(agent, "/readyz", /no users.*quoratectl recover.*known-store\.json/);
+  await untilText(agent, "/readyz", /no users.*quoratectl recover --accept/);
+  await untilText(
+    { ...agent, url: `http://${cluster.endpoint.replace("http://", "")}` },
+    "/metrics",
+    /refused_clients{program="agent".*reason="store"/,
+  );
   await untilText(agent, "/metrics", /store_conflict{kind="untrusted"} 1/);
   const request = { method: "PUT", body: '{"name":"bank"}' };
   assert.equal((await fetch(`${agent.url}/v1/agent/service/register`, request)).status, 403);

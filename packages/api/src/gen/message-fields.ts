@@ -479,6 +479,14 @@ export const messageFields: Readonly<Record<string, readonly MessageField[]>> = 
     { number: 6, name: "digest", type: "int64" },
     { number: 7, name: "is_first", type: "bool" },
   ],
+  HistoryRequest: [{ number: 1, name: "is_confirmed", type: "bool" }],
+  HistoryResponse: [
+    { number: 1, name: "header", type: { message: "ResponseHeader" } },
+    { number: 2, name: "generation", type: "int64" },
+    { number: 3, name: "vouched_millis", type: "int64" },
+    { number: 4, name: "has_users", type: "bool" },
+    { number: 5, name: "is_open_on_purpose", type: "bool" },
+  ],
   CampaignRequest: [
     { number: 1, name: "name", type: "bytes" },
     { number: 2, name: "lease", type: "int64" },

@@ -610,3 +610,198 @@ function createPartChange(): PartChange {
     isFirst: false,
   };
 }
+
+/**
+ * Anybody may ask.
+ *
+ * `quoratepb.HistoryRequest` as decoded: every field is there.
+ */
+export interface HistoryRequest {
+  isConfirmed: boolean;
+}
+
+/** {@link HistoryRequest} to encode: what is absent has its default. */
+export interface HistoryRequestInit {
+  readonly isConfirmed?: boolean | undefined;
+}
+
+function mergeHistoryRequest(reader: Reader, message: HistoryRequest): void {
+  while (reader.offset < reader.end) {
+    const tag = reader.tag();
+    switch (tag) {
+      case 8:
+        message.isConfirmed = reader.bool();
+        break;
+      default:
+        reader.skipUnknown(tag, tag >>> 3 === 1);
+    }
+  }
+}
+
+/**
+ * Decodes `quoratepb.HistoryRequest`; bytes fields are views into `bytes`.
+ *
+ * @throws DecodeError if `bytes` are malformed.
+ */
+export function decodeHistoryRequest(bytes: Uint8Array): HistoryRequest {
+  const message = createHistoryRequest();
+  mergeHistoryRequest(new Reader(bytes), message);
+  return message;
+}
+
+function sizeHistoryRequest(message: HistoryRequestInit, _lengths: number[]): number {
+  let size = 0;
+  const isConfirmed = message.isConfirmed;
+  if (isConfirmed === true) size += 1 + 1;
+  return size;
+}
+
+function writeHistoryRequest(writer: Writer, message: HistoryRequestInit): void {
+  const isConfirmed = message.isConfirmed;
+  if (isConfirmed === true) {
+    writer.byte(8);
+    writer.byte(isConfirmed ? 1 : 0);
+  }
+}
+
+/** Encodes `quoratepb.HistoryRequest`. */
+export function encodeHistoryRequest(message: HistoryRequestInit): Uint8Array {
+  const writer = new Writer(sizeHistoryRequest(message, noLengths));
+  writeHistoryRequest(writer, message);
+  return writer.finish();
+}
+
+function createHistoryRequest(): HistoryRequest {
+  return {
+    isConfirmed: false,
+  };
+}
+
+/**
+ * Times are Unix times in milliseconds, and 0 if there was no such event.
+ *
+ * `quoratepb.HistoryResponse` as decoded: every field is there.
+ */
+export interface HistoryResponse {
+  header: ResponseHeader | undefined;
+  generation: number;
+  vouchedMillis: number;
+  hasUsers: boolean;
+  isOpenOnPurpose: boolean;
+}
+
+/** {@link HistoryResponse} to encode: what is absent has its default. */
+export interface HistoryResponseInit {
+  readonly header?: ResponseHeaderInit | undefined;
+  readonly generation?: number | undefined;
+  readonly vouchedMillis?: number | undefined;
+  readonly hasUsers?: boolean | undefined;
+  readonly isOpenOnPurpose?: boolean | undefined;
+}
+
+function mergeHistoryResponse(reader: Reader, message: HistoryResponse): void {
+  while (reader.offset < reader.end) {
+    const tag = reader.tag();
+    switch (tag) {
+      case 10: {
+        const outerEnd = reader.enter();
+        const nested = (message.header ??= createResponseHeader());
+        mergeResponseHeader(reader, nested);
+        reader.leave(outerEnd);
+        break;
+      }
+      case 16:
+        message.generation = reader.int64();
+        break;
+      case 24:
+        message.vouchedMillis = reader.int64();
+        break;
+      case 32:
+        message.hasUsers = reader.bool();
+        break;
+      case 40:
+        message.isOpenOnPurpose = reader.bool();
+        break;
+      default:
+        reader.skipUnknown(tag, tag >>> 3 <= 5);
+    }
+  }
+}
+
+/**
+ * Decodes `quoratepb.HistoryResponse`; bytes fields are views into `bytes`.
+ *
+ * @throws DecodeError if `bytes` are malformed.
+ */
+export function decodeHistoryResponse(bytes: Uint8Array): HistoryResponse {
+  const message = createHistoryResponse();
+  mergeHistoryResponse(new Reader(bytes), message);
+  return message;
+}
+
+function sizeHistoryResponse(message: HistoryResponseInit, lengths: number[]): number {
+  let size = 0;
+  const header = message.header;
+  if (header !== undefined) {
+    const slot = lengths.push(0) - 1;
+    const nestedSize = sizeResponseHeader(header, lengths);
+    lengths[slot] = nestedSize;
+    size += 1 + bytesSize(nestedSize);
+  }
+  const generation = message.generation;
+  if (generation !== undefined && generation !== 0) size += 1 + int64Size(generation);
+  const vouchedMillis = message.vouchedMillis;
+  if (vouchedMillis !== undefined && vouchedMillis !== 0) size += 1 + int64Size(vouchedMillis);
+  const hasUsers = message.hasUsers;
+  if (hasUsers === true) size += 1 + 1;
+  const isOpenOnPurpose = message.isOpenOnPurpose;
+  if (isOpenOnPurpose === true) size += 1 + 1;
+  return size;
+}
+
+function writeHistoryResponse(writer: Writer, message: HistoryResponseInit): void {
+  const header = message.header;
+  if (header !== undefined) {
+    writer.byte(10);
+    writer.nestedLength();
+    writeResponseHeader(writer, header);
+  }
+  const generation = message.generation;
+  if (generation !== undefined && generation !== 0) {
+    writer.byte(16);
+    writer.varint(generation);
+  }
+  const vouchedMillis = message.vouchedMillis;
+  if (vouchedMillis !== undefined && vouchedMillis !== 0) {
+    writer.byte(24);
+    writer.varint(vouchedMillis);
+  }
+  const hasUsers = message.hasUsers;
+  if (hasUsers === true) {
+    writer.byte(32);
+    writer.byte(hasUsers ? 1 : 0);
+  }
+  const isOpenOnPurpose = message.isOpenOnPurpose;
+  if (isOpenOnPurpose === true) {
+    writer.byte(40);
+    writer.byte(isOpenOnPurpose ? 1 : 0);
+  }
+}
+
+/** Encodes `quoratepb.HistoryResponse`. */
+export function encodeHistoryResponse(message: HistoryResponseInit): Uint8Array {
+  const lengths: number[] = [];
+  const writer = new Writer(sizeHistoryResponse(message, lengths), lengths);
+  writeHistoryResponse(writer, message);
+  return writer.finish();
+}
+
+function createHistoryResponse(): HistoryResponse {
+  return {
+    header: undefined,
+    generation: 0,
+    vouchedMillis: 0,
+    hasUsers: false,
+    isOpenOnPurpose: false,
+  };
+}

@@ -371,6 +371,14 @@ import {
   encodeFollowResponse,
   type FollowResponse,
   type FollowResponseInit,
+  decodeHistoryRequest,
+  encodeHistoryRequest,
+  type HistoryRequest,
+  type HistoryRequestInit,
+  decodeHistoryResponse,
+  encodeHistoryResponse,
+  type HistoryResponse,
+  type HistoryResponseInit,
 } from "./quoratepb.ts";
 import {
   decodeCampaignRequest,
@@ -763,6 +771,16 @@ export const services: {
       FollowRequestInit,
       FollowResponse,
       FollowResponseInit
+    >;
+  };
+  /** Tells a history that an operator has meant from one that an accident has made. `quoratepb.History`. */
+  readonly history: {
+    readonly get: Method<
+      "unary",
+      HistoryRequest,
+      HistoryRequestInit,
+      HistoryResponse,
+      HistoryResponseInit
     >;
   };
   /** Elections run by the server on behalf of a client. `v3electionpb.Election`. */
@@ -1301,6 +1319,18 @@ export const services: {
       encodeRequest: encodeFollowRequest,
       decodeResponse: decodeFollowResponse,
       encodeResponse: encodeFollowResponse,
+    },
+  },
+  history: {
+    get: {
+      path: "/quoratepb.History/Get",
+      kind: "unary",
+      requestType: "HistoryRequest",
+      responseType: "HistoryResponse",
+      decodeRequest: decodeHistoryRequest,
+      encodeRequest: encodeHistoryRequest,
+      decodeResponse: decodeHistoryResponse,
+      encodeResponse: encodeHistoryResponse,
     },
   },
   election: {

@@ -19,6 +19,7 @@ export function toReport(value: unknown): Report | undefined {
   const standby = readerOf(fields["standby"]);
   const reason = standbyReasons.find((each) => each === standby.text("reason"));
   const [data, backup] = [readerOf(fields["data"]), readerOf(fields["backup"])];
+  const [origin, prefixes] = [readerOf(data.fields["origin"]), data.fields["prefixes"]];
   const positionOf = ({ text: textOf, number }: typeof data): Position => ({
     clusterId: textOf("clusterId"),
     revision: number("revision"),
@@ -49,6 +50,12 @@ export function toReport(value: unknown): Report | undefined {
             isVoter: data.flag("isVoter"),
             hasLeader: data.flag("hasLeader"),
             isQuarantined: data.flag("isQuarantined"),
+            ...(origin.number("revision") > 0 && {
+              origin: { revision: origin.number("revision"), atMillis: origin.number("atMillis") },
+            }),
+            ...(Array.isArray(prefixes) && {
+              prefixes: prefixes.map((each) => [String(each?.[0]), Number(each?.[1])] as const),
+            }),
           },
   };
 }

@@ -168,7 +168,7 @@ export class RecoveryHost {
   }
 
   async #carryOut(order: Order): Promise<void> {
-    const { backups, name } = this.#options;
+    const { backups } = this.#options;
     const { fileSystem } = this.#runtime;
     const directory = order.file === "" ? undefined : backups?.directory;
     const path = directory === undefined ? this.#uploadPath : join(directory, basename(order.file));
@@ -191,7 +191,7 @@ export class RecoveryHost {
         },
       );
     } catch (error) {
-      if (directory !== undefined) await setAsideIfDamaged(fileSystem, path, name, error);
+      if (directory !== undefined) await setAsideIfDamaged(fileSystem, path, error);
       throw error;
     } finally {
       await fileSystem.remove(this.#uploadPath);

@@ -75,6 +75,7 @@ export function recoveryRoutes(
 function wishOf(query: URLSearchParams): Wish {
   const source = query.get("source") ?? "best";
   if (source === "member") return { source, name: query.get("name") ?? "" };
-  if (source === "best" || source === "upload" || source === "empty") return { source };
+  if (source === "upload") return { source, revision: Number(query.get("revision")) || 0 };
+  if (source === "best" || source === "empty") return { source };
   throw new HttpError(400, 'Cannot read "source": expected best, member, upload or empty');
 }

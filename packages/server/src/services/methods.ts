@@ -3,6 +3,7 @@ import { guard } from "./auth/access-rules.ts";
 import { authMethods } from "./auth/auth-service.ts";
 import { catalogMethod } from "./catalog/catalog-service.ts";
 import { clusterMethods } from "./cluster/cluster-service.ts";
+import { historyMethod } from "./cluster/history-service.ts";
 import { electionMethods } from "./concurrency/election-service.ts";
 import { EmbeddedClient } from "./embedded/embedded-client.ts";
 import { hashMethod } from "./maintenance/hash-service.ts";
@@ -27,6 +28,7 @@ export function createMethods(context: ServiceContext, streams: OpenStreams): re
     catalogMethod(context, streams),
     ...leaseMethods(context, streams),
     ...clusterMethods(context),
+    historyMethod(context),
     ...maintenanceMethods(context),
     snapshotMethod(context, streams),
     hashMethod(context),

@@ -2,6 +2,7 @@ import type { ResponseHeaderInit } from "@quorate/api";
 import type { RefusedProgram } from "@quorate/api/internal";
 import type { RpcCall } from "@quorate/grpc";
 import type { Member, MemberProposal } from "@quorate/member";
+import type { Generation } from "@quorate/member/internal";
 import type { FileSystem, Runtime } from "@quorate/platform";
 import type { Access } from "./auth/access.ts";
 import { HeaderEncoder } from "./header.ts";
@@ -49,6 +50,8 @@ export interface ServiceContext extends Runtime {
     | undefined;
   /** Learns of the programs that say that the store refuses them. @default nobody does */
   readonly refusedClients?: { addProgram(peer: string, program: RefusedProgram): void };
+  /** The recovery or restore that has made these data. @default they were founded */
+  readonly generation?: () => Generation;
   /** Runs long work of all calls in slices. */
   readonly slices: SliceScheduler;
 }

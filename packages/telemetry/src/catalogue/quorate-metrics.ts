@@ -165,6 +165,10 @@ export const quorateMetrics = {
     help: "Syncs of the log in the last five minutes; a slow one took more than 100 ms.",
     labels: { speed: ["normal", "slow"] },
   },
+  quorate_wal_sync_pending_seconds: {
+    type: "gauge",
+    help: "How long the present sync of the log has lasted; 0 if there is none.",
+  },
   quorate_mass_deletion_keys: {
     type: "gauge",
     help: "Keys removed by each of the last ten mass deletions since the member started.",
@@ -177,7 +181,7 @@ export const quorateMetrics = {
   },
   quorate_refused_clients: {
     type: "gauge",
-    help: "1 for each program that says that the store refuses it, and each host whose TLS handshakes keep failing.",
+    help: "1 for each program that says that the store refuses it or that it refuses the store, and each host whose TLS handshakes keep failing.",
     labels: { program: "text", name: "text", address: "text", reason: "text" },
   },
   quorate_saturated_seconds: {

@@ -19,7 +19,7 @@ import { ServiceError, toStatus } from "../status.ts";
  */
 type Rule = "anyone" | "user" | "root" | "own";
 
-const { kv, watch, catalog, lease, cluster, maintenance, auth, health } = services;
+const { kv, watch, catalog, lease, cluster, maintenance, auth, health, history } = services;
 
 const rules: ReadonlyMap<string, Rule> = new Map([
   ...listed("user", [kv.range, kv.rangeStream, kv.put, kv.deleteRange, kv.txn]),
@@ -34,7 +34,7 @@ const rules: ReadonlyMap<string, Rule> = new Map([
   ...listed("user", [maintenance.alarm, maintenance.status]),
   ...listed("root", [maintenance.defragment, maintenance.hash, maintenance.hashKv]),
   ...listed("root", [maintenance.snapshot, maintenance.moveLeader, maintenance.downgrade]),
-  ...listed("anyone", [auth.authenticate]),
+  ...listed("anyone", [auth.authenticate, history.get]),
   ...listed("own", [auth.authStatus, auth.userGet, auth.roleGet]),
   ...listed("root", [auth.authEnable, auth.authDisable, auth.userAdd, auth.userList]),
   ...listed("root", [auth.userDelete, auth.userChangePassword, auth.userGrantRole]),

@@ -1,0 +1,34 @@
+/** What a member without `--join` does at its start in place of a `Recovery`. */
+import type { Member } from "@quorate/member";
+import { checkAgainstBackup, type Generation, readGeneration } from "@quorate/member/internal";
+import { type FileSystem, type Runtime, within } from "@quorate/platform";
+import { findNewestBackup } from "@quorate/snapshot/internal";
+import type { ServerOptions } from "../config/options.ts";
+
+/** The disk of the backups may hang, and must not hold up a member. */
+const backupMillis = 2_000;
+
+/**
+ * Reads the generation of a member's data. `--force-new-cluster` counts as a restore.
+ *
+ * @throws If the data are older than the member's own backup.
+ */
+export async function admitAlone(
+  member: Member,
+  { dataDirectory, backups, name, isNewClusterForced }: ServerOptions["member"],
+  files: FileSystem,
+  { clock, timers }: Runtime,
+): Promise<Generation> {
+  if (isNewClusterForced === true) return { generation: clock.wallMillis(), isUnstarted: true };
+  const generation = await readGeneration(files, dataDirectory);
+  const found = backups && findNewestBackup(files, backups.directory, name).catch(() => undefined);
+  const advice =
+    '; restore that by "quoratectl snapshot restore", or run "quoratectl member replace" if a majority has its data. To go on with the older data, move the backups away';
+  checkAgainstBackup(
+    member,
+    generation,
+    found && (await within(timers, backupMillis, found)),
+    advice,
+  );
+  return generation;
+}
