@@ -351,7 +351,12 @@ tests:
       - { series: 'quorate_agent_store_conflict{instance="a", kind="split"}', values: "0x6 1x1" }
       - { series: 'quorate_aggregator_store_conflict{instance="b", kind="split"}', values: "1x8" }
       - { series: 'quorate_router_store_conflict{instance="c", kind="split"}', values: "1x8" }
+      - { series: 'quorate_refused_clients{instance="m", name="a", reason="store"}', values: "1x8" }
     promql_expr_test:
+      - expr: count(ALERTS{alertname="QuorateStoreRefused", alertstate="firing"})
+        eval_time: 2m
+        exp_samples:
+          - { labels: "{}", value: 1 }
       - expr: count by (instance, kind) (ALERTS{alertname="QuorateStoreConflict", alertstate="firing"})
         eval_time: 2m
         exp_samples:

@@ -363,7 +363,14 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} finds the store {{ $labels.kind }}"
-          description: Untrusted, it has lost its users or data. Split, the endpoints lead to several clusters. The program's log says which; run "quoratectl recover".
+          description: Untrusted, it has lost its users or data. Split, the endpoints lead to several clusters. Run "quoratectl doctor".
+      - alert: QuorateStoreRefused
+        expr: count(count by (program, name, address) (quorate_refused_clients{reason="store"})) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} programs refuse the store"
+          description: It has lost its users or its history. "quoratectl doctor" names them; if that was meant, run "quoratectl recover --accept".
       - alert: QuorateCatalogInvalidRows
         expr: max(quorate_agent_catalog_invalid_rows) > 0
         for: 15m

@@ -116,6 +116,31 @@ test("export and import bring back every byte of an earlier revision", async () 
   assert.deepEqual(await stored("copy/"), original);
 });
 
+test("restore brings back a prefix from a revision, a backup and old data, and spares later writes and leases", async () => {
+  const { id: lease } = await client.lease.grant(600);
+  for (const key of ["back/gone", "back/a", "back/b", "back/acl/tokens/t", "backless"])
+    await client.put(key, "old");
+  await client.delete("back/gone");
+  const { revision } = await client.put("back/lock", "", { lease });
+  const [file, folder] = [join(member.directory, "back.db"), join(member.directory, "old-1")];
+  await ok(`snapshot save ${file}`);
+  await ok(`snapshot restore ${file} --data-dir ${folder}`);
+  for (const source of [`--rev ${revision}`, `--backup ${file}`, `--old-data ${folder}/member`]) {
+    await client.delete({ prefix: "back" });
+    await client.put("back/b", "new");
+    const { code, stderr } = await run(`restore back/ ${source}`);
+    assert.equal(code, 128);
+    assert.match(stderr, /create {2}token {3}"back\/acl\/tokens\/t"\nkeep {4}key {5}"back\/b"/);
+    await ok(`restore back/ ${source} --yes`);
+    const back = ['"back/a"="old"', '"back/acl/tokens/t"="old"', '"back/b"="new"'];
+    assert.deepEqual(await stored("back"), back);
+  }
+  await ok(`restore back/ --backup ${file} --overwrite --leases attach --yes`);
+  assert.equal((await client.get("back/b"))?.text(), "old");
+  assert.equal((await client.get("back/lock"))?.lease, lease);
+  assert.match((await run(`restore typo/ --backup ${file}`)).stderr, /no key with this prefix/);
+});
+
 test("import previews, and replaces or deletes only when it is told to", async () => {
   for (const key of ["a", "b", "c", "in/x"]) await client.put(`plan/${key}`, "old");
   const input = await ok("export plan/");

@@ -38,6 +38,9 @@ of three steps, and says what to install before the next.`,
       help: "with --replace-authority: a ca.crt of the running cluster, if its folder is lost",
     }),
     force: toggle({ help: "with --replace-authority: go on although hosts cannot be asked" }),
+    anew: toggle({
+      help: "with --users: the members were emptied on purpose, so take the new cluster",
+    }),
     users: toggle({
       help: "bring the store's users and roles in line with FILE, and enable authentication",
     }),

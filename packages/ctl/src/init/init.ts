@@ -1,5 +1,6 @@
 import { extname, join, resolve } from "node:path";
 import type { Client } from "@quorate/client";
+import { acceptStore, readHistory } from "@quorate/client/internal";
 import { readBytes } from "@quorate/operations/io";
 import { counted } from "@quorate/operations/text";
 import { decodeSecret } from "@quorate/platform";
@@ -31,6 +32,7 @@ export interface InitFlags {
   readonly formerCa: string | undefined;
   readonly force: boolean;
   readonly users: boolean;
+  readonly anew: boolean;
 }
 
 /** Writes the folder of a cluster, or creates its users. */
@@ -44,11 +46,12 @@ export async function init(
     throw new CommandLineError(["expected only one of --users, --renew and --replace-authority"]);
   if (!flags.replaceAuthority && (flags.force || flags.formerCa !== undefined))
     throw new CommandLineError(["--former-ca and --force: expected --replace-authority as well"]);
+  if (flags.anew && !flags.users) throw new CommandLineError(["--anew: expected --users as well"]);
   const { name, text } = await readText(file, context.input);
   const cluster = parseCluster(name, text);
   const folder = new Folder(path);
   const command = `quoratectl init ${file}${flags.out === undefined ? "" : ` --out ${path}`}`;
-  if (flags.users) await createUsers(context, folder, cluster, command);
+  if (flags.users) await createUsers(context, folder, cluster, command, flags.anew);
   else await writeFiles(context, folder, cluster, flags, command);
 }
 
@@ -228,6 +231,7 @@ async function createUsers(
   folder: Folder,
   cluster: Cluster,
   command: string,
+  isAnew: boolean,
 ): Promise<void> {
   const { output } = context;
   const profile = join(folder.path, "admin/profile.yaml");
@@ -242,9 +246,13 @@ async function createUsers(
   const recorded = (await folder.read(storeRecord))?.trim();
   const { header } = await client.auth.authStatus({});
   const storeId = (header?.clusterId ?? 0n).toString(16);
-  const other = await whyOtherStore(folder.path, client, header);
+  const other = isAnew ? undefined : await whyOtherStore(folder.path, client, header);
   if (other !== undefined) throw new Failure("error", `Cannot create the users: ${other}`);
   const { added, unlisted } = await applyUsers(client, cluster, present, password);
+  const history = await readHistory(client);
+  // Programs that have known an earlier cluster wait for this.
+  if (history !== undefined && (isAnew || history.vouchedMillis === 0))
+    await acceptStore(client, history);
   // The Helm chart's folder has no authority, and cannot be written.
   const isRecordable = (await folder.read(records.id)) !== undefined;
   if (isRecordable) await folder.write(storeRecord, `${storeId}\n`);

@@ -1,4 +1,4 @@
-import { command, count, type Node, text, toggle } from "@quorate/program";
+import { choice, command, count, type Node, text, toggle } from "@quorate/program";
 import { yes } from "../program/confirm.ts";
 import type { Context } from "../program/context.ts";
 import { delFlags, getFlags, hex, putFlags, revision } from "./flags.ts";
@@ -134,5 +134,37 @@ export const keyCommands: ReadonlyArray<Node<Context>> = [
       yes,
     },
     load: async () => (await import("./import.ts")).importKeys,
+  }),
+  command({
+    name: "restore",
+    summary: "bring back the keys with a prefix from a revision, a backup or old data",
+    operands: "PREFIX",
+    details:
+      "It lists the keys that differ, asks, and creates those that are missing, while the cluster serves.\n" +
+      "Keys that were written since then and keys with a lease stay as they are, unless a flag says\n" +
+      "otherwise. It needs the role root. To restore a whole cluster, see recover and snapshot restore.",
+    examples: [
+      ["restore config/ --rev 41", "undo a deletion in revision 42"],
+      ["restore config/ --backup backup.db --dry-run", "what differs from a backup"],
+      ["restore shop/ --old-data /var/lib/quorate/old-1798761600", "keys that a recovery has lost"],
+    ],
+    flags: {
+      rev: revision("take the keys of this revision"),
+      backup: text({ placeholder: "FILE", help: "take the keys of this snapshot file" }),
+      oldData: text({
+        placeholder: "DIR",
+        help: "take the keys of this folder old-SECONDS, by way of a temporary copy",
+      }),
+      oldWalDir: text({ placeholder: "DIR", help: "its log, if the member had --wal-dir" }),
+      overwrite: toggle({ help: "also replace keys that have another value now" }),
+      prune: toggle({ help: "also delete keys with the prefix that the source does not have" }),
+      leases: choice(["skip", "attach", "drop"], {
+        default: "skip",
+        help: "leave keys with a lease alone, give them their lease again if it exists, or make them permanent",
+      }),
+      dryRun: toggle({ help: "list the differences, and change nothing" }),
+      yes,
+    },
+    load: async () => (await import("./restore.ts")).restoreKeys,
   }),
 ];

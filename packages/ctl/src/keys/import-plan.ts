@@ -6,6 +6,8 @@ export interface PlanFlags {
   readonly keepExisting: boolean;
   readonly prune: boolean;
   readonly withoutLeases: boolean;
+  /** Whether keys with a lease stay as they are, in the store and in the export. @default false */
+  readonly sparesLeases?: boolean;
 }
 
 /** The change that an import makes to one key. */
@@ -20,9 +22,9 @@ export interface Plan {
   /** The changes, sorted by key. */
   readonly changes: readonly Change[];
   readonly unchanged: number;
-  /** Number of keys that differ, but stay because of `--keep-existing`. */
-  readonly kept: number;
-  /** Number of keys that are skipped because their lease does not exist. */
+  /** The keys that differ, but stay because of `--keep-existing`. */
+  readonly kept: readonly Uint8Array[];
+  /** Number of keys that are skipped because their lease does not exist, or is spared. */
   readonly leftOut: number;
 }
 
@@ -38,11 +40,12 @@ export async function planImport(
   onProgress: (keys: number) => void,
 ): Promise<Plan> {
   const changes: Change[] = [];
-  const counts = { unchanged: 0, kept: 0, leftOut: 0 };
+  const counts = { unchanged: 0, leftOut: 0 };
+  const kept: Uint8Array[] = [];
   const leases = new Map([[0n, true]]);
   const write = async (pair: Pair, modRevision: number): Promise<void> => {
     const lease = flags.withoutLeases ? 0n : pair.lease;
-    if (!leases.has(lease))
+    if (!leases.has(lease) && flags.sparesLeases !== true)
       leases.set(lease, (await client.lease.timeToLive(lease)).ttlSeconds >= 0);
     if (leases.get(lease) !== true) counts.leftOut += 1;
     else
@@ -55,7 +58,7 @@ export async function planImport(
       const wanted = pairs.get(idOf(key));
       missing.delete(idOf(key));
       if (wanted === undefined) {
-        if (!flags.prune) continue;
+        if (!flags.prune || (flags.sparesLeases === true && lease !== 0n)) continue;
         // The key is copied, so that it does not keep the whole page in memory.
         changes.push({
           kind: "delete",
@@ -69,12 +72,13 @@ export async function planImport(
         lease === (flags.withoutLeases ? 0n : wanted.lease)
       ) {
         counts.unchanged += 1;
-      } else if (flags.keepExisting) counts.kept += 1;
+      } else if (flags.keepExisting || (flags.sparesLeases === true && lease !== 0n))
+        kept.push(wanted.key);
       else await write(wanted, modRevision);
     }
     compared += kvs.length;
     onProgress(compared);
   }
   for (const pair of missing.values()) await write(pair, 0);
-  return { changes: changes.sort((a, b) => Buffer.compare(a.key, b.key)), ...counts };
+  return { changes: changes.sort((a, b) => Buffer.compare(a.key, b.key)), kept, ...counts };
 }

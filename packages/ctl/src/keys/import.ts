@@ -16,38 +16,63 @@ const maxBatchKeys = 128;
 const maxBatchBytes = 1024 * 1024;
 const previewKeys = 20;
 
+/** What decides how keys are written. */
+export interface WriteFlags extends PlanFlags {
+  readonly dryRun: boolean;
+  readonly yes: boolean;
+  /** Says what a key stands for. With it, keys that stay are listed too, and every change must be confirmed. */
+  readonly labelOf?: (key: Uint8Array) => string;
+}
+
 /** Writes the keys of an export. */
 export async function importKeys(
   context: Context,
-  flags: PlanFlags & { readonly dryRun: boolean; readonly yes: boolean },
+  flags: WriteFlags,
   [path = "", prefix = ""]: readonly string[],
 ): Promise<void> {
-  const { output } = context;
   if (flags.prune && flags.keepExisting)
     throw new CommandLineError(["expected only one of --prune and --keep-existing"]);
   const wanted = narrow(
     parseExport(nameOf(path), await readInput(path, context.input)),
     bytesOf(prefix),
   );
+  await writeKeys(
+    context,
+    wanted,
+    flags,
+    "whose lease does not exist. --without-leases writes them as permanent keys",
+  );
+}
+
+/**
+ * Compares keys with the store, asks, and writes those that differ.
+ *
+ * @param leftOut - Ends the sentence about keys that are left out.
+ */
+export async function writeKeys(
+  context: Context,
+  wanted: Export,
+  flags: WriteFlags,
+  leftOut: string,
+): Promise<void> {
+  const { output } = context;
   const client = await context.client();
   let compared = 0;
   const plan = await output.withProgress(
     () => `${counted(compared, "key")} compared`,
     () => planImport(client, wanted, flags, (keys) => (compared = keys)),
   );
-  const { changes, ...rest } = plan;
-  const counts = { ...countsOf(plan), ...rest };
-  if (plan.leftOut > 0) {
-    output.note(
-      `Left out: ${counted(plan.leftOut, "key")} whose lease does not exist. --without-leases writes them as permanent keys.`,
-    );
-  }
+  const { changes, kept, ...rest } = plan;
+  const counts = { ...countsOf(plan), ...rest, kept: kept.length };
+  if (plan.leftOut > 0) output.note(`Left out: ${counted(plan.leftOut, "key")} ${leftOut}.`);
   if (flags.dryRun) {
     const listed = changes.map(({ kind, key }) => ({ kind, key: readable(key) }));
-    return output.print({ ...counts, changes: listed }, () => `${preview(plan, Infinity)}\n`);
+    const result = { ...counts, changes: listed, keptKeys: kept.map(readable) };
+    return output.print(result, () => `${preview(plan, Infinity, flags)}\n`);
   }
-  if (counts.replaced + counts.deleted > 0) {
-    await confirm(context, flags, { describe: () => preview(plan, previewKeys), needsYes: true });
+  if (counts.replaced + counts.deleted + (flags.labelOf ? counts.created : 0) > 0) {
+    const describe = (): string => preview(plan, previewKeys, flags);
+    await confirm(context, flags, { describe, needsYes: true });
   }
   await apply(context, client, changes);
   await output.print(
@@ -78,17 +103,22 @@ function countsOf({ changes }: Plan): Record<"created" | "replaced" | "deleted",
 }
 
 function untouched({ unchanged, kept }: Plan): string {
-  return `${unchanged} unchanged${kept > 0 ? `, ${kept} kept with another value or lease` : ""}`;
+  return `${unchanged} unchanged${kept.length > 0 ? `, ${kept.length} kept with another value or lease` : ""}`;
 }
 
-function preview(plan: Plan, maxKeys: number): string {
+function preview(plan: Plan, maxKeys: number, { labelOf }: WriteFlags): string {
   const { created, replaced, deleted } = countsOf(plan);
   // Deletions and replacements are listed first, since they lose data.
-  const lines = (["delete", "replace", "create"] as const)
-    .flatMap((wanted) => plan.changes.filter(({ kind }) => kind === wanted))
+  const all = [
+    ...["delete", "replace", "create"].flatMap((wanted) =>
+      plan.changes.filter(({ kind }) => kind === wanted),
+    ),
+    ...(labelOf ? plan.kept.map((key) => ({ kind: "keep", key })) : []),
+  ];
+  const lines = all
     .slice(0, maxKeys)
-    .map(({ kind, key }) => `${kind.padEnd(8)}${quote(key)}`);
-  if (plan.changes.length > maxKeys) lines.push("... (--dry-run lists all)");
+    .map(({ kind, key }) => `${kind.padEnd(8)}${labelOf?.(key) ?? ""}${quote(key)}`);
+  if (all.length > maxKeys) lines.push("... (--dry-run lists all)");
   lines.push(
     `This would create ${counted(created, "key")}, replace ${replaced} and delete ${deleted}; ${untouched(plan)}.`,
   );

@@ -4,13 +4,11 @@ import { readFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import type { ResponseHeader } from "@quorate/api";
 import type { Client } from "@quorate/client";
+import { readHistory } from "@quorate/client/internal";
 import { shellWord } from "@quorate/operations/text";
 
 /** The file that exists once the cluster does, and holds the id of its store if that is known. */
 export const storeRecord = "authority/store-id";
-
-/** A cluster that `quoratectl recover` has made begins at this revision or above. */
-const recoveredRevision = 1_000_000_000;
 
 /** The folder whose profile for root this is; undefined for any other profile. */
 export function folderOf(profile: string): string | undefined {
@@ -45,16 +43,16 @@ export function adviceOnLoss(profile: string): readonly string[] {
 export async function whyOtherStore(
   folder: string | undefined,
   client: Client,
-  seen: Pick<ResponseHeader, "clusterId" | "revision"> | undefined,
+  seen: Pick<ResponseHeader, "clusterId"> | undefined,
 ): Promise<string | undefined> {
-  if (folder === undefined || !seen?.clusterId || seen.revision >= recoveredRevision)
-    return undefined;
+  if (folder === undefined || !seen?.clusterId) return undefined;
   const [file, id] = [join(folder, storeRecord), seen.clusterId.toString(16)];
   if (!existsSync(file)) return undefined;
   const recorded = (await readFile(file, "utf8")).trim();
   if (recorded === id || (await client.auth.authStatus({})).enabled) return undefined;
+  if (((await readHistory(client))?.vouchedMillis ?? 0) > 0) return undefined;
   return (
     `"${folder}" has set up the cluster ${recorded}, but the members are now another one, ${id}, without users. ` +
-    `If their data were lost, run "quoratectl recover --backup FILE". If this cluster is the right one, delete "${file}".`
+    `If their data were lost, run "quoratectl recover --backup FILE". To begin anew on purpose, run "quoratectl init FILE --users --anew".`
   );
 }

@@ -35,7 +35,9 @@ export async function serveRoutes(
     throw error instanceof CertificateError ? new Failure("io", error.message, error) : error;
   }
   // The store decides what callers may do, so it must not lose its users unnoticed.
-  const storeGuard = new StoreGuard(await client());
+  const storeGuard = new StoreGuard(await client(), {
+    own: { program: "quoratectl", name: "serve" },
+  });
   const address = await listenOn(server, flags.listen.host, flags.listen.port);
   storeGuard.start();
   output.note(`Serving ${address}${path}. Ctrl-C ends it.`);

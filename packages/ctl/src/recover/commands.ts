@@ -21,6 +21,9 @@ export const recoverCommand: Command<Context> = command({
     from: text({ placeholder: "NAME", help: "the member whose data to keep (default: the best)" }),
     backup: text({ placeholder: "FILE", help: "restore this snapshot file" }),
     empty: toggle({ help: "begin anew, without any keys or users" }),
+    accept: toggle({
+      help: "keep the store as it is, and tell the programs that refuse it to follow",
+    }),
     "data-dir": text({
       placeholder: "DIR",
       help: "a member's directory on this host (default: that of init or the chart, unless endpoints are given)",

@@ -7,6 +7,7 @@ import { confirm } from "../program/confirm.ts";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { inspectFile } from "../snapshot/status.ts";
+import { accept } from "./accept.ts";
 import { requestPlan, type Way, waysOf } from "./recovery-api.ts";
 import { survey } from "./survey.ts";
 
@@ -15,6 +16,7 @@ export interface RecoverFlags {
   readonly from: string | undefined;
   readonly backup: string | undefined;
   readonly empty: boolean;
+  readonly accept: boolean;
   readonly "data-dir": string | undefined;
   readonly "dry-run": boolean;
   readonly yes: boolean;
@@ -26,15 +28,17 @@ const patienceMillis = 60_000;
 /** Shows the plan of a recovery, and carries it out once it is confirmed. */
 export async function recover(context: Context, flags: RecoverFlags): Promise<void> {
   const { output, signal } = context;
-  const wish = wishOf(flags);
-  const file = flags.backup === undefined ? [] : [await describeFile(context, flags.backup)];
+  const choice = wishOf(flags);
+  if (flags.accept) return await accept(context, flags);
+  const file = flags.backup === undefined ? undefined : await describeFile(context, flags.backup);
+  const wish = { ...choice, ...(file && { revision: String(file.revision) }) };
   const ways = await waysOf(context, flags["data-dir"]);
   const { way, plan } = await survey(context, ways, wish);
   const { kind, members, summary, action, losses } = plan;
   const lines = [
     summary,
     ...members.map((line) => `  - ${line}`),
-    ...file,
+    ...(file ? [file.line] : []),
     ...(kind === "stuck" ? [] : [action]),
     ...(losses.length === 0 ? [] : ["What is lost:", ...losses.map((line) => `  - ${line}`)]),
     ...plan.advice,
@@ -57,18 +61,26 @@ export async function recover(context: Context, flags: RecoverFlags): Promise<vo
   await awaitCluster(context, way, ordered);
 }
 
-function wishOf({ from, backup, empty }: RecoverFlags): Readonly<Record<string, string>> {
-  if ([from !== undefined, backup !== undefined, empty].filter(Boolean).length > 1)
-    throw new CommandLineError(["expected only one of --from, --backup and --empty"]);
+function wishOf({
+  from,
+  backup,
+  empty,
+  accept: isAccepted,
+}: RecoverFlags): Readonly<Record<string, string>> {
+  if ([from !== undefined, backup !== undefined, empty, isAccepted].filter(Boolean).length > 1)
+    throw new CommandLineError(["expected only one of --from, --backup, --empty and --accept"]);
   if (from !== undefined) return { source: "member", name: from };
   return { source: backup === undefined ? (empty ? "empty" : "best") : "upload" };
 }
 
-async function describeFile(context: Context, path: string): Promise<string> {
+async function describeFile(
+  context: Context,
+  path: string,
+): Promise<{ readonly line: string; readonly revision: number }> {
   const { revision, keys, hasChecksum } = await inspectFile(context, path);
   const time = (await stat(path)).mtime.toISOString().slice(0, 19).replace("T", " ");
-  if (hasChecksum)
-    return `"${path}" was written or copied at ${time} UTC, and has ${counted(keys, "key")} at revision ${revision}. It does not say of which cluster.`;
+  const line = `"${path}" was written or copied at ${time} UTC, and has ${counted(keys, "key")} at revision ${revision}. It does not say of which cluster.`;
+  if (hasChecksum) return { line, revision };
   throw new Failure(
     "invalidInput",
     `Cannot use "${path}": it has no checksum; expected a file of quoratectl snapshot save, or a scheduled backup`,

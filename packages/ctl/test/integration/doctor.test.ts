@@ -64,7 +64,7 @@ test("doctor names what is wrong with the data, and its commands repair that", a
     assert.deepEqual([codes, code], [["mass-deletion"], 1]);
     const { stdout } = await type(cluster, "doctor");
     assert.match(stdout, /^WARNING: One request deleted 20 keys with the prefix "config\/" at /m);
-    assert.ok(stdout.includes(`\n    $ quoratectl export config/ --rev ${revision} `), stdout);
+    assert.ok(stdout.includes(`\n    $ quoratectl restore config/ --rev ${revision}\n`), stdout);
     await follow(cluster, findings[0]);
     assert.deepEqual((await doctor(cluster)).codes, []);
   });

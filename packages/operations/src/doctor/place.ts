@@ -4,6 +4,8 @@ import type { Facts } from "./facts/gather.ts";
 
 /** The command that recovers a cluster, for whoever has root's certificate. */
 export const recoverCommand = "quoratectl recover";
+/** The command that makes programs follow the store as it is. */
+export const acceptCommand = "quoratectl recover --accept";
 
 /** The address of a member of the chart: the scheme, the pod, the release and the namespace. */
 const podPattern = /(https?):\/\/([a-z\d-]+)\.([a-z\d-]+)-members\.([a-z\d-]+)\.svc\b/;
@@ -25,7 +27,8 @@ export function commandsFor(
   ];
   const address = podPattern.exec(urls.join(" "));
   if (address !== null) return kubernetesCommands(address, command);
-  if (!command.startsWith(recoverCommand) || isRoot === true) return [command];
+  const needsHost = command.startsWith(recoverCommand) && command !== acceptCommand;
+  if (!needsHost || isRoot === true) return [command];
   const path = localDisk !== undefined && "path" in localDisk ? localDisk.path : "/var/lib/quorate";
   return [`sudo ${command} --data-dir ${shellWord(path, "DIR")}    # on a member's host`];
 }
@@ -41,13 +44,12 @@ function kubernetesCommands(
   const inPod = (line: string): string => `${kubectl} exec -it ${target} -- ${line}`;
   const withFile = (path: string): readonly string[] => [
     `${kubectl} exec -i ${target} -- sh -c 'cat >${path}' <FILE`,
-    inPod(command.replace("FILE", path)),
+    inPod(command.replace(/FILE$/, path)),
   ];
   // Without TLS, the chart has neither users nor certificates.
   if (command.startsWith("quoratectl init ") && scheme === "http") return [command];
+  if (command.endsWith(" --backup FILE")) return withFile("/tmp/backup.db");
   switch (command) {
-    case `${recoverCommand} --backup FILE`:
-      return withFile("/tmp/backup.db");
     case "quoratectl rules apply -f FILE":
       return withFile("/tmp/rules.yaml");
     case "quoratectl snapshot save backup.db":
@@ -56,14 +58,14 @@ function kubernetesCommands(
         `${kubectl} exec ${target} -- cat /tmp/backup.db >backup.db`,
       ];
     case "quoratectl init FILE --users":
+    case "quoratectl init FILE --users --anew":
       return [inPod("quoratectl init /etc/quorate/admin/cluster.yaml --users --out /etc/quorate")];
     case "quoratectl init FILE --renew":
       return [
         `helm upgrade ${release} deploy/helm -n ${namespace} --reuse-values    # if Helm makes the secrets`,
       ];
   }
-  if (command.startsWith("quoratectl "))
-    return [inPod(command.replace(/ -f (?=deleted\.jsonl$)|^quoratectl import /, "$&/tmp/"))];
+  if (command.startsWith("quoratectl ")) return [inPod(command)];
   const [, tool, suffix = ""] =
     /^(systemctl|journalctl|df|sudo) .*quorate(-agent)?\b/.exec(command) ?? [];
   const pods = `-l app.kubernetes.io/name=${release}${suffix}`;

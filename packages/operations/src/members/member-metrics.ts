@@ -36,6 +36,10 @@ export interface MemberMetrics {
   readonly isComparingData: boolean | undefined;
   /** Whether it has `--require-users`. */
   readonly requiresUsers: boolean;
+  /** Whether its release knows that flag, and it is not set. */
+  readonly lacksRequireUsers: boolean;
+  /** How long the present sync of the WAL has lasted. */
+  readonly syncingMillis: number;
   readonly electionTimeoutMillis: number | undefined;
   /** The usual round trip to the farthest connected peer; 0 if it is unknown. */
   readonly roundTripMillis: number;
@@ -79,7 +83,7 @@ interface RefusedClient {
   readonly program: string;
   readonly name: string;
   readonly address: string;
-  /** `sign-in`, `permission` or `tls`. */
+  /** `sign-in`, `permission`, `tls`, or `store` if the program refuses. */
   readonly reason: string;
 }
 
@@ -155,6 +159,8 @@ export function toMemberMetrics(page: MetricsPage): MemberMetrics | undefined {
       .samples("quorate_disk_free_bytes")
       .map(({ labels, value }) => ({ directory: labels["directory"] ?? "", freeBytes: value })),
     syncs: syncsOf(page),
+    syncingMillis: millisOf(page.value("quorate_wal_sync_pending_seconds")) ?? 0,
+    lacksRequireUsers: page.value("quorate_users_required") === 0,
     backups: backupsOf(page),
     certificates: certificatesOf(page),
     failedCertificateReloads: page.labels("quorate_certificate_reload_failed", "listener"),

@@ -7,7 +7,6 @@ import { counted, sizeText, shellWord } from "../../text/index.ts";
 import type { DeletionFacts } from "../facts/deletions.ts";
 import type { Facts } from "../facts/gather.ts";
 import { type Finding, type Step, step, findingIfAny } from "../finding.ts";
-import { recoverCommand } from "../place.ts";
 import { nameOf, roughDuration, timeOf } from "../wording.ts";
 import { type ScrapedMember, scrapedMembers } from "./scraped-members.ts";
 
@@ -161,21 +160,17 @@ export function checkDeletions({ deletions }: Facts): readonly Finding[] {
 }
 
 function undelete({ revision, isInHistory, range }: DeletionFacts): readonly Step[] {
-  if (!isInHistory)
-    return [
-      step(
-        "If that was a mistake, restore a backup from before it; the history is compacted. With --join the first command does that, and otherwise the second:",
-        `${recoverCommand} --backup FILE`,
-        "quoratectl snapshot restore --help",
-      ),
-    ];
-  const prefix = range === undefined ? "PREFIX" : shellWord(range.prefix, "PREFIX");
+  const restore = `quoratectl restore ${range === undefined ? "PREFIX" : shellWord(range.prefix, "PREFIX")}`;
   return [
-    step(
-      `If that was a mistake, do not compact: revision ${revision - 1} still has them. To put them back:`,
-      `quoratectl export ${prefix} --rev ${revision - 1} -f deleted.jsonl`,
-      "quoratectl import deleted.jsonl --keep-existing",
-    ),
+    isInHistory
+      ? step(
+          `If that was a mistake, do not compact: revision ${revision - 1} still has them. To put them back:`,
+          `${restore} --rev ${revision - 1}`,
+        )
+      : step(
+          "If that was a mistake, put them back from an earlier backup, since the history is compacted:",
+          `${restore} --backup FILE`,
+        ),
   ];
 }
 

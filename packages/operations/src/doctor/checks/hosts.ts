@@ -12,6 +12,7 @@ import { scrapedMembers } from "./scraped-members.ts";
 const fullBytes = 128 * 1024 * 1024;
 const spareBytes = 512 * 1024 * 1024;
 const minSlowSyncs = 5;
+const hungMillis = 5_000;
 const maxOffsetMillis = 1_000;
 const renewMillis = 7 * 86_400_000;
 
@@ -40,6 +41,11 @@ export function checkDisks(facts: Facts): readonly Finding[] {
         ? `${name}: ${slowCount} of ${count} syncs in the last five minutes took more than 100 ms`
         : [],
   );
+  const hung = members.flatMap(({ name, syncingMillis }) =>
+    syncingMillis >= hungMillis
+      ? `${name}: one sync has lasted ${roughDuration(syncingMillis)}`
+      : [],
+  );
   return [
     ...findingIfAny(
       disks.flatMap(({ line, isFull }) => (isFull ? line : [])),
@@ -60,12 +66,27 @@ export function checkDisks(facts: Facts): readonly Finding[] {
         steps: [makeRoom],
       },
     ),
+    ...findingIfAny(hung, {
+      code: "disk-hangs",
+      severity: "critical",
+      summary: "A disk hangs. Its member runs, but stores nothing, and a restart would hang too.",
+      steps: [
+        step("Look for errors of the device on its host:", "dmesg --level err,warn", "iostat -x 1"),
+        step(
+          "If the disk is broken, start the member on another, empty one. With --join it replaces itself.",
+        ),
+      ],
+    }),
     ...findingIfAny(slow, {
       code: "disk-slow",
       severity: "warning",
       summary:
-        "A disk is slow. Each write waits for a majority of the disks, and a slow leader is replaced.",
+        "A disk is slow. Each write waits for a majority of the disks, and a slow leader stays the leader.",
       steps: [
+        step(
+          "If that member leads, hand over to one with a faster disk:",
+          "quoratectl move-leader NAME",
+        ),
         step(
           "See what else uses it, or give the log a disk of its own with --wal-dir:",
           "iostat -x 1",

@@ -299,7 +299,14 @@ function waitLonger(errors: readonly string[]): readonly Step[] {
   const text =
     "A member that accepts connections may only be overloaded. Wait for it longer first:";
   const isSlow = errors.some((error) => error.endsWith(acceptsConnections));
-  return isSlow ? [step(text, "quoratectl doctor --command-timeout 1m")] : [];
+  const disk =
+    "If it stays silent, its disk may hang, and a restart would hang too. Its state is then D; on its host:";
+  return isSlow
+    ? [
+        step(text, "quoratectl doctor --command-timeout 1m"),
+        step(disk, "ps -eo stat,wchan,args | grep '^D'", "dmesg --level err,warn"),
+      ]
+    : [];
 }
 
 function start(advice: string): Step {

@@ -1,7 +1,7 @@
-/** Checks for programs that cannot leave a key in the store, because it refuses them. */
+/** Checks for programs that cannot leave a key in the store, because it refuses them or they refuse it. */
 import type { Facts } from "../facts/gather.ts";
 import { type Finding, findingIfAny, type Step, step } from "../finding.ts";
-import { recoverCommand } from "../place.ts";
+import { acceptCommand, recoverCommand } from "../place.ts";
 import { scrapedMembers } from "./scraped-members.ts";
 
 /** The remedy for a program whose user lacks permissions. */
@@ -41,6 +41,39 @@ export function checkRefusals(facts: Facts): readonly Finding[] {
           "If the cluster is new, or a backup from before its users was restored:",
           "quoratectl init FILE --users",
         ),
+        step("If the members were emptied on purpose:", "quoratectl init FILE --users --anew"),
+      ],
+    }),
+    ...findingIfAny(lacksRequiredUsers(facts) ? [] : casesOf("store"), {
+      code: "store-refused",
+      severity: "critical",
+      summary:
+        "Programs refuse the store, because it has lost its users or its history, and no operator has vouched for that.",
+      steps: [
+        step(
+          "If that was an accident, restore the newest backup; this first shows what would be lost:",
+          `${recoverCommand} --backup FILE`,
+        ),
+        ...(facts.hasUsers === false
+          ? [step("If authentication was disabled by mistake:", "quoratectl auth enable")]
+          : []),
+        step(
+          "If the store is meant to be as it is, tell all programs to follow it:",
+          acceptCommand,
+        ),
+      ],
+    }),
+    ...findingIfAny(facts.hasUsers === true ? unguardedMembers(facts) : [], {
+      code: "users-not-required",
+      // Root's certificate is the mark of a cluster that init or the chart has made.
+      severity: facts.isRoot === true ? "warning" : "notice",
+      summary:
+        "Members lack --require-users. If they lose their disks, they begin an open cluster in which any client can make itself root.",
+      steps: [
+        step(
+          "Add that setting, and restart them one at a time. On a cluster that init has made, install each member's host after:",
+          "quoratectl init FILE",
+        ),
       ],
     }),
     ...findingIfAny(casesOf("sign-in"), {
@@ -72,4 +105,14 @@ export function checkRefusals(facts: Facts): readonly Finding[] {
       ],
     }),
   ];
+}
+
+/** The members that could require users, because they verify the certificates of clients, and do not. */
+function unguardedMembers(facts: Facts): readonly string[] {
+  return scrapedMembers(facts).flatMap(({ name, lacksRequireUsers, certificates }) => {
+    const hasCa = certificates.some(
+      ({ listener, usage }) => listener === "client" && usage === "ca",
+    );
+    return lacksRequireUsers && hasCa ? name : [];
+  });
 }

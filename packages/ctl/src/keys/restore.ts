@@ -1,0 +1,125 @@
+/** `quoratectl restore`: an import whose keys come from an earlier revision, a backup or old data. */
+import { join } from "node:path";
+import { counted, sizeText } from "@quorate/operations/text";
+import { codeOf, messageOf } from "@quorate/platform";
+import { CommandLineError } from "@quorate/program";
+import type { Context } from "../program/context.ts";
+import { Failure } from "../program/failure.ts";
+import { type Export, idOf, type Pair } from "./export-file.ts";
+import { quote } from "./go-string.ts";
+import { writeKeys } from "./import.ts";
+import { bytesOf } from "./key-range.ts";
+
+/** Flags of `quoratectl restore`. */
+export interface RestoreKeysFlags {
+  readonly rev: number | undefined;
+  readonly backup: string | undefined;
+  readonly oldData: string | undefined;
+  readonly oldWalDir: string | undefined;
+  readonly overwrite: boolean;
+  readonly prune: boolean;
+  readonly leases: "skip" | "attach" | "drop";
+  readonly dryRun: boolean;
+  readonly yes: boolean;
+}
+
+/** What Quorate's own keys stand for, below any `--prefix`. */
+const labels = [
+  ["service", /\/(catalog\/services|registry)\//],
+  ["node", /\/catalog\/nodes\//],
+  ["token", /\/acl\/tokens\//],
+  ["policy", /\/acl\/policies\//],
+  ["role", /\/acl\/roles\//],
+  ["rules", /^_kv\/.*\/(ruleset|namespaces-options)\//],
+] as const;
+
+/** Puts back the keys under a prefix. */
+export async function restoreKeys(
+  context: Context,
+  flags: RestoreKeysFlags,
+  [text = ""]: readonly string[],
+): Promise<void> {
+  if ([flags.rev, flags.backup, flags.oldData].filter(Boolean).length !== 1)
+    throw new CommandLineError(["expected exactly one of --rev, --backup and --old-data"]);
+  await (await context.client()).auth.userList({}).catch((error: unknown) => {
+    if (codeOf(error) !== "permission-denied") throw error;
+    throw new Failure("error", "Cannot restore keys: expected a user with the role root", error);
+  });
+  const prefix = Buffer.from(bytesOf(text));
+  const pairs = await (flags.rev
+    ? readRevision(context, prefix, flags.rev)
+    : readFiles(context, prefix, flags));
+  if (pairs.size === 0)
+    throw new Failure(
+      "error",
+      `Cannot restore ${quote(prefix)}: that source has no key with this prefix`,
+    );
+  if ([...pairs.values()].some(({ key }) => kindOf(key) === "token"))
+    context.output.note(
+      "These keys include tokens. One that was revoked on purpose is valid again if it is created here.",
+    );
+  const plan = {
+    ...flags,
+    keepExisting: !flags.overwrite,
+    withoutLeases: flags.leases === "drop",
+    sparesLeases: flags.leases === "skip",
+    labelOf: (key: Uint8Array) => kindOf(key).padEnd(8),
+  };
+  const leftOut =
+    flags.leases === "skip"
+      ? "with a lease, which their owners write again; see --leases"
+      : "whose lease does not exist. --leases drop writes them as permanent keys";
+  await writeKeys(context, { prefix, pairs }, plan, leftOut);
+}
+
+function kindOf(key: Uint8Array): string {
+  return labels.find(([, pattern]) => pattern.test(idOf(key)))?.[0] ?? "key";
+}
+
+async function readRevision(
+  { client, output, signal }: Context,
+  prefix: Uint8Array,
+  revision: number,
+): Promise<Export["pairs"]> {
+  const pairs = new Map<string, Pair>();
+  const read = async (): Promise<void> => {
+    for await (const { kvs } of (await client()).pages({ prefix }, { revision, signal }))
+      for (const { key, value, lease } of kvs) pairs.set(idOf(key), { key, value, lease });
+  };
+  await output
+    .withProgress(() => `${counted(pairs.size, "key")} read`, read)
+    .catch((error: unknown) => {
+      if (codeOf(error) !== "compacted") throw error;
+      const message = `Cannot read revision ${revision}: it is compacted. Give a backup from before the mistake with --backup FILE.`;
+      throw new Failure("error", message, error);
+    });
+  return pairs;
+}
+
+async function readFiles(
+  { output, signal }: Context,
+  prefix: Uint8Array,
+  { backup, oldData = "", oldWalDir = join(oldData, "wal") }: RestoreKeysFlags,
+): Promise<Export["pairs"]> {
+  const { readPrefixOfBackup, readPrefixOfOldData } = await import("@quorate/snapshot/internal");
+  let state = backup ? "Checking the backup" : "Copying the data";
+  const query = {
+    prefix,
+    signal,
+    onProgress: (bytes: number) => (state = `${sizeText(bytes)} read`),
+  };
+  try {
+    return await output.withProgress(
+      () => state,
+      () =>
+        backup ? readPrefixOfBackup(backup, query) : readPrefixOfOldData(oldData, oldWalDir, query),
+    );
+  } catch (error) {
+    signal.throwIfAborted();
+    throw new Failure(
+      "invalidInput",
+      `Cannot read "${backup || oldData}": ${messageOf(error)}`,
+      error,
+    );
+  }
+}
