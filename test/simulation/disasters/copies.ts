@@ -46,9 +46,10 @@ export class Copy {
     return [...members, ...keysOfBackups(this.#backups, backupDirectory)];
   }
 
-  /** The writes that a member, live or moved aside, knows to be committed. */
+  /** The writes that a member, live or moved aside, knows to be committed, and those in backups. */
   async committedKeys(): Promise<readonly string[]> {
-    return (await this.#all()).flatMap(({ committedKeys }) => [...committedKeys]);
+    const members = (await this.#all()).flatMap(({ committedKeys }) => [...committedKeys]);
+    return [...members, ...keysOfBackups(this.#backups, backupDirectory)];
   }
 
   async #all(): Promise<readonly Held[]> {

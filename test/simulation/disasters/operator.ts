@@ -4,6 +4,8 @@ import { writeGeneration } from "@quorate/member/internal";
 import type { FileSystem } from "@quorate/platform";
 import { restoreDirectory } from "@quorate/snapshot";
 import { parseInitialCluster } from "@quorate/state-machine";
+import { choosePlan } from "../../../packages/ctl/src/recover/choose-plan.ts";
+import { check } from "../checkers/check-failure.ts";
 import { archiveDirectory, dataDirectory, oldNamesIn, openDirectory } from "./copies.ts";
 import type { Host } from "./host.ts";
 import { uploadPath } from "./host-process.ts";
@@ -27,8 +29,29 @@ export class Operator {
     if (path !== undefined) this.files.push(host.backups.contents(path));
   }
 
-  /** `recover --dry-run`. @returns Undefined if the host does not respond */
-  show(host: Host, wish: Wish): Promise<RecoveryPlan | undefined> {
+  /** `recover --dry-run`, which reaches these hosts across any partition. @returns Undefined if none responds */
+  async survey(
+    hosts: readonly Host[],
+    wish: Wish,
+  ): Promise<{ readonly host: Host; readonly plan: RecoveryPlan } | undefined> {
+    const asked = hosts.map(async (host) => ({ host, plan: await this.#show(host, wish) }));
+    const views = (await Promise.all(asked)).flatMap(({ host, plan }) =>
+      plan ? { host, plan } : [],
+    );
+    if (views.length === 0) return undefined;
+    const chosen = choosePlan(views, []);
+    const serving = views.find(({ plan }) => plan.progress.servingGeneration >= 0);
+    const isRollback = wish.source === "best" && ["continue", "restore"].includes(chosen.plan.kind);
+    check(
+      serving === undefined || !isRollback,
+      "X4",
+      () =>
+        `the plan of ${chosen.host.name} rolls back the leader that ${serving?.host.name} has heard`,
+    );
+    return chosen;
+  }
+
+  #show(host: Host, wish: Wish): Promise<RecoveryPlan | undefined> {
     const plan = host.process?.recovery.plan(wish);
     return Promise.race([plan, this.#site.wait(silenceMillis)]);
   }
@@ -39,7 +62,7 @@ export class Operator {
     const { judge, story, hosts, nowMillis: atMillis } = this.#site;
     if (process === undefined || process.recovery.isOrdered || shown.order === undefined) return;
     const copies = new Map(hosts.map((each) => [each.name, each.copy()]));
-    const plan = await this.show(host, wish);
+    const plan = await this.#show(host, wish);
     if (plan?.id !== shown.id) return;
     if (file !== undefined) await save(process.files, uploadPath, file).catch(() => undefined);
     if (!process.isAlive) return;

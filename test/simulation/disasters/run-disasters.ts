@@ -43,8 +43,8 @@ async function heal(site: Site, operator: Operator): Promise<void> {
   };
   while (!(await site.until(() => isWhole(site), patienceMillis))) {
     for (const host of hosts) await operator.clearAway(host);
-    const host = random.pick(hosts);
-    const plan = await operator.show(host, { source: "best" });
+    const { host = random.pick(hosts), plan } =
+      (await operator.survey(hosts, { source: "best" })) ?? {};
     const state = plan === undefined ? "no plan" : [plan.summary, ...plan.members].join(" | ");
     site.story.tell(`${host.name} says: ${state}`);
     check(site.nowMillis < endMillis, "X6", () => `not all members vote in one cluster: ${state}`);
@@ -56,8 +56,8 @@ async function heal(site: Site, operator: Operator): Promise<void> {
       count();
       const file = operator.files.at(-1);
       const wish = { source: file === undefined ? "empty" : "upload" } as const;
-      const next = await operator.show(host, wish);
-      if (next !== undefined) await operator.confirm(host, wish, next, file);
+      const next = await operator.survey(hosts, wish);
+      if (next !== undefined) await operator.confirm(next.host, wish, next.plan, file);
     }
   }
   site.coverage.checked("X6");

@@ -172,9 +172,10 @@ const strikes: Record<Exclude<Trouble["kind"], "old-images">, (strike: Strike) =
     const wish: Wish =
       source === "member" ? { source, name: random.pick(site.hosts).name } : { source };
     const file = source === "upload" ? random.pick(operator.files) : undefined;
-    const plan = await operator.show(host, wish);
-    await site.wait(random.pick([0, 0, 2_000]));
-    if (plan !== undefined) await operator.confirm(host, wish, plan, file);
+    const pauseMillis = random.pick([0, 0, 2_000]);
+    const chosen = await operator.survey(random.chance(0.5) ? site.hosts : [host], wish);
+    await site.wait(pauseMillis);
+    if (chosen !== undefined) await operator.confirm(chosen.host, wish, chosen.plan, file);
   },
 };
 
