@@ -11,7 +11,16 @@ import {
 } from "./hosts.ts";
 import { between } from "./network.ts";
 import { lostPrimary, silentStore, startingAgents, withRest } from "./troubles/databases.ts";
-import { lostBackups, lostFolder, lostMajority, lostVolumes } from "./troubles/disasters.ts";
+import {
+  deletedPrefix,
+  lostBackups,
+  lostFolder,
+  lostMajority,
+  lostVolumes,
+  oldImages,
+  restoreByHand,
+  wipe,
+} from "./troubles/disasters.ts";
 import { distance } from "./troubles/distance.ts";
 import { explosion, incidentInExplosion } from "./troubles/explosion.ts";
 import { harmless, troubles } from "./troubles/index.ts";
@@ -119,13 +128,17 @@ export const scenarios: Readonly<Record<string, (random: SeededRandom) => Scenar
     const witnesses = { ...usualWitnesses, reports };
     return { hosts, steps: drawSteps(tables, random, hosts), witnesses };
   },
-  /** Data and backups are lost, then the majority, then all data, and then the folder of `init`. */
+  /** The majority, keys, data, backups and the folder of `init` are lost in turn, by accident or on purpose. */
   disasters: (random) => {
     const hosts = hostsOf(3);
     const tables = [
       { "lost-majority": lostMajority },
+      { "restore-by-hand": restoreByHand },
+      { "deleted-prefix": deletedPrefix },
+      { "old-images": oldImages },
       { "lost-volumes": lostVolumes },
       { "lost-backups": lostBackups },
+      { wipe },
       { "lost-folder": lostFolder },
     ];
     const witnesses = { ...usualWitnesses, rights };

@@ -1,5 +1,6 @@
 /** Data are lost for good, and the operator follows deploy/manual/runbook.md. All clients keep running. */
 import { cpSync, rmSync } from "node:fs";
+import { op } from "@quorate/client";
 import type { Day } from "../day.ts";
 import type { Restore } from "../history.ts";
 import { clientUrlOf, operator } from "../hosts.ts";
@@ -9,6 +10,7 @@ import { between } from "../network.ts";
 import { backupsOf, dataOf, type Role } from "../platform.ts";
 import { applyRules } from "../witnesses/aggregation.ts";
 import { attempt, awaitComeback, awaitDiagnosis, type } from "./operator.ts";
+import { restore } from "./restore.ts";
 import { restart, type Trouble, wait } from "./trouble.ts";
 
 const recover = "quoratectl recover";
@@ -49,7 +51,7 @@ export const lostMajority: Trouble = (random, { members }) => {
   };
 };
 
-export const lostVolumes: Trouble = (random, { members, clients, aggregators }) => {
+export const lostVolumes: Trouble = (random, { clients, aggregators }) => {
   // The last agent has no directory, in which it could remember anything.
   const others = [random.pick(clients.slice(0, -1)), random.pick(aggregators)];
   const seconds = random.between(10, 14);
@@ -58,18 +60,7 @@ export const lostVolumes: Trouble = (random, { members, clients, aggregators }) 
     play: async (day) => {
       const outage = await loseVolumes(day, [dataOf], others);
       await wait(seconds);
-      await awaitDiagnosis(day, "no-data", recover);
-      for (const host of members) {
-        // A recovery moves these files aside.
-        cpSync(backupsOf(day, host), day.credentials.file(`backups/${host}`), { recursive: true });
-      }
-      await recoverWith(day, `${recover} --yes`, async (said) => {
-        const [, date, time = "", host] =
-          /Restore the backup of (\S+) (\S+) UTC, which "(\w+)" has/.exec(said) ?? [];
-        const file = `backups/${host}/${host}-${date}T${time.replaceAll(":", "-")}Z.db`;
-        const savedAt = Date.parse(`${date}T${time}Z`) - (Date.now() - now());
-        return { backupRevision: await revisionOf(day, file), savedAt };
-      });
+      await restoreNewestBackup(day);
       outage[Symbol.dispose]();
       await awaitComeback(day);
     },
@@ -103,6 +94,77 @@ export const lostBackups: Trouble = (random, { clients, aggregators }) => {
     },
   };
 };
+
+/** The operator empties all members, and begins anew. Agents and aggregators keep their directories. */
+export const wipe: Trouble = (random) => {
+  const seconds = random.between(6, 10);
+  return {
+    says: `all members are emptied on purpose, and get users ${seconds} s later`,
+    play: async (day) => {
+      const outage = await loseVolumes(day, [dataOf, backupsOf], []);
+      await wait(seconds);
+      await awaitDiagnosis(day, "users-missing", "quoratectl init FILE --users --anew");
+      // Fencing tokens would start again at 1, and the checkers could not tell the two histories apart.
+      await recoverWith(day, `${recover} --empty --yes`, () => ({ backupRevision: 0 }));
+      await applyRules(day);
+      await using root = day.connect();
+      await day.credentials.addLogins(root);
+      await type(day, "quoratectl init cluster.yaml --users --anew");
+      outage[Symbol.dispose]();
+      await awaitComeback(day);
+    },
+  };
+};
+
+/** The members have saved backups since the images were taken. */
+export const oldImages: Trouble = (random, { members }) => {
+  const seconds = random.between(13, 16);
+  return {
+    says: `the data of all members are put back to images that are ${seconds} s old`,
+    play: async (day) => {
+      const imageOf = (host: string): string => day.credentials.file(`images/${host}`);
+      const filter = (path: string): boolean => !/\.sock$|\/old-\d+$/.test(path);
+      await restart(day, members, "SIGKILL", () => {
+        for (const host of members)
+          cpSync(dataOf(day, host), imageOf(host), { recursive: true, filter });
+      });
+      await wait(seconds);
+      const outage = await loseVolumes(day, [], [], () => {
+        for (const host of members) {
+          rmSync(`${dataOf(day, host)}/member`, { recursive: true });
+          cpSync(imageOf(host), dataOf(day, host), { recursive: true });
+          rmSync(imageOf(host), { recursive: true });
+        }
+      });
+      await wait(10);
+      await restoreNewestBackup(day);
+      outage[Symbol.dispose]();
+      await awaitComeback(day);
+    },
+  };
+};
+
+/** A restore in etcd's way, with the usual bump. After a recovery its revisions stay far above those of a new cluster. */
+export const restoreByHand: Trouble = (random, hosts) => {
+  const { says, play } = restore(random, hosts);
+  return { says, play: (day) => play(day).then(() => awaitComeback(day)) };
+};
+
+export const deletedPrefix: Trouble = () => ({
+  says: "a prefix is deleted, and brought back",
+  play: async (day) => {
+    await using root = day.connect();
+    const puts = Array.from({ length: 120 }, (_, at) => op.put(`config/${at}`, "x"));
+    const txn = root.txn();
+    await txn.then(...puts).commit();
+    const { revision } = await root.delete({ prefix: "config/" });
+    const command = `quoratectl restore config/ --rev ${revision - 1}`;
+    await awaitDiagnosis(day, "mass-deletion", command);
+    const { text } = await attempt(day, `${command} --yes`);
+    if (!text.includes("Created 120 keys")) throw new Error(text);
+    await awaitComeback(day);
+  },
+});
 
 /** The road of deploy/manual/init.md. Only a program that `install` restarts is excused, and only meanwhile. */
 export const lostFolder: Trouble = (random, { all }) => {
@@ -140,6 +202,7 @@ async function loseVolumes(
   day: Day,
   directories: readonly ((day: Day, host: string) => string)[],
   others: readonly string[],
+  meanwhile: () => void = () => undefined,
 ): Promise<Disposable> {
   const { members } = day.hosts;
   const outage = day.impair([...members, ...others], "down");
@@ -147,8 +210,24 @@ async function loseVolumes(
   await Promise.all(programs.map((program) => program.stop("SIGKILL")));
   for (const directoryOf of directories)
     for (const host of members) rmSync(directoryOf(day, host), { recursive: true });
+  meanwhile();
   for (const program of programs) program.start();
   return outage;
+}
+
+async function restoreNewestBackup(day: Day): Promise<void> {
+  await awaitDiagnosis(day, "no-data", recover);
+  for (const host of day.hosts.members) {
+    // A recovery moves these files aside.
+    cpSync(backupsOf(day, host), day.credentials.file(`backups/${host}`), { recursive: true });
+  }
+  await recoverWith(day, `${recover} --yes`, async (said) => {
+    const [, date, time = "", host] =
+      /Restore the backup of (\S+) (\S+) UTC, which "(\w+)" has/.exec(said) ?? [];
+    const file = `backups/${host}/${host}-${date}T${time.replaceAll(":", "-")}Z.db`;
+    const savedAt = Date.parse(`${date}T${time}Z`) - (Date.now() - now());
+    return { backupRevision: await revisionOf(day, file), savedAt };
+  });
 }
 
 /** Runs `recover`, and records what it has said that it keeps. The checkers hold it to that. */
