@@ -150,7 +150,7 @@ test("an agent knows that its store has replaced an older cluster", async (conte
   mkdirSync(join(folder, "replaced"));
   renameSync(join(folder, "member/old-1798754078"), join(folder, "replaced/member"));
   const client = (await open(context, join(folder, "replaced")))();
-  const refusal = `older than the recovered cluster ${recoveredId.toString(16)}`;
+  const refusal = `instead of ${recoveredId.toString(16)}, and no operator has vouched`;
   assert.match(await verdictOfAgent(folder, client), new RegExp(refusal));
 });
 
