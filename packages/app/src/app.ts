@@ -188,6 +188,7 @@ export class App implements AsyncDisposable {
     };
     const options = { ...left(), ttlSeconds, onEvent, ...(health && { health: check }) };
     this.#registration = await new Registry(this.client).register(instance, options);
+    if (calls.includes(service)) await this.#caller.sync(left().deadlineMillis);
   }
 
   async #addressOf({

@@ -8,12 +8,15 @@ import {
   type Instance,
   NoInstanceError,
   Picker,
+  type Service,
 } from "@quorate/registry";
 import { catalogParts } from "@quorate/registry/internal";
 import type { AppMetrics } from "./metrics.ts";
 
 /** How long the first request to a service waits for its instances. */
 const lookUpMillis = 10_000;
+/** The time that instances get to register with a recovered store. */
+const graceMillis = 10_000;
 /** A request that has reached so many instances may be what ends them. */
 const maxSent = 3;
 const safeMethods = new Set(["GET", "HEAD", "OPTIONS"]);
@@ -35,12 +38,24 @@ export class Caller implements Disposable {
   readonly #metrics: AppMetrics;
   readonly #catalog: Catalog;
   readonly #pickers = new Map<string, Picker>();
+  /** The last view of each service that had an available instance. */
+  readonly #lastViews = new Map<string, Service>();
+  readonly #closed = new AbortController();
+  #replacedMillis = -Infinity;
   #starting: Promise<true> | undefined;
   #isStarted = false;
 
   constructor(client: Client, metrics: AppMetrics) {
     [this.#client, this.#metrics] = [client, metrics];
     this.#catalog = new Catalog(client, { isPartial: true });
+    client.clusterChoice.listen((isReplaced) => {
+      if (isReplaced) this.#replacedMillis = client.runtime.clock.monotonicMillis();
+    }, this.#closed.signal);
+  }
+
+  /** Waits until the instances that have registered so far can be called, or the time is up. */
+  async sync(waitMillis: number): Promise<void> {
+    if (this.#isStarted) await this.#catalog.sync(waitMillis).catch(() => undefined);
   }
 
   /** Follows a service from now on, whether it is called or not. */
@@ -98,7 +113,30 @@ export class Caller implements Disposable {
 
   /** Stops following. The instances that it knows can still be called. */
   [Symbol.dispose](): void {
+    this.#closed.abort();
     this.#catalog.close();
+  }
+
+  /** A recovered store may lack all instances of a service until they have registered again. */
+  #viewOf(service: string): Service {
+    const view = this.#catalog.service(service);
+    if (view.available.length > 0) {
+      this.#lastViews.set(service, view);
+      return view;
+    }
+    const sinceMillis = this.#client.runtime.clock.monotonicMillis() - this.#replacedMillis;
+    return (sinceMillis < graceMillis ? this.#lastViews.get(service) : undefined) ?? view;
+  }
+
+  #createPicker(service: string): Picker {
+    const catalog = this.#catalog;
+    const source = {
+      service: (name: string) => this.#viewOf(name),
+      get ageMillis() {
+        return catalog.ageMillis;
+      },
+    };
+    return new Picker(source, service, { clock: this.#client.runtime.clock });
   }
 
   async #lookUp(
@@ -136,9 +174,7 @@ export class Caller implements Disposable {
 
   async #send(url: URL, init: RequestInit, isSafe: boolean): Promise<Response> {
     const service = url.hostname;
-    const picker =
-      this.#pickers.get(service) ??
-      new Picker(this.#catalog, service, { clock: this.#client.runtime.clock });
+    const picker = this.#pickers.get(service) ?? this.#createPicker(service);
     let instance: Instance | undefined = picker.pick();
     this.#pickers.set(service, picker);
     const tried = new Set<Instance>();
@@ -167,7 +203,7 @@ export class Caller implements Disposable {
   }
 
   #pickOther(picker: Picker, service: string, tried: ReadonlySet<Instance>): Instance | undefined {
-    const { available } = this.#catalog.service(service);
+    const { available } = this.#viewOf(service);
     const picked = available.length === 0 ? undefined : picker.pick();
     return picked !== undefined && !tried.has(picked)
       ? picked

@@ -150,3 +150,17 @@ test("a caller's calls are below its span, and those in the background are not",
   while ((await other.get(key)) === undefined);
   assert.deepEqual(parents(), new Set([undefined]));
 });
+
+test("a service can call itself at once, and is still called while a recovered store lacks it", async () => {
+  const server = createServer((_request, response) => response.end("self")).listen(0, "127.0.0.1");
+  await using app = await all.join({ ...usual, service: "self", server, calls: ["self"] });
+  assert.equal(await (await app.fetch("http://self/")).text(), "self");
+  await using caller = await all.join({ ...usual, calls: ["self"] });
+  await (await caller.fetch("http://self/")).text();
+  caller.client.clusterChoice.doubt(true);
+  await app.registration?.close();
+  await using later = await all.join({ ...usual, service: "later", port: 9, address: "127.0.0.1" });
+  // The catalog is current once it knows an instance that has registered afterwards.
+  await caller.fetch(`http://${later.registration?.instance.service}/`).catch(() => undefined);
+  assert.equal(await (await caller.fetch("http://self/")).text(), "self");
+});
