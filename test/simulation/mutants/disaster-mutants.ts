@@ -19,8 +19,8 @@ const bugs: readonly Omit<Mutant, "focus" | "needsSeeds">[] = [
     row: "X1",
     fault: "starts to serve without looking for another cluster",
     file: recovery,
-    find: "    if (objection !== undefined) throw new StandbyError(objection);",
-    replace: "",
+    find: "    if (objection !== undefined) {\n      this.release(objection);",
+    replace: "    if (objection !== undefined && false) {\n      this.release(objection);",
   },
   {
     name: "restored-members-look-once",
