@@ -169,6 +169,6 @@ export class Watermarks {
 
 function viewOf(heard: Heard, nowMillis: number): EntranceView & { readonly heard: Heard } {
   const { entrance, heardMillis, heldMillis } = heard;
-  const name = entrance.slice(0, entrance.lastIndexOf("/")) || "every sender";
+  const name = entrance.slice(0, entrance.lastIndexOf("/")) || "some process";
   return { name, silentMillis: nowMillis - heardMillis, heldMillis, heard };
 }

@@ -68,7 +68,10 @@ async function run(own: Record<string, string>): Promise<{ program: ChildProgram
 
 /** Windows wait for a moment after a start or a stall, so that line depends on timing. It has a test of its own. */
 function withoutWaits({ stderr }: Outcome): string {
-  return stderr.replaceAll(/^The windows of .* after an interruption\n/gm, "");
+  return stderr.replaceAll(
+    /^The windows of \S+ wait: (some process .*|.* after an outage)\n/gm,
+    "",
+  );
 }
 
 function urlOf(server: Server): string {
