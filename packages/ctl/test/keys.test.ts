@@ -116,11 +116,14 @@ test("export and import bring back every byte of an earlier revision", async () 
   assert.deepEqual(await stored("copy/"), original);
 });
 
-test("restore brings back a prefix from a revision, a backup and old data, and spares later writes and leases", async () => {
+test("restore brings back a prefix from a revision, a backup and old data, and spares later writes, leases and revoked tokens", async () => {
   const { id: lease } = await client.lease.grant(600);
   for (const key of ["back/gone", "back/a", "back/b", "back/acl/tokens/t", "backless"])
     await client.put(key, "old");
   await client.delete("back/gone");
+  const revokedId = "00000000-0000-0000-0000-00000000000a";
+  await client.put(`back/acl/tokens/${revokedId}`, "{}");
+  await client.put("back/acl/secrets/hash", revokedId);
   const { revision } = await client.put("back/lock", "", { lease });
   const [file, folder] = [join(member.directory, "back.db"), join(member.directory, "old-1")];
   await ok(`snapshot save ${file}`);

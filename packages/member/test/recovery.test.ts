@@ -150,6 +150,12 @@ test("a plan counts the writes that the former cluster has beyond a recovery, an
   );
 });
 
+test("data that are older than the backup of their cluster are not said to lose writes", () => {
+  const reports = [holder("x"), empty("y", { revision: 9_000, appliedIndex: 900 })];
+  const { losses } = planRecovery({ reports, silent: [], nowMillis: hour }, { source: "best" });
+  assert.match(losses.join(), /only on "x": none/);
+});
+
 const [founded, recovered] = [0, 5].map((generation) => ({ generation, isUnstarted: false }));
 // prettier-ignore
 const objections = [

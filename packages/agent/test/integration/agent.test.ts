@@ -234,7 +234,7 @@ test("an agent that has known users admits nobody new when they are gone, and sa
   await untilText(
     { ...agent, url: `http://${cluster.endpoint.replace("http://", "")}` },
     "/metrics",
-    /refused_clients{program="agent".*reason="store"/,
+    /refused_clients{.*program="agent",reason="store"/,
   );
   await untilText(agent, "/metrics", /store_conflict{kind="untrusted"} 1/);
   const request = { method: "PUT", body: '{"name":"bank"}' };

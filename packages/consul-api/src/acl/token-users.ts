@@ -25,7 +25,7 @@ interface Permission {
 }
 
 /** The name of a token's user, or of a grant's role. No `NAME:PASSWORD` can name it, for the colon. */
-export function userNameOf(rows: AclRows, id: string): string {
+export function userNameOf(rows: Pick<AclRows, "root">, id: string): string {
   return `token:${rows.root}${id}`;
 }
 

@@ -1,5 +1,7 @@
 /** `quoratectl restore`: an import whose keys come from an earlier revision, a backup or old data. */
 import { join } from "node:path";
+import type { Client } from "@quorate/client";
+import { userNameOf } from "@quorate/consul-api/internal";
 import { counted, sizeText } from "@quorate/operations/text";
 import { codeOf, messageOf } from "@quorate/platform";
 import { CommandLineError } from "@quorate/program";
@@ -40,8 +42,11 @@ export async function restoreKeys(
   [text = ""]: readonly string[],
 ): Promise<void> {
   if ([flags.rev, flags.backup, flags.oldData].filter(Boolean).length !== 1)
-    throw new CommandLineError(["expected exactly one of --rev, --backup and --old-data"]);
-  await (await context.client()).auth.userList({}).catch((error: unknown) => {
+    throw new CommandLineError([
+      "expected exactly one of --backup, --old-data and --rev with a revision above 0",
+    ]);
+  const client = await context.client();
+  const { users } = await client.auth.userList({}).catch((error: unknown) => {
     if (codeOf(error) !== "permission-denied") throw error;
     throw new Failure("error", "Cannot restore keys: expected a user with the role root", error);
   });
@@ -54,10 +59,13 @@ export async function restoreKeys(
       "error",
       `Cannot restore ${quote(prefix)}: that source has no key with this prefix`,
     );
-  if ([...pairs.values()].some(({ key }) => kindOf(key) === "token"))
+  const revoked = await findRevokedTokens(client, pairs, new Set(users));
+  if (revoked.size > 0) {
     context.output.note(
-      "These keys include tokens. One that was revoked on purpose is valid again if it is created here.",
+      `Left out: ${counted(revoked.size, "token")} whose user the store no longer has, as after "token delete". To have one back, create it again with its secret.`,
     );
+  }
+  const wanted = new Map([...pairs].filter(([, pair]) => !revoked.has(tokenIdOf(pair))));
   const plan = {
     ...flags,
     keepExisting: !flags.overwrite,
@@ -69,7 +77,28 @@ export async function restoreKeys(
     flags.leases === "skip"
       ? "with a lease, which their owners write again; see --leases"
       : "whose lease does not exist. --leases drop writes them as permanent keys";
-  await writeKeys(context, { prefix, pairs }, plan, leftOut);
+  await writeKeys(context, { prefix, pairs: wanted }, plan, leftOut);
+}
+
+/** The missing tokens that have no user. Without their secrets nobody can add one, so they would only half work. */
+async function findRevokedTokens(
+  client: Client,
+  pairs: Export["pairs"],
+  users: ReadonlySet<string>,
+): Promise<ReadonlySet<string>> {
+  const revoked = new Set<string>();
+  for (const [name, { key }] of pairs) {
+    const [, root, id = ""] = /^(.*\/acl\/)tokens\/([\da-f-]{36})$/i.exec(name) ?? [];
+    if (root === undefined || users.has(userNameOf({ root }, id))) continue;
+    if ((await client.get(key)) === undefined) revoked.add(id);
+  }
+  return revoked;
+}
+
+/** The accessor id of the token that a row holds or indexes; empty for any other key. */
+function tokenIdOf({ key, value }: Pair): string {
+  if (/\/acl\/secrets\//.test(idOf(key))) return idOf(value);
+  return /\/acl\/(?:tokens|expiries\/\d+)\/([^/]+)$/.exec(idOf(key))?.[1] ?? "";
 }
 
 function kindOf(key: Uint8Array): string {
@@ -89,6 +118,12 @@ async function readRevision(
   await output
     .withProgress(() => `${counted(pairs.size, "key")} read`, read)
     .catch((error: unknown) => {
+      if (codeOf(error) === "future-revision")
+        throw new Failure(
+          "error",
+          `Cannot read revision ${revision}: the store has not reached it`,
+          error,
+        );
       if (codeOf(error) !== "compacted") throw error;
       const message = `Cannot read revision ${revision}: it is compacted. Give a backup from before the mistake with --backup FILE.`;
       throw new Failure("error", message, error);

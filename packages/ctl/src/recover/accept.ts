@@ -28,5 +28,7 @@ export async function accept(
   if (flags["dry-run"]) return;
   await confirm(context, flags, { needsYes: true, describe: () => "No data are changed." });
   await acceptStore(client, history);
-  context.output.note("Accepted. The programs follow within seconds, without a restart.");
+  context.output.note(
+    "Accepted. The programs follow within seconds, without a restart. Those of 0.3.0 do not read this; their /readyz says what they need.",
+  );
 }

@@ -30,9 +30,9 @@ async function doctor(cluster: TestCluster, ...flags: readonly string[]) {
 /** Runs the commands of a finding's first step. */
 async function follow(cluster: TestCluster, finding: Finding | undefined): Promise<void> {
   for (const command of finding?.steps[0]?.commands ?? assert.fail("no finding")) {
-    const words = command
-      .split(" ")
-      .map((word) => (word.endsWith(".jsonl") ? join(cluster.directory, word) : word));
+    const words = command.split(" ");
+    // There is no terminal on which to confirm.
+    if (words[1] === "restore") words.push("--yes");
     const { code, stderr } = await type(cluster, ...words.slice(1));
     assert.equal(code, 0, `${command}: ${stderr}`);
   }

@@ -217,16 +217,16 @@ function continueWith(survivor: Holder, others: readonly Side[], survey: Survey)
 
 function restore({ name, backup }: Saved, sides: readonly Side[], survey: Survey): Choice {
   const age = describeAge(survey.nowMillis - backup.atMillis);
+  const lossBeside = (side: Side): string =>
+    side.clusterId === backup.clusterId && side.revision < backup.revision
+      ? `The writes that are only on ${namesOf(side)}: none, unless those data have served since they were put back to an older copy.`
+      : lossOf(side);
   return {
     kind: "restore",
     data: backup.file,
     targets: [name],
     action: `Restore the backup of ${timeOf(backup)}, which ${JSON.stringify(name)} has.`,
-    losses: [
-      `All writes since then: up to ${age}.`,
-      revivalWarning,
-      ...sides.map((side) => lossOf(side)),
-    ],
+    losses: [`All writes since then: up to ${age}.`, revivalWarning, ...sides.map(lossBeside)],
     advice: [...hopesOf(survey), ...sides.map(alternativeOf)],
   };
 }
