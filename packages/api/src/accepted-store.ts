@@ -6,7 +6,7 @@ export const acceptedStoreKey = "/quorate/accepted-store";
 
 /** The value of {@link acceptedStoreKey}, as JSON. */
 export interface AcceptedStore {
-  /** In hexadecimal. */
+  /** The id of the cluster, in hexadecimal. */
   readonly clusterId: string;
   readonly atMillis: number;
   /** The auth revision, if the store was accepted without users. */

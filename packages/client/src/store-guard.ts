@@ -112,7 +112,6 @@ export class StoreGuard implements StoreJudge {
     const stated = await probe.history(!isOther && found.revision < known.revision);
     if (stated === undefined) return await this.#objectionToSilentStore(probe);
     const { header = found, vouchedMillis } = stated;
-    if (!stated.hasUsers && !stated.isOpenOnPurpose) return usersProblem(acceptAdvice);
     const isBroken = isOther || header.revision < known.revision;
     if (isBroken && vouchedMillis <= knownMillis) {
       const change = isOther
@@ -120,6 +119,7 @@ export class StoreGuard implements StoreJudge {
         : `has gone back from revision ${known.revision}`;
       return `The store ${change}, and no operator has vouched for that. If data were lost, run "quoratectl recover". ${acceptAdvice}`;
     }
+    if (!stated.hasUsers && !stated.isOpenOnPurpose) return usersProblem(acceptAdvice);
     const lastMillis = this.#vouchedMillis.get(found.clusterId) ?? 0;
     this.#vouchedMillis.set(found.clusterId, Math.max(lastMillis, vouchedMillis));
     if (stated.isOpenOnPurpose) this.#openClusterId = found.clusterId;

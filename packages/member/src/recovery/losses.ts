@@ -55,6 +55,7 @@ export function describeWrites({ members }: Side, { revision, atMillis }: Fork):
   // A recovery raises the revision without any writes, and begins a new log.
   const writes = Math.min(Math.max(0, data.revision - revision + unapplied), data.lastIndex);
   const time =
+    // oxlint-disable-next-line no-restricted-globals -- It only formats a given time.
     atMillis && ` (${new Date(atMillis).toISOString().slice(0, 19).replace("T", " ")} UTC)`;
   const since = `since revision ${count(revision)}${time || ""}`;
   const { prefixes = [] } = newestOf(members.filter((each) => each.data.prefixes?.length)) ?? {};
