@@ -152,10 +152,10 @@ export class Agent {
   }
 
   /**
-   * Listens at once, and resolves when it has read the catalog, however long the store is away.
+   * Listens at once, and resolves when the catalog has been read, however long the store is unavailable.
    *
    * @returns The addresses in use.
-   * @throws For a missing `--config-dir`, an address that is taken, and a name that another host has.
+   * @throws For a missing `--config-dir`, an address that is in use, and a name that another host has.
    */
   async start(): Promise<{ readonly httpPort: number; readonly dnsPort: number }> {
     this.#guard.start();
@@ -181,7 +181,7 @@ export class Agent {
       this.#catalog.standIn(ownInstanceOf(this.#options, this.#ports));
       this.#problem = undefined;
     };
-    // Without a quorum the node cannot be registered, but what a member has sent can be served.
+    // Without a quorum the node cannot register, but the agent can serve the catalog that a member has sent.
     if (this.#catalog.isStale) void this.#api.startReading().then(serve);
     await this.#local.start();
     this.#catalog.standIn(ownInstanceOf(this.#options, this.#ports));

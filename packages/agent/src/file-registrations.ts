@@ -18,14 +18,14 @@ import {
 const pollMillis = 1_000;
 
 /**
- * Keeps a node's registrations as the files of a directory have them.
+ * Keeps a node's registrations in sync with the files of a directory.
  *
- * An empty file counts with its last text. If it has been empty since the start, any registration
- * from before the start may be its own, and so all of those stay. A poll that first misses a file
- * changes nothing: an editor may be replacing it.
+ * An empty file is treated as having its last content. If a file has been empty since the start, any earlier
+ * registration may have come from it, so all of those are kept. The first poll that finds a file missing
+ * changes nothing, because an editor may be replacing the file.
  *
- * A file that breaks keeps all files from being applied. But one that has been broken since the start
- * is left out, like an empty one: the agent must come up, and the other files must be able to change.
+ * A file that becomes invalid keeps all files from being applied. But a file that has been invalid since the
+ * start is skipped like an empty one, so that the agent can start and the other files can still change.
  */
 export class FileRegistrations {
   /** Why the files are not in effect; undefined if they are. */
@@ -37,7 +37,7 @@ export class FileRegistrations {
   readonly #rules: FileRules;
   /** The texts that count, by their paths. */
   #files: ReadonlyMap<string, string> | undefined;
-  /** The paths that the last read found, and what is wrong with the first of them that is empty. */
+  /** The paths that the last read found, and the problem to report for the first empty file. */
   #found: { readonly paths: ReadonlySet<string>; readonly empty?: string | undefined } = {
     paths: new Set(),
   };
@@ -58,9 +58,9 @@ export class FileRegistrations {
   }
 
   /**
-   * Reads the files, and takes them if they have changed or this is a reload.
+   * Reads the files, and accepts them if they have changed or this is a reload.
    *
-   * @throws If one has become invalid; then none of them counts.
+   * @throws If a file has become invalid; none of the files is accepted then.
    */
   async read({ isReload = false }: { readonly isReload?: boolean } = {}): Promise<void> {
     const leftOut = new Map<string, string>();
@@ -115,7 +115,7 @@ export class FileRegistrations {
   }
 
   /**
-   * Applies the files even if they have not changed, which puts back what has been deregistered.
+   * Applies the files even if they have not changed, which restores whatever has been deregistered.
    *
    * @throws HttpError 400 if one is invalid, or, after the others are applied, if one is empty or left out.
    */
@@ -127,7 +127,7 @@ export class FileRegistrations {
     if (this.#omission !== undefined) refuse(this.#omission);
   }
 
-  /** Why some files do not count, although the others do. */
+  /** Why some files are ignored, although the others are in effect. */
   get #omission(): string | undefined {
     const problems = [...(this.#leftOut?.values() ?? [])].join("; ");
     return problems === "" ? this.#found.empty : `${problems}; the other files are in effect`;

@@ -64,7 +64,7 @@ export class Reporter {
       .catch(() => undefined);
   }
 
-  /** Whether no other agent reports for this node. @throws Errors of the store. */
+  /** Whether this is the only agent that reports for this node. @throws Errors of the store. */
   async isAlone(): Promise<boolean> {
     const prefix = `${agentReportPrefix(this.#options.prefix)}${this.#options.node}/`;
     const { kvs } = await this.#client.range({ prefix }, { limit: 2 });
@@ -105,7 +105,7 @@ export class Reporter {
     this.#written = { value, atMillis };
   }
 
-  /** Renews the lease in this loop, so that a slow store gets no stream of its own, and no repeated renewals. */
+  /** Renews the lease in this loop, which spares a slow store a keep-alive stream and retried renewals. */
   async #keepLease(signal: AbortSignal): Promise<bigint> {
     const { lease: leases, runtime } = this.#client;
     const [held, renewedMillis] = [this.#lease, runtime.clock.monotonicMillis()];

@@ -21,7 +21,9 @@ export interface ExaminedParts {
 const incidentMillis = 10 * 60_000;
 /** A start or a write that takes longer is a problem. A start may wait 15 s for its predecessor's lease. */
 const patienceMillis = 30_000;
-/** The time between two tests of the permissions, until one has passed and while something is amiss. */
+/**
+ * The interval between permission tests, which repeat until one passes and whenever the agent has a problem.
+ */
 const permissionsMillis = 10_000;
 const writtenParts = ["catalog/", "registry/", "consul/sessions/"];
 
@@ -67,7 +69,7 @@ export class SelfExamination {
     const isBehind = local.unsyncedCount > 0 || local.catalog.ageMillis > patienceMillis / 2;
     const isAmiss = isStarting || isBehind || api.problem !== undefined;
     if (!isAmiss) this.#wellMillis = this.#now();
-    // An agent starts without touching the sessions, so only a test shows that it may.
+    // An agent starts without touching the sessions, so only a test shows that it has permission for them.
     const isInDoubt = isAmiss || this.#denied?.length !== 0;
     if (isInDoubt && this.#now() - this.#testedMillis >= permissionsMillis)
       [this.#denied, this.#testedMillis] = [await this.#findDenied(signal), this.#now()];

@@ -32,7 +32,7 @@ export interface FileRules {
   readonly enableLocalScriptChecks?: boolean | undefined;
 }
 
-/** Told of a file that cannot be read or is invalid. If it returns, that file is left out. */
+/** Called for a file that cannot be read or is invalid. If it returns, that file is skipped. */
 export type OnBroken = (path: string, error: unknown) => void;
 
 const rethrow: OnBroken = (_, error) => {
@@ -135,7 +135,7 @@ export function parseServiceFiles(
       for (const [key, value] of Object.entries(content)) declare(path, key, value);
     } catch (error) {
       onBroken(path, new Error(`${path}: ${messageOf(error)}`, { cause: error }));
-      // From the beginning, because a part of this file may have been taken.
+      // Start again without this file, because part of it may have been accepted already.
       return parseServiceFiles(
         new Map([...files].filter(([each]) => each !== path)),
         rules,

@@ -21,7 +21,7 @@ export function traceRoutes(table: RouteTable, tracer: Tracer): RouteTable {
   };
   const routes = table.routes.map((route) => ({
     ...route,
-    // A shortcut would pass by the span.
+    // A shortcut would bypass the span.
     ...(route.shortcut && { shortcut: () => undefined }),
     serve: (call: Call) => inTraceOf(call.request.headers, () => serveInSpan(route, call)),
   }));
