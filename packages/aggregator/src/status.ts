@@ -18,7 +18,7 @@ export interface StatusSources {
   readonly replica: Replica;
   readonly matcher: Matcher;
   readonly layout: LayoutWatch;
-  /** Names the label that multiplies a metric's series. */
+  /** Returns the label that drives a metric's cardinality. */
   readonly labelOf?: (metric: string) => string;
   readonly writers: readonly RemoteWriter[];
 }
@@ -119,7 +119,7 @@ export class Status {
     };
   }
 
-  /** The senders that are behind by their own fault; undefined unless this instance leads. */
+  /** The senders that are behind, unless our overload is the cause; undefined unless this instance leads. */
   lateSenders(): AggregatorStatus["lateSenders"] {
     const { leadership, senders } = this.#sources.replica;
     return leadership && (leadership.isOverloaded ? [] : senders.deliveries.lateSenders);

@@ -36,7 +36,7 @@ export interface AggregationOptions extends BinderOptions, TrackerOptions {
   >;
   /** The most input series that rules may aggregate. Samples of further series are rejected. */
   readonly maxSeries: number;
-  /** Whether the log has its first version; see `logVersion`. @default false */
+  /** Whether the log uses its first version; see `logVersion`. @default false */
   readonly isFirstVersion?: boolean;
   /** Whether its budget lets a new input series have a row in `index`. @default always */
   admitsInput?(series: SeriesRef, index: SeriesIndex): boolean;
@@ -77,7 +77,9 @@ export class Aggregation {
     mixed_buckets: 0,
     restart: 0,
   };
-  /** Whether {@link Aggregation.close} is reading the input series. They must not change between those steps. */
+  /**
+   * Whether {@link Aggregation.close} is scanning the input series, which must not change during the scan.
+   */
   isScanning = false;
 
   /** @param parts - The series table and outputs of a restored state, if there is one. */
@@ -220,7 +222,7 @@ export class Aggregation {
   /**
    * Removes input series and outputs whose last sample is more than `--series-ttl` before `closedMillis`.
    *
-   * @param endedMillis - The input series whose staleness marker is older go too.
+   * @param endedMillis - Input series with a staleness marker before this time are removed too.
    */
   *forget(closedMillis: number, endedMillis: number = -Infinity): Generator<undefined> {
     const { index, states } = this.table;
@@ -247,7 +249,8 @@ export class Aggregation {
 
   /** Tells the tracker how far back it needs the history of samples. Call it after adding groups or closing windows. */
   noteClosed(): void {
-    // The history checks its length only once a round, perhaps just after a close. So it gets a window to spare.
+    // The history checks its capacity only when it wraps, perhaps just after a close, so it gets a spare
+    // window.
     const starts = this.outputs.groups.map((group) => group.closedMillis - group.windowMillis);
     this.tracker.historyMillis = starts.length === 0 ? -Infinity : Math.min(...starts);
   }

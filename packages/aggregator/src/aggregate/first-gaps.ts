@@ -1,6 +1,7 @@
 /**
- * What the first version of the log does with a gap: one window's share counts, and the rest is left out. A replica
- * must do the same to replay a journal of 0.3.0, and beside a replica of that release, or their totals would differ.
+ * Handles gaps as the first version of the log does: one window's share of the increase is counted, and the
+ * rest is dropped. A replica needs this to replay a journal of 0.3.0 or to run beside a 0.3.0 replica, or
+ * their totals would differ.
  */
 import { addTo, totalOf } from "./exact-sum.ts";
 import type { GapTimes } from "./gap-table.ts";
@@ -8,11 +9,11 @@ import { divide, type GapContext, overdueIntervals } from "./gaps.ts";
 import type { Window } from "./kinds/accumulator.ts";
 
 interface FirstGapContext extends GapContext {
-  /** Whether the accumulator needs the increase of each series by itself, and not only their sum. */
+  /** Whether the accumulator needs the increase of each series separately, and not only their sum. */
   readonly isByRow: boolean;
   /** A bit for each of the last 16 windows that had late samples. */
   readonly lateWindows: number;
-  /** The timestamp of the newest sample of the series in a row. */
+  /** The timestamp of the newest sample of the series in the given row. */
   lastMillisOf(row: number): number;
 }
 
@@ -22,7 +23,7 @@ export function noteLateness(mask: number, window: Window | undefined): number {
   return ((mask << 1) | Number(hasLate)) & 0xffff;
 }
 
-/** Adds the part of each gap that counts to its window. @returns The increase that is left out. */
+/** Adds the counted share of each gap's increase to the window. @returns The increase that is dropped. */
 export function cutGaps({ gaps, accumulator }: Window, context: FirstGapContext): number {
   const counted = { high: 0, low: 0 };
   let [all, isWhole] = [0, true];
@@ -35,7 +36,7 @@ export function cutGaps({ gaps, accumulator }: Window, context: FirstGapContext)
       accumulator.addHistogram?.(divide(gap.histogram, share)[0], gap.series);
     else if (context.isByRow) accumulator.add(share * increase, 1, row, context.atMillis);
   });
-  // A count stays a whole number. Rounding up keeps a single error visible, and buckets in their order.
+  // An integer count stays an integer. Rounding up keeps a single error visible and the buckets monotonic.
   const sum = isWhole ? Math.ceil(totalOf(counted)) : totalOf(counted);
   if (!context.isByRow) accumulator.add(sum, 1, 0, context.atMillis);
   return Math.max(0, all - sum);
@@ -45,7 +46,7 @@ export function cutGaps({ gaps, accumulator }: Window, context: FirstGapContext)
 function shareOf(gap: GapTimes, row: number, context: FirstGapContext): number {
   const { fromMillis, toMillis, intervalMillis, isLate } = gap;
   const { atMillis, sinceResultMillis } = context;
-  // The series' last sample in the window is estimated, so that it does not matter whether later ones have arrived.
+  // Estimate the series' last sample in the window, so that the result does not depend on later samples.
   const lastMillis = isLate
     ? Math.max(toMillis, Math.min(context.lastMillisOf(row), atMillis))
     : toMillis + Math.floor((atMillis - toMillis) / intervalMillis) * intervalMillis;

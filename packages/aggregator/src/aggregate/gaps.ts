@@ -1,11 +1,12 @@
 /**
- * Increases that built up over more time than their window covers: while a target could not be scraped, or
- * while its samples were on their way. Counting such an increase in one window would show as a spike in
- * `rate()`, which the raw samples do not have. Leaving it out would hide the errors of a pod that is in trouble.
+ * Spreads increases that accumulated over more time than one window, because a target could not be scraped or
+ * its samples were delayed. Counting such an increase in one window would cause a spike in `rate()` that the
+ * raw samples do not have. Dropping it would hide the errors of a pod that is in trouble.
  *
- * So it counts at the rate at which it built up, from the series' return on. Together with its new samples, a
- * series then counts for twice its rate. If all input series were silent, the output had no results meanwhile
- * either, and the increase goes into that hole, over which `rate()` spreads it as it does for the raw samples.
+ * So once the series returns, the increase is counted at the rate at which it accumulated. Together with its
+ * new samples, the series then contributes twice its rate. If all input series were silent, the results have
+ * a gap too. The increase is then counted at once, and `rate()` spreads it over that gap, as with raw
+ * samples.
  *
  * ```text
  * pod b           100    ·      ·     130    140    150    160
@@ -13,7 +14,8 @@
  * by itself        x                   30     10     10     10     no results meanwhile
  * ```
  *
- * A series that stays away for more than five minutes has ended, as in PromQL, and the rest of its gap is left out.
+ * A series that is absent for more than five minutes has ended, as in PromQL, and the rest of its gap's
+ * increase is dropped.
  */
 import type { Buckets, NativeHistogram } from "@quorate/samples";
 import { lookbackMillis } from "./counter.ts";
@@ -23,7 +25,7 @@ import type { Window } from "./kinds/accumulator.ts";
 
 /** A sample is overdue when the time since the one before it is this many of the series' usual intervals. */
 export const overdueIntervals = 1.5;
-/** The shares of a whole increase are multiples of one in so many. */
+/** The shares of an integer increase are rounded to multiples of `1 / fractions`. */
 const fractions = 1_024;
 
 /** Whether a series with this usual interval has missed a sample in so much time. */
@@ -89,12 +91,12 @@ export function addGap(window: Window, row: number, gap: Gap, weight: 1 | -1): v
 /** The part of a gap's increase that its output has yet to count. */
 export interface Debt extends Pick<Gap, "increase" | "histogram" | "series"> {
   readonly row: number;
-  /** The time that the series' earlier debts still take, and the time over which this one is spread then. */
+  /** The time until the series' earlier debts are paid, and the time over which this debt is then spread. */
   readonly waitMillis: number;
   readonly leftMillis: number;
 }
 
-/** What {@link spreadGaps} needs to know of a window's output. */
+/** What {@link spreadGaps} needs to know about a window's output. */
 export interface GapContext {
   /** The timestamp of the window's result, and the time since the result before it. */
   readonly atMillis: number;
@@ -102,10 +104,10 @@ export interface GapContext {
 }
 
 /**
- * Adds to a window its share of the output's debts, and of its own gaps.
+ * Adds to a window its share of the output's debts and of the window's own gaps.
  *
- * @param isLast - Whether a row's rule or shard changes after this window. All that it owes counts now, then.
- * @returns The debts that remain, and the increase that is left out because its series had ended.
+ * @param isLast - Whether a row's rule or shard changes after this window. If so, its whole debt counts now.
+ * @returns The remaining debts, and the increase that is dropped because its series had ended.
  */
 export function spreadGaps(
   { gaps, accumulator, period }: Window,
@@ -119,7 +121,7 @@ export function spreadGaps(
   const pay = (debt: Debt, hasEnded: boolean): void => {
     const { row, series, waitMillis, leftMillis } = debt;
     const millis = Math.min(leftMillis, Math.max(0, sinceResultMillis - waitMillis));
-    // A hole in the results begins a little after the gap, and nothing else of the series counts in it.
+    // A gap in the results starts a little after the series' gap, and holds no other increase of the series.
     const isWhole = millis === leftMillis || (hasEnded ? 2 * millis >= leftMillis : isLast(row));
     const share = isWhole ? 1 : millis / leftMillis;
     const [part, histogram] = debt.histogram ? divide(debt.histogram, share) : [];
@@ -151,13 +153,15 @@ export function spreadGaps(
   return { debts, leftOut };
 }
 
-/** A share of an increase. Those of a whole number add up to it exactly, and keep its ratio to others. */
+/**
+ * A share of an increase. The shares of an integer sum to it exactly, and keep its ratio to other increases.
+ */
 function shareOf(increase: number, share: number): number {
   const isExact = share < 1 && Number.isInteger(increase * fractions);
   return isExact ? Math.round(share * increase * fractions) / fractions : share * increase;
 }
 
-/** Divides a histogram's observations into a share and the rest. Whole counts stay whole. */
+/** Divides a histogram's observations into a share and the rest. Integer counts stay integers. */
 export function divide(
   histogram: NativeHistogram,
   share: number,

@@ -28,7 +28,7 @@ export interface Arrival {
   readonly receivedMillis: number;
   /** Whether the sender may send the batch again. False for StatsD, whose samples have no timestamps. */
   readonly canRepeat: boolean;
-  /** The value of {@link Sample.mayBeCopy}, which only changes the cause under which a sample is left out. */
+  /** The value of {@link Sample.mayBeCopy}, which only changes the cause reported for a dropped sample. */
   readonly mayBeCopy?: boolean | undefined;
 }
 
@@ -52,7 +52,7 @@ export interface IngestResult {
   readonly newestMillis: number;
   /** The oldest timestamp of a new sample that a rule aggregates; Infinity if there is none. */
   readonly oldestMillis: number;
-  /** Whether the batch changed no state, so that the log need not have it. */
+  /** Whether the batch changed no state, so that it need not be logged. */
   readonly isWithoutEffect: boolean;
 }
 
@@ -254,7 +254,7 @@ export class Ingester {
     const { table, bindings, binder, tracker } = this.#aggregation;
     const sample = this.#sample;
     const { atMillis } = sample;
-    // The queues of a sender overtake each other, so the oldest sample need not be the first to arrive.
+    // A sender's queues overtake each other, so the oldest sample may not be the first to arrive.
     const mayBegin = atMillis >= tracker.historyMillis || tracker.beganMillis === Infinity;
     if (atMillis < tracker.beganMillis && mayBegin) tracker.beganMillis = atMillis;
     if (this.#row === absent) return this.#ingestFirst(statedType);

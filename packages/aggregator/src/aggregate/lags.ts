@@ -1,6 +1,7 @@
 /**
- * An output whose inputs are all silent has nothing to send. So it stops closing windows, while its group goes on,
- * and a sender that returns with a backlog finds them open. No other output waits for that.
+ * An output whose inputs are all silent has nothing to send. So it stops closing windows while the rest of
+ * its group continues, and a sender that returns with a backlog finds those windows open. Other outputs do
+ * not wait.
  *
  * ```text
  * the group closes      12:01    12:02   …   12:30    12:31    12:32    12:33
@@ -8,11 +9,12 @@
  * the output closes     12:01    -           -        12:09    12:19    12:33
  * ```
  *
- * A sender that is merely slow gets the same. While there is one, an output that lacks a sample also waits if none
- * of its inputs is on time, and stays a lateness behind the newest of them.
+ * The same applies to a sender that is only slow. While any sender is slow, an output that lacks a sample
+ * also waits if none of its inputs is on time. It then stays one lateness behind its newest input.
  *
- * It stays one round behind the backlog, because a sender delivers its series side by side at different speeds.
- * A sample that is on time ends the lag at once. So does a cut-over, after which another output may have the series.
+ * The output stays one round behind the backlog, because a sender delivers its series in parallel at
+ * different speeds. A sample that is on time ends the lag at once. So does a cut-over, after which the series
+ * may belong to another output.
  */
 import type { Ownership } from "../model/ownership.ts";
 import { isOverdue, seriesFlags, SeriesState } from "../series/series-state.ts";
@@ -37,7 +39,9 @@ interface Aggregation {
 
 /** Prometheus and Mimir accept samples that are up to an hour old. */
 const acceptedMillis = 3_600_000;
-/** A sender that is on time has come this share of the lateness beyond the end of a window that is being closed. */
+/**
+ * A sender is on time if its samples reach this fraction of the lateness past the end of the closing window.
+ */
 const onTimeShare = 2 / 3;
 
 /** Finds the outputs that lag or begin to, when a group is about to close the window that ends at `endMillis`. */
@@ -78,7 +82,7 @@ export function* findLags(
   return found;
 }
 
-/** Counts for each output the input series that it may wait for, and finds the outputs that lack any sample. */
+/** Counts the silent input series that each output may wait for, and finds the outputs that lack a sample. */
 function* countSilent(
   { table: { index, states }, bindings, binder, options }: Aggregation,
   group: WindowGroup,
@@ -87,7 +91,8 @@ function* countSilent(
   const [silent, lacking] = [new Map<Output, number>(), new Set<Output>()];
   if (options.ownership.routedSince(endMillis + 1) === endMillis) return { silent, lacking };
   const routedMillis = options.ownership.routedSince(endMillis);
-  // The margin lets the last results go out before their series are forgotten, or they are too old.
+  // The margin lets the last results be sent before their series are forgotten or receivers reject them as
+  // too old.
   const maxAgeMillis = 0.75 * Math.min(acceptedMillis, options.seriesTtlMillis);
   const state = new SeriesState();
   for (let row = 0, work = 0; row < index.end; row++) {
@@ -112,7 +117,7 @@ function* countSilent(
   return { silent, lacking };
 }
 
-/** Finds the outputs of which no input is on time, each with the time up to which its lateness is over. */
+/** Finds the outputs that have no input on time, each with the time up to which its lateness has passed. */
 function* findSlow(
   { table: { index, states }, bindings, options: { latenessMillis } }: Aggregation,
   outputs: ReadonlySet<Output>,
@@ -133,7 +138,7 @@ function* findSlow(
   }
   const slow = new Map<Output, number>();
   for (const [output, { newest, due }] of inputs) {
-    // The sender has come no further than the first sample that is due after its newest one.
+    // The sender has not got past the first sample that is due after its newest one.
     const next = due.reduce((min, each) => (each > newest && each < min ? each : min), Infinity);
     const reachedMillis = next === Infinity ? newest : next;
     if (reachedMillis < endMillis + onTimeShare * latenessMillis)

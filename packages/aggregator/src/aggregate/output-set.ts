@@ -153,7 +153,7 @@ export class OutputSet {
     for (const outputs of this.groups.flatMap(({ levels }) => levels)) {
       for (const output of outputs) {
         if (++visited % 10_000 === 0) yield;
-        // A total can be continued for as long as it is young by the output's own windows.
+        // An output with totals is kept until it has been idle for the TTL, measured by its own windows.
         const idleMillis = Math.min(beforeMillis, output.group.closedMillis - ttlMillis);
         if (
           output.bindings > 0 ||

@@ -53,7 +53,7 @@ export interface Results {
   contextOf(output: Output, endMillis: number): FeedContext;
   /** Whether gaps are cut as in `first-gaps.ts`. */
   readonly cutsGaps: boolean;
-  /** Whether the rule that leads from a row to the output is in force in the window that ends at `endMillis`. */
+  /** Whether the rule that maps a row to the output is in force in the window that ends at `endMillis`. */
   feeds(row: number, output: Output, endMillis: number): boolean;
   /** The timestamp of the newest sample of the input series in a row. */
   lastMillisOf(row: number): number;
@@ -80,7 +80,7 @@ export interface OutputTotals {
   readonly lateWindows?: number | undefined;
 }
 
-/** How far an output is that waits for its inputs, while its group goes on. See `lags.ts`. */
+/** The progress of an output that waits for its inputs while its group continues. See `lags.ts`. */
 export interface Lag {
   /** The end of its own last closed window. */
   readonly closedMillis: number;
@@ -167,9 +167,9 @@ export class Output {
   totalStartMillis = 0;
   /** Defined while it waits for its inputs. */
   lag: Lag | undefined;
-  /** The end of the last window in which a feeder had series for it. */
+  /** The end of the last window in which a feeder had series for this output. */
   fedMillis = 0;
-  /** What it has yet to count of gaps; undefined if nothing. */
+  /** The increases of gaps that this output has yet to count; undefined if there are none. */
   #debts: readonly Debt[] | undefined;
   /** The open windows, oldest first. */
   #windows: Window[] = [];
@@ -308,7 +308,7 @@ export class Output {
     while (this.#silentMillis < Infinity && this.firstEndMillis < endMillis) {
       if (results.wants(this, endMillis - this.plan.windowMillis))
         this.#close(this.firstEndMillis, results, true);
-      // The shard has moved. Its new owner gets the backlog too, and may have sent newer results already.
+      // The shard has moved. Its new owner receives the backlog too, and may have sent newer results already.
       else this.#windows.shift();
     }
     this.#close(endMillis, results, false);
@@ -350,7 +350,7 @@ export class Output {
     this.#openResults = totals.openResults;
     this.totalStartMillis = totals.totalStartMillis ?? 0;
     this.#resultMillis = totals.resultMillis ?? -Infinity;
-    // The totals may include what was being filled in here.
+    // The adopted totals may already include the closed windows that were being backfilled here.
     const { closedMillis } = this;
     this.#windows = this.#windows.filter(({ period }) => period.endMillis > closedMillis);
     this.#current = noWindow;
@@ -462,7 +462,8 @@ export class Output {
     this.#liveSeries = liveSeries;
     const startMillis = endMillis - this.plan.windowMillis;
     const isWanted = results.wants(this, startMillis);
-    // The shard may have been away while this output was idle, and another owner has then restarted its totals.
+    // The shard may have had another owner while this output was idle, and that owner has restarted the
+    // totals.
     const wasAway =
       this.#activeMillis < startMillis &&
       this.#resultMillis > -Infinity &&
@@ -501,13 +502,16 @@ export class Output {
    */
   #timestampOf(window: Window | undefined, endMillis: number, isFilledIn: boolean): number {
     if (window === undefined || !this.#isPlainTotal || !hasSamples(window)) return endMillis;
-    // Which later samples have arrived is a matter of timing, so it decides only where samples were late.
+    // Which later samples have arrived depends on timing, so they are consulted only for a backfilled window.
     const breaksOff = isFilledIn ? !this.#windows.some(hasSamples) : breaksOffIn(window);
     if (!breaksOff) return endMillis;
     return Math.min(endMillis, Math.max(window.newestMillis + 1, window.period.startMillis + 2));
   }
 
-  /** Whether results go on until the debts are paid, even if all inputs end. A cut-over without a last result gives them up. */
+  /**
+   * Whether the output keeps emitting results until its debts are paid, even if all its inputs end. A
+   * cut-over without a last result drops the debts.
+   */
   #keepsDebts(window: Window | undefined, endMillis: number, results: Results): boolean {
     const debts = this.#debts;
     if (debts === undefined) return false;

@@ -31,7 +31,7 @@ import type { CatchUp, Output, WindowGroup } from "./output.ts";
 import type { Ownership } from "../model/ownership.ts";
 import { type Rejection, Sample } from "../model/sample.ts";
 
-/** The number of input series that are read before the event loop gets a turn. */
+/** The number of input series that are read before yielding to the event loop. */
 export const rowsPerStep = 20_000;
 
 export interface TrackerOptions {
@@ -48,7 +48,9 @@ export interface TrackerOptions {
  */
 const maxReordered = 256;
 
-/** All routers know of a change this long before its cut-over, so later staleness markers have come here. */
+/**
+ * All routers know of a change this long before its cut-over, so later staleness markers were routed here.
+ */
 const routedBeforeMillis = 45_000;
 
 /** The lowest `deltaId` of a delta with a timestamp. The states of earlier releases hold no such id. */
@@ -220,7 +222,7 @@ export class Tracker {
       for (const output of outputs) {
         if (output.group !== group) continue;
         const own = lags.size === 0 ? undefined : lags.get(output);
-        // An output that lags may have windows open from before its rule.
+        // A lagging output may still have open windows from before its rule took effect.
         const sinceMillis = Math.max(this.#state.lastMillis, isLive ? fromMillis : -Infinity);
         const afterMillis = own === undefined ? endMillis - 1 : sinceMillis;
         this.#carry(row, output, this.#state, afterMillis, own?.untilMillis ?? endMillis, 1);
@@ -228,7 +230,7 @@ export class Tracker {
     }
   }
 
-  /** Whether the rules at a time lead from the series in a row to an output. */
+  /** Whether the rules in force at `atMillis` map the series in a row to the output. */
   feeds(row: number, output: Output, atMillis: number): boolean {
     const { index, states } = this.#table;
     const binding =
@@ -427,7 +429,10 @@ export class Tracker {
     this.#binder.revalidate(binding, toMillis);
   }
 
-  /** Behind routers, a series' last sample ends at the first cut-over at which it was silent, as in {@link Tracker.carryInto}. */
+  /**
+   * Behind routers, a series' last sample is carried only until the first cut-over at which the series was
+   * silent, as in {@link Tracker.carryInto}.
+   */
   #carriedUntil(
     state: SeriesState,
     group: WindowGroup,
@@ -486,7 +491,7 @@ export class Tracker {
     let isLate = false;
     for (const output of binding.outputs) {
       const { closedMillis } = output;
-      // An output that lags sees by its windows how far its inputs have come.
+      // Open a window on a lagging output, since its windows show how far its inputs have advanced.
       if (output.lag !== undefined && atMillis >= closedMillis) output.windowAt(atMillis);
       if (atMillis < closedMillis && !isMarker)
         isLate ||= output.consumes !== "increase" || this.#hasEnded(row, binding, output, atMillis);
@@ -555,7 +560,7 @@ export class Tracker {
     // The increase up to this sample was already counted as part of the increase up to the next one.
     const isCovered = !isDelta && binding.outputs.every(({ consumes }) => consumes === "increase");
     if (isCovered && (isLate || first === undefined || hasHistograms)) return "repeated";
-    // An increase cannot be taken back from a window that is closed.
+    // An increase cannot be subtracted from a window that is already closed.
     const nextMillis = isDelta ? Infinity : (states[1]?.lastMillis ?? Infinity);
     if (
       binding.outputs.some((each) => each.consumes === "increase" && nextMillis < each.closedMillis)
@@ -624,7 +629,10 @@ export function wasSilentAt(
   return intervalMillis === 0 || isGap(millis, intervalMillis);
 }
 
-/** The timestamp of a series' last sample that was no staleness marker. If that is unknown, one scrape before the marker. */
+/**
+ * The timestamp of a series' last sample that was not a staleness marker. If that is unknown, the time one
+ * scrape before the marker.
+ */
 function gapStartOf({
   flags,
   lastMillis,

@@ -1,5 +1,5 @@
 /**
- * Decides which series receivers get. A series that has a place goes on; a new one gets a place if its pool
+ * Decides which series receivers get. A series that has a place keeps it; a new one gets a place if its pool
  * is below its share, or may borrow:
  *
  * ```text
@@ -35,7 +35,7 @@ import { type ActiveBudget, PoolFinder, type PoolMatch } from "./pool-finder.ts"
 import { isScrapeReport, metricOf } from "./scrape-reports.ts";
 
 export interface BudgetsOptions {
-  /** The most places that are given out before a budget's cut-over, or kept for series that have ended. */
+  /** The maximum number of places that are assigned before a budget's cut-over, or kept for ended series. */
   readonly maxSeries: number;
   readonly clock: Clock;
   readonly ownership: {
@@ -145,19 +145,21 @@ export class Budgets {
         if (at >= 0) this.ledger.remove(at);
         return undefined;
       }
-      // A sample that was overtaken by its marker, or is sent twice, must not make its series live again.
+      // A sample that arrives after its staleness marker, or is sent twice, must not revive its series.
       if (returns && !candidate.isOutput && candidate.atMillis < match.pool.endedMillis)
         return undefined;
       if (candidate.hasEnded)
         match.pool.endedMillis = Math.max(match.pool.endedMillis, candidate.atMillis);
-      // Others may have taken the room of series that have ended, so only one share of them returns without
-      // asking. None does after a change of rules, or a rollback would bring back all that a rule had ended.
+      // Other series may have used the room of ended ones, so only one share of ended series may return
+      // without a new admission. None may after a rule change, or a rollback would bring back every series
+      // that a rule had ended.
       const isOutdated = !isSame && (state & epochMask) !== 0;
       if (returns && (isOutdated || match.pool.hasChurn(this.ledger.held.fraction))) {
         this.ledger.remove(at);
         at = -1;
       }
-      // A marker may end a series that had its place with a former owner, unless the pool rejects series.
+      // Pass a staleness marker unless the pool is rejecting series: a former owner may have admitted its
+      // series.
       const mayEnter = candidate.hasValue
         ? this.#hasRoom(match, candidate.isOutput)
         : candidate.hasEnded && this.#isCalm(match.pool);
@@ -170,7 +172,7 @@ export class Budgets {
       this.ledger.setState(at, current ^ endedFlag);
     const silenceMillis = lookbackMillis + (candidate.hasEnded ? 0 : candidate.intervalMillis);
     places.slots[at + place.expiry] = tick + 1 + Math.ceil(silenceMillis / tickMillis);
-    // No budget bounds the places of series that have ended.
+    // Ended series count against no budget, so their places are limited here.
     if (candidate.hasEnded && places.size > this.maxSeries + this.ledger.used)
       this.ledger.remove(at);
     return undefined;
@@ -189,7 +191,7 @@ export class Budgets {
   /**
    * What each pool has in this shard set; empty without budgets.
    *
-   * @param labelOf - Names the label that multiplies a metric's series.
+   * @param labelOf - Returns the label that drives a metric's cardinality.
    */
   status(labelOf?: (metric: string) => string): readonly PoolStatus[] {
     if (!this.begin()) return [];

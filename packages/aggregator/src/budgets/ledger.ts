@@ -81,7 +81,7 @@ export class Ledger {
     this.places.remove(at);
   }
 
-  /** Copies the places that have changed. One that was freed has no time left. */
+  /** Copies the places that have changed. A freed place is recorded with no time left. */
   takeChanges(): Omit<SavedPlaces, "part"> | undefined {
     const changed = this.changed?.splice(0) ?? [];
     if (changed.length === 0) return undefined;

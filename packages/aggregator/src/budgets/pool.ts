@@ -35,7 +35,10 @@ export class Pool {
   rejectedPassThroughMillis: number = -Infinity;
   /** The timestamp of its newest staleness marker. */
   endedMillis: number = -Infinity;
-  /** Room beyond the share, for the series that replace outputs before those have had their markers. */
+  /**
+   * Extra room beyond the share, for series that replace outputs which have not had their staleness markers
+   * yet.
+   */
   changeReserve = 0;
   /** The counted places of each kind: those of live series, the outputs among them, and those that have ended. */
   readonly #live = new Int32Array(4);

@@ -78,8 +78,8 @@ export function detectExplosions(
   { countWindowMillis: windowMillis, explosionSeries }: DetectorOptions,
 ): { readonly growths: readonly Growth[]; readonly baselines: Baselines } {
   const { atMillis, cells } = now;
-  // Time without rounds, as during an outage of the store, makes nothing forgotten. The first round
-  // after it may lack the sketches of other processes.
+  // Time without rounds, as during a store outage, does not age the baselines. The first round after such a
+  // pause may lack the sketches of other processes.
   const pauseMillis = Math.max(0, atMillis - before.atMillis - windowMillis / 10);
   const isRecent = (millis: number): boolean => before.atMillis - millis < windowMillis / 2;
   const sight = (known: Baselines["jobs"], sizes: Sizes): Map<string, Sighting> => {

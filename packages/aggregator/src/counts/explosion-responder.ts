@@ -38,9 +38,9 @@ type Finder = Awaited<ReturnType<typeof alertConflictFinder>>;
 const explosionsMax = 20;
 
 /**
- * Proposes a rule for each explosion, or writes it if `applies`. The plan is made again from the stored rules within
- * the transaction that writes it, so instances that try at once, or one after another, write it once.
- * A rule that would break a known alert is only proposed.
+ * Proposes a rule for each explosion, or writes it if `applies`. The plan is made again from the stored rules
+ * within the transaction that writes it, so the rule is written only once, however many instances try. A rule
+ * that would break a known alert is only proposed.
  */
 export async function respond(
   growths: readonly Growth[],
@@ -75,7 +75,10 @@ export async function respond(
   return explosions;
 }
 
-/** Says if a receiver would have both the inputs and the results of a rule that replaces them, or neither. */
+/**
+ * Describes the problem if a receiver would get both the inputs and the results of a replacing rule, or
+ * neither.
+ */
 export function harmToReceivers(
   rule: AggregationDefinition,
   layout: LayoutStatus,

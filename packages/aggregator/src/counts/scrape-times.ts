@@ -6,9 +6,9 @@ import { type Census, joinKey, splitKey } from "./census.ts";
 
 /** The timestamps of a series that one process notes in an epoch. */
 const timesMax = 8;
-/** What `quoratectl rules suggest` assumes too. */
+/** `quoratectl rules suggest` assumes the same interval. */
 const defaultSeconds = 15;
-/** With the lateness, results must stay within the five minutes that Prometheus looks back. */
+/** This interval plus the lateness must stay within Prometheus' five-minute lookback. */
 const longestSeconds = 240;
 
 /** Notes the timestamps of one series of a cell. A cell without a metric stands for its whole job. */

@@ -23,29 +23,33 @@ export interface ClosingView {
   readonly senders: SendersView;
 }
 
-/** The last watermark of a process that takes samples. */
+/** The last watermark of a process that receives samples. */
 export interface EntranceView {
   readonly name: string;
-  /** How long ago it stated the watermark. */
+  /** How long ago the entrance sent the watermark. */
   readonly silentMillis: number;
-  /** The age of the oldest request that it had not passed on then. */
+  /** The age of the oldest request that the entrance had not yet forwarded at that time. */
   readonly heldMillis: number;
 }
 
 export interface OutageView {
-  /** The age of the watermark at which the outage began. */
+  /** The age of the watermark at the start of the outage. */
   readonly ageMillis: number;
-  /** Whether it has only just ended, so that not even a complete window shows that all senders are back. */
+  /** Whether the outage ended so recently that even a complete window does not prove all senders are back. */
   readonly isRecent: boolean;
 }
 
 export interface SendersView {
-  /** The newest timestamp that any sender has delivered, and how long ago; -Infinity if none counts. */
+  /** The newest timestamp from any sender (-Infinity if none counts), and how long ago it arrived. */
   readonly newestMillis: number;
   readonly sinceMillis: number;
-  /** Between the requests of `steady` senders, their time goes on with the clock. Otherwise it stands still. */
+  /**
+   * The time of `steady` senders advances with the clock between requests. For other senders it stands still.
+   */
   readonly pace: "steady" | "slow" | "silent";
-  /** The senders that catch up within the open windows, each with the timestamp that its slowest queue has reached. */
+  /**
+   * The senders that are catching up within the open windows, each with the timestamp of its slowest queue.
+   */
   readonly backlogs: readonly { readonly source: string; readonly reachedMillis: number }[];
 }
 
@@ -56,12 +60,12 @@ export interface Closing {
   readonly reason?: string | undefined;
 }
 
-/** A wait that is shorter than this is part of the usual delay, and has no reason. */
+/** A shorter wait than this is part of the usual delay, so no reason is reported for it. */
 const usualMillis = 1_000;
 
 /**
- * @param delayMillis - For a window whose known series are complete: the time that a new series may need, which
- *   takes the place of the lateness.
+ * @param delayMillis - Given for a window that has samples of all its known series: the time that a new
+ *   series may need to arrive. It replaces the lateness.
  */
 export function closingOf(view: ClosingView, delayMillis?: number): Closing {
   const { clockMillis, latenessMillis, outage, senders } = view;
@@ -84,7 +88,7 @@ export function closingOf(view: ClosingView, delayMillis?: number): Closing {
       untilMillis: reachedMillis - latenessMillis,
       reason: `${source} catches up`,
     })),
-    // Time says nothing of new series unless senders still deliver.
+    // Elapsed time rules out new series only while senders are still delivering.
     { untilMillis: isComplete ? senders.newestMillis : Infinity },
   ];
   const first = limits.reduce((one, other) => (other.untilMillis < one.untilMillis ? other : one));
@@ -92,7 +96,7 @@ export function closingOf(view: ClosingView, delayMillis?: number): Closing {
   return isUsual ? { untilMillis: first.untilMillis } : first;
 }
 
-/** The entrances that count. A silent one does until its senders have had time to move to another that works. */
+/** The entrances to wait for. A silent one is included until its senders have had time to fail over. */
 export function awaited<Entrance extends EntranceView>(
   entrances: readonly Entrance[],
 ): readonly Entrance[] {
@@ -100,7 +104,10 @@ export function awaited<Entrance extends EntranceView>(
   return entrances.filter(({ silentMillis }) => silentMillis <= freshest + goneEntranceMillis);
 }
 
-/** The time of the sender that is furthest ahead, or the clock's unless that is later by a fifth of the lateness. */
+/**
+ * The time of the sender furthest ahead if it trails the clock by over a fifth of the lateness, else the
+ * clock.
+ */
 function sendersTimeOf(
   { clockMillis, latenessMillis, senders }: ClosingView,
   isComplete: boolean,
@@ -109,7 +116,7 @@ function sendersTimeOf(
   if (newestMillis === -Infinity) return clockMillis;
   const goesOn = pace === "steady" || (pace === "silent" && isComplete);
   const millis = newestMillis + (goesOn ? sinceMillis : 0);
-  // Senders always seem a little behind, by the time that their samples need.
+  // Senders always appear slightly behind, because their samples take time to arrive.
   return clockMillis - millis > latenessMillis / 5 ? millis : clockMillis;
 }
 

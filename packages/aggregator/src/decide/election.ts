@@ -12,7 +12,7 @@
  */
 import { lostMillis } from "../model/times.ts";
 
-/** What a replica knows at one moment. Replicas appear with the name of their log, which is `<id>/<random>`. */
+/** What a replica knows at one moment. Replicas are named after their log: `<id>/<random>`. */
 export interface ElectionView {
   readonly replica: string;
   /** The in-sync set; undefined if the shard set has never had one. */
@@ -29,39 +29,47 @@ export interface ElectionView {
   readonly earlierUrl?: string | undefined;
   /** Whether the leader has been silent for its TTL, or nothing listens at its address. */
   readonly isLeaderLost: boolean;
-  /** Whether the store has lately been silent, so that a leader may still be about to write its key again. */
+  /** Whether the store was recently unresponsive, so that a leader may be about to write its key again. */
   readonly wasStoreSilent: boolean;
   /** How long ago another member was last seen running. */
   readonly aloneMillis: number;
   /** Whether this process has all committed entries of the terms that its log has led. */
   readonly hasClaimed: boolean;
   readonly log: {
-    /** Whose state it holds: nobody's, this shard set's, another one's, or that of an instance in no shard set. */
+    /**
+     * Whose state the log holds: none, this shard set's, another set's, or that of an instance in no shard
+     * set.
+     */
     readonly origin: "empty" | "own" | "other" | "unplaced";
-    /** Whether a release without a log has written it. */
+    /** Whether the state was written by a release that has no log. */
     readonly isEarlier: boolean;
-    /** Whether no checkpoint is being made, so that all entries are applied. */
+    /** Whether no checkpoint is in progress, so that all entries are applied. */
     readonly isIdle: boolean;
-    /** Whether receivers have results of a window that it has not closed, as with an old copy of a disk. */
+    /** Whether receivers have results of a window that this log has not closed, as with an old disk image. */
     readonly isBehind: boolean;
   };
-  /** The shard set that this replica comes from, if its present one has no in-sync set. */
+  /** The shard set that this replica was in before, if its current one has no in-sync set. */
   readonly past?:
     | {
         readonly wasInSync: boolean;
-        /** Whether another replica of this shard set was in sync there, or receivers have results of this one. */
+        /**
+         * Whether another replica of the current shard set was in sync there, or receivers have this set's
+         * results.
+         */
         readonly hasHeir: boolean;
       }
     | undefined;
 }
 
 export type Action =
-  /** Go on following, or waiting. `obstacle` says why this replica does not lead although nobody does. */
+  /**
+   * Keep following or waiting. `obstacle` says why this replica does not lead although there is no leader.
+   */
   | { readonly kind: "wait"; readonly obstacle?: string }
-  /** Begin a term. `isEmpty` if that gives up the state of the earlier ones. */
+  /** Begin a term. `isEmpty` is set if that discards the state of earlier terms. */
   | { readonly kind: "claim"; readonly followers: readonly string[]; readonly isEmpty?: true }
   | { readonly kind: "offer"; readonly successor: string }
-  /** Give up the own state, so that the key can show the new name of the log. */
+  /** Discard this replica's state, so that its key can show the log's new name. */
   | { readonly kind: "clear" }
   /** Copy the state of an instance of an earlier release, and begin a term with it. */
   | { readonly kind: "adopt"; readonly url: string };
@@ -73,7 +81,7 @@ export function idOf(replica: string): string {
   return replica.slice(0, replica.lastIndexOf("/"));
 }
 
-/** The members other than the replica itself that run. */
+/** The running members of the in-sync set, apart from this replica. */
 export function othersOf({
   replica,
   set,
@@ -96,7 +104,8 @@ export function nextAction(view: ElectionView): Action {
   const [successor] = others;
   if (set.isOffered === true || view.hasClaimed || successor === undefined)
     return { kind: "claim", followers: set.members.filter((each) => each !== replica) };
-  // This process has taken over from one that led. A power cut may have taken entries that only others have now.
+  // This process replaces one that was the leader. After a power cut, only other replicas may have the last
+  // entries.
   return { kind: "offer", successor };
 }
 
@@ -111,7 +120,9 @@ function founding(view: ElectionView): Action {
   return hasSet ? withNothing(view, false) : { kind: "claim", followers: [] };
 }
 
-/** No member runs, and this replica is none, or has lost entries. */
+/**
+ * Decides when no other member of the in-sync set runs, and this replica is not a member or has lost entries.
+ */
 function outOfSync(view: ElectionView, members: readonly string[]): Action {
   const { replica, earlierUrl, log } = view;
   const isMember = members.includes(replica);

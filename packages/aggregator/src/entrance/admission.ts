@@ -1,7 +1,8 @@
 /**
- * Bounds the requests that are in progress, by what has lately been finished in half a second. So a request that
- * is begun gets its confirmation in about that time, however many senders wait, and followers keep pace. The others
- * wait in order, unread. Those that would wait too long are refused before they have cost any work.
+ * Limits the requests in progress to the amount of work that was finished in the last half second. An
+ * admitted request is therefore acknowledged in about that time, however many senders wait, and followers
+ * keep up. Other requests wait in order without being parsed. Those that would wait too long are refused
+ * before they cost any work.
  */
 import type { Clock, Timer, Timers } from "@quorate/platform";
 import { Fifo } from "../model/fifo.ts";
@@ -14,11 +15,11 @@ interface Waiter {
   readonly timer: Timer;
 }
 
-/** The time of work that may be in progress. */
+/** The amount of work that may be in progress, expressed as time. */
 export const horizonMillis = 500;
 /** The number of requests that may always be in progress. */
 const minRequests = 2;
-/** The cost of a request beside its bytes. */
+/** The fixed cost of a request, which is added to its size in bytes. */
 const requestCost = 1_000;
 const maxWaitingCost = 128 * 1024 * 1024;
 
@@ -35,7 +36,7 @@ export class Admission {
     [this.#clock, this.#timers] = [clock, timers];
   }
 
-  /** Does the work of a request at once, or in its turn. @throws NotReadyError if its turn does not come. */
+  /** Runs a request's work now or after queueing. @throws NotReadyError if it would wait too long. */
   async run<Result>(sizeBytes: number, work: () => Promise<Result>): Promise<Result> {
     const cost = sizeBytes + requestCost;
     if (this.#waiting.length === 0 && this.#hasRoom(cost)) this.#begin(cost);
@@ -43,7 +44,8 @@ export class Admission {
     try {
       return await work();
     } finally {
-      // Work that never waits counts until the event loop has had a turn, which heartbeats need.
+      // Synchronous work counts as running until the next turn of the event loop, so that heartbeats get
+      // through.
       this.#timers.setImmediate(() => this.#finish(cost));
     }
   }
@@ -76,7 +78,7 @@ export class Admission {
     return new Promise((begin, reject) => {
       const refuse = (): void => reject(new NotReadyError(overloaded));
       if (this.#costs.waiting > maxWaitingCost) return refuse();
-      // All wait equally long, so the one whose time is up is the first.
+      // All requests have the same timeout, so the one that times out is at the head of the queue.
       const timer = this.#timers.setTimer(requestMillis, () => (this.#leave(), refuse()));
       this.#waiting.push({ cost, begin, timer });
       this.#costs.waiting += cost;

@@ -1,6 +1,7 @@
 /**
- * The one way in for samples. Every process that takes them has an entrance: a router, a worker, a follower and a
- * leader. It admits and reads a request, has it passed on, and knows up to when it has done so.
+ * The single entry point for samples. Every process that receives samples has an entrance: a router, a
+ * worker, a follower and a leader. The entrance admits, parses and forwards requests, and tracks the time up
+ * to which it has forwarded all of them.
  *
  * ```text
  * sender ─► entrance ─► parts, each with the watermark ─► a link, or a call ─► the leader's sequencer
@@ -26,11 +27,11 @@ export interface EntranceDependencies extends Pick<Runtime, "timers" | "random">
   readonly clock: SteadyClock;
   /** Counts the series that senders write. */
   readonly counter?: Counter | undefined;
-  /** Hands a request to the shard sets. Resolves when they have it safely. */
+  /** Forwards a request to the shard sets. Resolves when they have stored it safely. */
   passOn(request: Request): Promise<InputCounts>;
 }
 
-/** A request that has been read. Its batch is valid only until the next one is, so all of it must be used at once. */
+/** A parsed request. Its batch is valid only until the next request is parsed, so use all of it at once. */
 export interface Request {
   readonly batch: SeriesBatch;
   readonly samples: Omit<RoutedSamples, "use">;
@@ -38,7 +39,7 @@ export interface Request {
   readonly newestMillis: number;
 }
 
-/** A request that is not confirmed yet, with the monotonic times of its arrival and of its oldest sample. */
+/** An unacknowledged request, with the monotonic times of its arrival and of its oldest sample. */
 interface Held {
   readonly arrivedMillis: number;
   oldestMillis: number;
@@ -52,9 +53,12 @@ export class Entrance {
   readonly #admission: Admission;
   readonly #refusals = new Refusals();
   readonly #scratch = new Scratch();
-  /** The unconfirmed requests, in the order of their arrival. */
+  /** The unacknowledged requests, in order of arrival. */
   readonly #held = new Set<Held>();
-  /** The time that reading and ingesting have taken in the present period, and their share of the one before. */
+  /**
+   * The time spent parsing and ingesting in the current period, and the share of the previous period so
+   * spent.
+   */
   #work = { sinceMillis: 0, millis: 0, share: 0 };
 
   constructor(name: string, dependencies: EntranceDependencies) {
@@ -79,7 +83,8 @@ export class Entrance {
   }
 
   /**
-   * Takes a sender's request. When the promise resolves, all replicas that are in sync have the accepted samples.
+   * Ingests a sender's request. When the promise resolves, all replicas that are in sync have the accepted
+   * samples.
    *
    * @throws NotReadyError if the sender should retry later; InputError if the request is malformed.
    */
@@ -88,7 +93,8 @@ export class Entrance {
     const arrivedMillis = clock.monotonicMillis();
     const held = { arrivedMillis, oldestMillis: arrivedMillis };
     this.isUsed = true;
-    // StatsD senders never retry, so their lines are neither refused nor waited for. Their listener bounds them.
+    // StatsD senders never retry, so their lines are neither refused nor waited for. The listener limits
+    // them.
     if (input.format === "statsd") return await this.#passOn(input, held);
     this.#held.add(held);
     try {
@@ -111,7 +117,7 @@ export class Entrance {
     const read = readBatch({ ...input, receivedMillis }, { scratch: this.#scratch });
     const batch = counter?.add(tenant, read) ?? read;
     const { oldestMillis, newestMillis } = timesOf(batch);
-    // A retry may come at another entrance, and only its timestamps show how long it has been on its way.
+    // A retry may arrive at another entrance, and only its timestamps show how long it has been delayed.
     held.oldestMillis -= Math.min(patienceMillis, Math.max(0, receivedMillis - oldestMillis));
     const samples = { source, tenant, canRepeat, isPlain: batch.compressed !== undefined };
     const passed = passOn({ batch, samples, receivedMillis, newestMillis });
@@ -120,7 +126,9 @@ export class Entrance {
   }
 }
 
-/** The oldest and the newest timestamp in a batch. Samples of any age may wait behind one that has only metadata. */
+/**
+ * The oldest and newest timestamps in a batch. Samples of any age may be queued behind a metadata-only batch.
+ */
 function timesOf({ numbers, sampleCount }: SeriesBatch): {
   readonly oldestMillis: number;
   readonly newestMillis: number;

@@ -1,13 +1,13 @@
 import { patienceMillis, senderRetryMillis } from "../model/times.ts";
 
-/** The requests whose senders were asked to retry. An entrance counts them as its own until they can have done so. */
+/** The requests whose senders were told to retry. An entrance counts them as held until the retry is due. */
 export class Refusals {
-  /** The refusals that no later one covers: each is newer in both times than the one before. All are monotonic. */
+  /** The refusals that no later refusal supersedes. Both times are monotonic, and increase along the list. */
   readonly #recent: { readonly atMillis: number; readonly oldestMillis: number }[] = [];
-  /** The start of the present run of refusals. */
+  /** The start of the current run of refusals. */
   #firstMillis = 0;
 
-  /** @param oldestMillis - The time of the request's oldest sample, or that of its arrival. */
+  /** @param oldestMillis - The time of the request's oldest sample, or else of its arrival. */
   add(atMillis: number, oldestMillis: number): void {
     this.#expire(atMillis);
     if (this.#recent.length === 0) this.#firstMillis = atMillis;
@@ -15,7 +15,9 @@ export class Refusals {
     this.#recent.push({ atMillis, oldestMillis });
   }
 
-  /** The oldest time in a request that is yet to come again; Infinity if there is none, or patience has run out. */
+  /**
+   * The oldest time in a request that awaits its retry; Infinity if there is none, or after `patienceMillis`.
+   */
   oldestMillis(nowMillis: number): number {
     this.#expire(nowMillis);
     if (nowMillis - this.#firstMillis > patienceMillis) return Infinity;

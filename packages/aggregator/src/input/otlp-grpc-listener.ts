@@ -128,7 +128,7 @@ export class OtlpGrpcListener {
       const message = messageOf(error);
       if (error instanceof InputError)
         return call.fail({ code: StatusCode.INVALID_ARGUMENT, message });
-      // A load balancer can move the sender only when it connects again.
+      // A load balancer can move the sender to another instance only when the sender reconnects.
       call.drainConnection?.();
       call.fail({ code: StatusCode.UNAVAILABLE, message, details: retryDetails(message) });
     }

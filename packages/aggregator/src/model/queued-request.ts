@@ -29,7 +29,10 @@ export interface Envelope {
   readonly round?: number;
   /** Whether this pass-through request has a sample older than one that its series had earlier. */
   readonly isLate?: boolean;
-  /** Whether all samples of this pass-through request come too late to be sent before the newer ones of their series. */
+  /**
+   * Whether all samples of this pass-through request arrived too late to be sent before their series' newer
+   * ones.
+   */
   readonly isOld?: boolean;
   /** Whether such old samples have probably come through another replica before. */
   readonly mayBeCopy?: boolean;

@@ -28,22 +28,22 @@ export interface RoutedSamples extends Share {
   readonly isPlain: boolean;
 }
 
-/** Identifies a batch of StatsD lines, which have no timestamps to tell a copy by. */
+/** Identifies a batch of StatsD lines, which have no timestamps by which to detect duplicates. */
 export interface LinesId {
   /** The id of the replica at which the batch arrived. */
   readonly entrance: string;
-  /** A random number. A replica offers one batch at a time, so only its last one can come again. */
+  /** A random number. A replica submits one batch at a time, so only its last batch can be retried. */
   readonly serial: number;
 }
 
-/** What an entrance states in each message: it has passed on all requests that are older than `heldMillis`. */
+/** An entrance's statement, in each message, that it has forwarded all requests older than `heldMillis`. */
 export interface Watermark {
   /** The entrance's name, a slash, and a part that differs for each process. */
   readonly entrance: string;
-  /** The time of the statement, on the entrance's own monotonic clock. */
+  /** When the watermark was sent, on the entrance's own monotonic clock. */
   readonly sentMillis: number;
   readonly heldMillis: number;
-  /** Whether senders would deliver more if it could take more. */
+  /** Whether senders offer more than the entrance can ingest. */
   readonly isOverloaded?: boolean | undefined;
 }
 
@@ -61,14 +61,16 @@ export interface RoutedPart {
   readonly windowsMillis?: readonly number[] | undefined;
   /** The newest timestamp in the requests since the last heartbeat, for whichever shard set. */
   readonly newestMillis?: number | undefined;
-  /** The entrance's watermark; absent if it is not ready, and only asks whether the shard set is. */
+  /** The entrance's watermark; absent if the entrance is not ready and only asks whether the shard set is. */
   readonly watermark?: Watermark | undefined;
-  /** The age of what a router holds, ready or not. Only earlier releases, which know no watermark, go by it. */
+  /**
+   * The age of a router's held requests, ready or not. Only earlier releases, which lack watermarks, use it.
+   */
   readonly heldMillis?: number | undefined;
   readonly revisions?: Revisions | undefined;
   /** Whether a sender that reorders its requests, such as vmagent, has been seen lately. */
   readonly expectsDisorder?: boolean | undefined;
-  /** The replica that has passed the part on, if one has. It is not passed on again. */
+  /** The replica that forwarded the part, if any. A forwarded part is not forwarded again. */
   readonly via?: string | undefined;
   /** Whether the shard set gets this part only once. If not, its other replicas may get the same samples. */
   readonly isSingle?: boolean | undefined;
@@ -76,7 +78,7 @@ export interface RoutedPart {
   readonly lines?: (LinesId & { readonly ageMillis: number }) | undefined;
 }
 
-/** The confirmation that the replicas which are in sync have a part. */
+/** The acknowledgement that all in-sync replicas have a part. */
 export interface Receipt {
   /** Whether the instance that confirms is the leader itself. */
   readonly isLeading: boolean;
@@ -85,7 +87,7 @@ export interface Receipt {
   /** Whether the shard set runs without pass-through, and has no use for such samples. */
   readonly dropsOriginals?: boolean;
   readonly revisions?: Revisions;
-  /** What the shard set has made of the samples; absent if it has rejected none. */
+  /** The shard set's counts for the samples; absent if it rejected none. */
   readonly counts?: InputCounts | undefined;
 }
 

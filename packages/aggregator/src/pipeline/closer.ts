@@ -28,7 +28,7 @@ export interface CloserDependencies extends Pick<Runtime, "timers"> {
   readonly tracer: Tracer | undefined;
   /** Why senders are asked to retry; undefined if they are not. */
   problem(): string | undefined;
-  /** The watermark of this process's own entrance, if senders use that. */
+  /** The watermark of this process's own entrance, if senders write to it. */
   watermark(): Watermark | undefined;
 }
 
@@ -84,14 +84,14 @@ export class Closer {
     }
   }
 
-  /** Works until the term ends. Ticks go on during long work, since the entrances are heard meanwhile. */
+  /** Runs until the term ends. Ticks continue during long work, since watermarks keep arriving meanwhile. */
   async run(): Promise<void> {
     const { term, timers, problem } = this.#dependencies;
     const millis = Math.min(tickMillis, this.#options.latenessMillis / 4);
     let work: Promise<void> | undefined;
     let failure: { readonly error: unknown } | undefined;
     while (failure === undefined && (await sleep(timers, millis, term.signal))) {
-      // Senders that are asked to retry, or that wait for a confirmation, still hold samples of open windows.
+      // Senders that must retry, or that await an acknowledgement, still hold samples of open windows.
       if (problem() !== undefined) continue;
       const [closableMillis, earlyMillis] = this.#decide();
       await term.committed("synced");
@@ -103,7 +103,7 @@ export class Closer {
     if (failure !== undefined) throw failure.error;
   }
 
-  /** The times up to which all windows may be closed, and those that are complete. */
+  /** The time up to which all windows may be closed, and the time up to which complete windows may. */
   #decide(): readonly [closableMillis: number, earlyMillis: number] {
     const { log, senders, watermark } = this.#dependencies;
     const { clock, watermarks, deliveries } = senders;

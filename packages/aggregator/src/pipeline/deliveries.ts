@@ -1,4 +1,4 @@
-/** How far senders have delivered. They state no watermark, so this is an estimate from their requests. */
+/** Estimates from requests how far senders have delivered, since senders provide no watermark. */
 import type { Clock } from "@quorate/platform";
 import type { SendersView } from "../decide/closing.ts";
 import { maxDrift, patienceMillis, patientLatenesses, senderRetryMillis } from "../model/times.ts";
@@ -7,23 +7,25 @@ import type { Watermarks } from "./watermarks.ts";
 /** A sender whose samples are older than the lateness. Its times are monotonic, unless they are timestamps. */
 interface Late {
   readonly sinceMillis: number;
-  /** The time of its last late request, and the lag of that. */
+  /** The time and the lag of the sender's last late request. */
   seenMillis: number;
   lagMillis: number;
-  /** When its lag last shrank by at least the lateness, and its lag at that time. */
+  /** When the sender's lag last shrank by at least the lateness, and the lag at that time. */
   gainedMillis: number;
   gainedLagMillis: number;
   newestMillis: number;
-  /** The oldest timestamps in its recent requests, negated. They show its slowest queue. */
+  /** The oldest timestamps in the sender's recent requests, negated. They track its slowest queue. */
   readonly trail: RecentMax;
-  /** Whether its address has had a request on time since. */
+  /** Whether an on-time request has come from the same address since the last late one. */
   isOvertaken: boolean;
 }
 
-/** A sender that is silent this long is gone, and one whose lag does not shrink for this long is not catching up. */
+/**
+ * A sender is gone after this much silence, and is not catching up if its lag has not shrunk for this long.
+ */
 const goneMillis = 30_000;
 const maxSenders = 100_000;
-/** The senders' rhythm is known after this time. */
+/** The senders' usual request interval is known after this much observation. */
 const minObservedMillis = 60_000;
 
 export class Deliveries {
@@ -33,9 +35,9 @@ export class Deliveries {
   /** The longest pause between two requests, and the longest time that an aggregated sample took to arrive. */
   readonly #pauses: RecentMax;
   readonly #delays: RecentMax;
-  /** The newest timestamp, with the monotonic time of its arrival, and the least lag that senders have lately had. */
+  /** The newest timestamp, the monotonic time of its arrival, and the smallest recent lag of any sender. */
   #front = { newestMillis: -Infinity, arrivedMillis: -Infinity, bestLagMillis: Infinity };
-  /** Monotonic times: the last request, and the last one that had used half its lateness. */
+  /** The monotonic times of the last request, and of the last request that had used up half the lateness. */
   #lastMillis = Infinity;
   #slowMillis = -Infinity;
   #firstViewMillis: number | undefined;
@@ -47,7 +49,7 @@ export class Deliveries {
     this.#delays = new RecentMax(patientLatenesses * latenessMillis);
   }
 
-  /** The senders that have lately sent samples later than the lateness, the latest first. */
+  /** The senders whose recent samples arrived after the lateness, with the largest lag first. */
   get lateSenders(): readonly { readonly sender: string; readonly behindSeconds: number }[] {
     const nowMillis = this.#clock.monotonicMillis();
     return [...this.#late]
@@ -72,14 +74,16 @@ export class Deliveries {
     return this.#pauses.value > 0 ? this.#pauses.value : minObservedMillis;
   }
 
-  /** Somewhat more than the time that any recent sample has needed; Infinity until that is known. */
+  /**
+   * Slightly more than the longest time that a recent sample took to arrive; Infinity until that is known.
+   */
   get delayMillis(): number {
     const observedMillis = this.#clock.monotonicMillis() - this.#delays.firstMillis;
     if (observedMillis < 4 * this.#latenessMillis) return Infinity;
     return 1.2 * Math.max(0, this.#delays.value) + this.#latenessMillis / 20;
   }
 
-  /** Reports that requests were missed, so that it is not known how far senders have come. */
+  /** Reports that requests were missed, so that the senders' progress is unknown. */
   forget(): void {
     this.#front = { ...this.#front, newestMillis: -Infinity };
     this.#firstViewMillis = undefined;
@@ -94,7 +98,8 @@ export class Deliveries {
   note(newestMillis: number, source?: string, oldestMillis: number = Infinity): void {
     const nowMillis = this.#clock.monotonicMillis();
     const lagMillis = Math.max(0, this.#clock.wallMillis() - newestMillis);
-    // An outage lengthens the usual pause only a little, and a slower sender does so step by step.
+    // An outage raises the usual pause only a little, while a sender that has slowed down raises it step by
+    // step.
     const limitMillis = 0.6 * this.#silenceMillis(nowMillis);
     this.#pauses.add(nowMillis, Math.max(0, Math.min(nowMillis - this.#lastMillis, limitMillis)));
     this.#lastMillis = nowMillis;
@@ -114,7 +119,7 @@ export class Deliveries {
 
   /**
    * @param closedMillis - A sender whose backlog is older delays only its own outputs; see `lags.ts`.
-   * @param ours - When senders were last held up on our side. Patience with them begins then.
+   * @param ours - When the aggregator last held senders up. The senders' timeouts count from then.
    */
   view(
     closedMillis: number,
@@ -126,7 +131,7 @@ export class Deliveries {
     for (const [source, late] of this.#late) {
       const { sinceMillis, seenMillis, gainedMillis, newestMillis, isOvertaken } = late;
       if (nowMillis - Math.max(seenMillis, blockedMillis) > goneMillis) this.#late.delete(source);
-      // A queue that is on time may be ahead of the sender's others, for a moment.
+      // A queue that is on time may briefly be ahead of the sender's other queues.
       else if (isOvertaken && nowMillis - seenMillis > this.#latenessMillis / 5) continue;
       else if (newestMillis < closedMillis) continue;
       else if (nowMillis - Math.max(sinceMillis, overloadedMillis) >= patienceMillis) continue;
@@ -172,13 +177,13 @@ export class Deliveries {
       return late;
     }
     Object.assign(known, seen, lagMillis <= known.gainedLagMillis - this.#latenessMillis && gained);
-    // A sender that was held up gains from the worst of its lags.
+    // The progress of a sender that was held up is measured from its worst lag.
     known.gainedLagMillis = Math.max(known.gainedLagMillis, lagMillis);
     known.newestMillis = Math.max(known.newestMillis, newestMillis);
     return known;
   }
 
-  /** The pause from which on the senders count as silent; Infinity until their rhythm is known. */
+  /** The pause after which senders count as silent; Infinity until their usual request interval is known. */
   #silenceMillis(nowMillis: number): number {
     const { value, firstMillis } = this.#pauses;
     const isKnown = nowMillis - firstMillis >= Math.max(minObservedMillis, 4 * value);
@@ -186,7 +191,7 @@ export class Deliveries {
   }
 }
 
-/** The greatest value of the present period and of the one before. */
+/** The maximum over the current period and the previous one. */
 class RecentMax {
   /** The time of the first value. */
   firstMillis = Infinity;

@@ -68,7 +68,7 @@ export class InputTally {
       this.skipped.set(reason, (this.skipped.get(reason) ?? 0) + count);
   }
 
-  /** Takes back samples that were counted as accepted, and have turned out to be copies. */
+  /** Recounts accepted samples that turned out to be duplicates as repeated. */
   addRepeated(samples: number): void {
     this.samples -= samples;
     this.rejected.repeated += samples;

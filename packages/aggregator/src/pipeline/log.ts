@@ -1,7 +1,7 @@
 /**
- * One replica's copy of its shard set's log. An entry is written to the journal and applied at once, before it
- * is committed. A replica whose last entries were never committed therefore cannot cut them off, and copies
- * the leader's state instead.
+ * One replica's copy of its shard set's log. An entry is written to the journal and applied at once, before
+ * it is committed. A replica whose last entries were never committed therefore cannot truncate them, and
+ * copies the leader's state instead.
  *
  * ```text
  * checkpoint ◄── synced ◄── written ◄── index        each is at most the one to its right
@@ -59,13 +59,13 @@ export interface LogDependencies extends Pick<Runtime, "timers" | "random"> {
 }
 
 /**
- * A checkpoint is due when replaying the journal would take as long as `minWork` samples and as 1.5 samples for
- * each series, or when it has more than `maxJournalBytes`.
+ * A checkpoint is due when replaying the journal would cost more than both `minWork` samples and 1.5 samples
+ * per series, or when the journal exceeds `maxJournalBytes`.
  */
 const minWork = 1_500_000;
 const maxJournalBytes = 256 * 1024 * 1024;
 const maxRecoveredBytes = 32 * 1024 * 1024;
-/** The least time from one sync to the next. Entries that come meanwhile share the second. */
+/** The minimum time between two syncs. Entries that arrive in between share the next sync. */
 const syncMillis = 25;
 
 export class Log implements LogHead {
@@ -88,7 +88,7 @@ export class Log implements LogHead {
   /** The indexes of the entries that wait for a sync, in order. */
   #unsynced: number[] = [];
   #isSyncing = false;
-  /** After a failed write, the journal lacks an entry. Only a checkpoint mends that. */
+  /** After a failed write, the journal lacks an entry. Only a checkpoint repairs that. */
   #journalState: "whole" | "broken" | "mending" = "whole";
   /** The checkpoint or the replacement of the state that is under way. Never rejects. */
   #work: Promise<unknown> | undefined;
@@ -131,12 +131,12 @@ export class Log implements LogHead {
     return this.#state;
   }
 
-  /** The last entry up to which all that need a sync have had it. */
+  /** The highest index up to which all entries that need a sync have been synced. */
   get synced(): number {
     return Math.min(this.written, (this.#unsynced[0] ?? Infinity) - 1);
   }
 
-  /** Whether there is nothing in the state: no leader has made an entry, and no earlier release has left one. */
+  /** Whether the state is empty: no leader has appended an entry, and no earlier release has left a state. */
   get isEmpty(): boolean {
     return this.term === 0 && this.#state.shardSet === undefined;
   }
@@ -200,10 +200,11 @@ export class Log implements LogHead {
   }
 
   /**
-   * Makes a checkpoint for another replica. That reads it from the disk, and so holds up no window.
+   * Makes a checkpoint for another replica. The checkpoint is streamed from disk, so it delays no window.
    *
    * @param onPosition - Called at the moment of the snapshot, with the position of its last entry.
-   * @returns The encoded parts of the state and of the queue; undefined if no checkpoint can be made just now.
+   * @returns The encoded parts of the state and of the queue; undefined if no checkpoint can be made just
+   *   now.
    * @throws FileSystemError
    */
   async copy(
@@ -281,7 +282,9 @@ export class Log implements LogHead {
     this.tail.reset({ term, index });
   }
 
-  /** Continues from a restored state. That of an earlier release has no position, and no table of samples. */
+  /**
+   * Continues from a restored state. The state of an earlier release has no position and no table of samples.
+   */
   async #begin(head: Position | undefined): Promise<void> {
     if (head !== undefined) return this.#setPosition(head);
     for await (const flush of this.queue.all())
@@ -306,7 +309,8 @@ export class Log implements LogHead {
       for await (const encoded of journal.records()) {
         const logged = decodeRecord(encoded);
         if (!("entry" in logged)) await redoOldEntry(state, logged);
-        // The checkpoint has the earlier entries. Later ones follow a failed write or a power cut.
+        // Skip other entries: earlier ones are in the checkpoint, and later ones follow a failed write or
+        // power cut.
         else if (logged.index === this.index + 1) {
           state.apply(logged.entry, false);
           const { term, index } = logged;
@@ -361,7 +365,8 @@ export class Log implements LogHead {
         this.#fail(error);
       }
       this.onProgress?.();
-      // A sender that waits for each response has nobody to share a sync with.
+      // Skip the pause for a lone sender that waits for each response, since no other entry could share the
+      // sync.
       if (count > 1 || this.#unsynced.length > 0) await paused;
     }
     this.#isSyncing = false;

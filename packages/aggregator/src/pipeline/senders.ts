@@ -6,8 +6,8 @@ import type { SteadyClock } from "./steady-clock.ts";
 import { Watermarks } from "./watermarks.ts";
 
 /**
- * What the requests in the log show of their senders. No result depends on it but through a leader's entries.
- * Followers keep it too, so that they know at once which windows must wait if they come to lead.
+ * What the requests in the log reveal about their senders. Results depend on it only through a leader's
+ * entries. Followers track it too, so that a new leader knows at once which windows must wait.
  */
 export class Senders {
   readonly tally: InputTally = new InputTally();

@@ -1,4 +1,6 @@
-/** Ingests requests on the leader, and makes an entry of each. All decisions about a request are made here, once. */
+/**
+ * Ingests requests on the leader, and turns each into a log entry. Only this file decides about a request.
+ */
 import { nextTurn, type Timers, within } from "@quorate/platform";
 import { type InputCounts, rereadBatch, Scratch, type SeriesBatch } from "@quorate/samples";
 import { lookbackMillis } from "../aggregate/counter.ts";
@@ -46,11 +48,14 @@ export interface SequencerDependencies {
   hasCurrentRules(): boolean;
 }
 
-/** Two replicas get copies of a StatsD line within this time, and hand them on within it. */
+/** Two replicas receive and forward their copies of a StatsD line within this time. */
 const copyMillis = 200;
-/** The StatsD lines of another replica count once the one that is present has had none for this long. */
+/**
+ * Another replica's StatsD lines are counted once the chosen replica, though present, has had none for this
+ * long.
+ */
 const idleEntranceMillis = 60_000;
-/** The most senders of which it is known whether they write to several replicas. */
+/** The maximum number of senders that are tracked to see whether they write to several replicas. */
 const maxSenders = 10_000;
 
 export class Sequencer {
@@ -61,13 +66,13 @@ export class Sequencer {
   readonly #scratch = new Scratch();
   /** The newest timestamp in each sender's last request to the leader itself, and in its last one to a follower. */
   readonly #paths = new Map<string, [own: number, forwarded: number]>();
-  /** When an earlier leader last had a request. It may have had any older sample. */
+  /** When an earlier leader last received a request. That leader may have seen any older sample. */
   readonly #beforeMillis: number;
-  /** The commit that a request has given up on, until it comes. */
+  /** The commit for which a request has timed out, until it completes. */
   #overdue: Promise<unknown> | undefined;
-  /** All series that had ended by this time have given up their rows. */
+  /** The rows of all series that had ended by this time have been freed. */
   #freedMillis = -Infinity;
-  /** The end of the scan for which requests wait, in their order. */
+  /** Resolves when the current scan ends. Requests wait for it in order of arrival. */
   #scanned: Promise<void> | undefined;
 
   constructor(delays: PassThroughDelays, dependencies: SequencerDependencies) {
@@ -98,7 +103,8 @@ export class Sequencer {
   }
 
   /**
-   * Ingests a part, at once unless a close is scanning the series. When the promise resolves, all replicas that are in sync have it.
+   * Ingests a part, immediately unless a closing window is scanning the series. When the promise resolves,
+   * all in-sync replicas have the part.
    *
    * @param read - The part's samples, if this process has just read them.
    * @throws NotReadyError if the sender should retry.
@@ -119,14 +125,18 @@ export class Sequencer {
       if (part.windowsMillis !== undefined) this.#append(this.#entryOf(part));
       await this.#committed();
     } else counts = await this.#ingest(part, samples, read ?? this.#reread(part));
-    // The window of a shard set's very first sample is skipped, so any sample is of use until then.
+    // The window of a shard set's very first sample is skipped, so until that sample arrives, any sample is
+    // useful.
     const hasBegun = log.state.aggregation.tracker.beganMillis < Infinity;
     const dropsOriginals = log.state.config?.settings.passesOriginals === false && hasBegun;
     const receipt = { isLeading: true, isReplicated: true, dropsOriginals } as const;
     return counts?.skipped.length ? { ...receipt, counts } : receipt;
   }
 
-  /** A request would end the scan in one go, and so hold up heartbeats for as long as there are series. */
+  /**
+   * Waits for the scan. A request would force it to finish in one go, which delays heartbeats for the whole
+   * scan.
+   */
   async #awaitScan(): Promise<void> {
     const { log, term, timers } = this.#dependencies;
     while (log.state.aggregation.isScanning && !term.signal.aborted) await nextTurn(timers);
@@ -139,7 +149,7 @@ export class Sequencer {
       : batch;
   }
 
-  /** @returns Undefined if the samples are a copy. */
+  /** @returns Undefined if the samples are a duplicate. */
   async #ingest(
     part: RoutedPart,
     samples: RoutedSamples,
@@ -201,13 +211,15 @@ export class Sequencer {
       types: types.version === typesVersion ? undefined : types.exceptions,
       originals,
     });
-    // A pass-through sample needs the sync even if it is a copy, because the first one may still wait for it.
+    // Even a duplicate pass-through sample needs the sync, because the original may still be waiting for it.
     if (canRepeat || log.diskProblem === undefined)
       await this.#committed(passing === undefined ? "written" : "synced");
     return counts;
   }
 
-  /** Frees the rows of ended series if new ones may need them: first those that cannot return from a gap any more. */
+  /**
+   * Frees the rows of ended series if new series need room, starting with those too old to return from a gap.
+   */
   #makeRoom(count: number): void {
     const { log, term } = this.#dependencies;
     const { state } = log;
@@ -267,8 +279,9 @@ export class Sequencer {
   }
 
   /**
-   * Whether StatsD lines have been counted already. A sender may write them to every replica, and nothing in
-   * a line tells its copy from an equal line. So those of one replica count, until it is gone or gets none.
+   * Whether StatsD lines have been counted already. A sender may write them to every replica, and a duplicate
+   * looks the same as an equal line. So only one replica's lines count, until that replica is gone or gets no
+   * more.
    */
   #isCopy({ lines, isSingle }: RoutedPart): boolean {
     const { log, term, senders } = this.#dependencies;

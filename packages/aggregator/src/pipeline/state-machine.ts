@@ -88,7 +88,7 @@ export class StateMachine {
   shardSet: number | undefined;
   /** When samples were last ingested, by any leader. */
   receivedMillis: number | undefined;
-  /** Measures how long the entries take to replay: samples, and once more those whose rows were not guessed. */
+  /** An estimate of the replay cost, in samples. Samples whose rows were not guessed count twice. */
   work = 0;
   readonly #options: AggregationOptions;
   readonly #scratch = new Scratch();
@@ -98,7 +98,7 @@ export class StateMachine {
   #admitsInput: AggregationOptions["admitsInput"];
   #operation: Operation | undefined;
 
-  /** @param settings - They hold until the first config. */
+  /** @param settings - The settings that apply until the first config entry. */
   constructor(settings: Settings, queue: FlushQueue, clock: Clock) {
     const { ownership } = this;
     const options = {
@@ -162,7 +162,7 @@ export class StateMachine {
    * @param isIngested - True on the leader, which has ingested a request in order to make its entry.
    */
   apply(entry: Entry, isIngested: boolean): void {
-    // A scan counts as one step, however many this replica needs for it.
+    // A scan counts as one step in the log, however many steps this replica needs for it.
     if (entry.kind === "config" || entry.kind === "request" || entry.kind === "types")
       while (this.#aggregation.isScanning) this.#step();
     switch (entry.kind) {
@@ -206,7 +206,7 @@ export class StateMachine {
     }
   }
 
-  /** Aggregates a batch. @param admitsInput - Decides on new input series. */
+  /** Aggregates a batch. @param admitsInput - Decides whether to admit a new input series. */
   ingest(
     batch: SeriesBatch,
     arrival: Arrival,
@@ -380,7 +380,7 @@ export class StateMachine {
   }
 
   #finish(results: Flush | undefined): void {
-    // A state from a checkpoint can have its rows in other places, and so need another number of steps.
+    // A state from a checkpoint can have its rows in other places, and so need a different number of steps.
     while (this.hasSteps) this.#step();
     this.#operation = undefined;
     if (results === undefined) return;

@@ -26,7 +26,10 @@ export class Tail {
     this.sizeBytes += entry.encoded.length;
   }
 
-  /** Whether a log that ends at `position` is a beginning of this one, and all that it lacks is kept. */
+  /**
+   * Whether a log that ends at `position` is a prefix of this one, and all the entries that it lacks are
+   * kept.
+   */
   continues({ term, index }: Position): boolean {
     const own = index === this.#base.index ? this.#base : this.#entries[index - this.baseIndex - 1];
     // States of earlier releases all have term 0, however they differ.

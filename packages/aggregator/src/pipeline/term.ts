@@ -1,10 +1,10 @@
 import type { Entry } from "../storage/entry.ts";
 
-/** One replica's time as the leader, as the parts that make entries see it. */
+/** One replica's term as the leader, as seen by the components that append entries. */
 export interface Term {
   /** Aborts when the term is over, with a `NotReadyError`. */
   readonly signal: AbortSignal;
-  /** The ids of the members that hold up all commits, until they return or the store has a set without them. */
+  /** The ids of the members that block all commits until they return or are removed from the in-sync set. */
   readonly missing: readonly string[];
   /** Appends an entry to the log, and applies it. @throws The signal's reason. */
   append(entry: Entry): void;

@@ -1,4 +1,4 @@
-/** The leader's record of its entrances: what each has last stated, and when all senders were kept out. */
+/** The leader's record of each entrance's last watermark, and of outages in which no sender could write. */
 import type { Clock } from "@quorate/platform";
 import { awaited, type ClosingView, type EntranceView } from "../decide/closing.ts";
 import type { Watermark } from "../model/routed-part.ts";
@@ -19,13 +19,15 @@ export interface SavedWatermarks {
 }
 
 interface Heard extends Watermark {
-  /** When the entrance stated the watermark, by this process's monotonic clock. */
+  /** When the entrance sent the watermark, on this process's monotonic clock. */
   readonly heardMillis: number;
-  /** The time for which the entrance has been holding requests up. */
+  /** How long the entrance has been delaying requests. */
   readonly blockedMillis: number;
 }
 
-/** Monotonic times: the watermark at the start of an outage, and by when most and all senders have retried. */
+/**
+ * Monotonic times: the watermark when an outage began, and when most and when all senders will have retried.
+ */
 interface Outage {
   readonly fromMillis: number;
   readonly soonMillis: number;
@@ -34,10 +36,12 @@ interface Outage {
 
 /** The longest backoff of vmagent, including its jitter. */
 const maxBackoffMillis = 70_000;
-/** An entrance that is this far behind has missed a heartbeat, or holds requests up. */
+/** An entrance that is this far behind has missed a heartbeat or is delaying requests. */
 const behindMillis = 2 * heartbeatMillis;
 
-/** Stands in for the entrances of a shard set that has never had a sample, until one is heard. */
+/**
+ * A placeholder for the entrances of a shard set that has never had a sample, until one sends a watermark.
+ */
 const beforeFirst = "/first";
 
 export class Watermarks {
@@ -48,7 +52,9 @@ export class Watermarks {
   readonly #clock: Clock;
   #entrances = new Map<string, Heard>();
   #outage: Outage | undefined;
-  /** The calls of {@link Watermarks.view} since the last message, which measure a silence that is not our own. */
+  /**
+   * The calls of {@link Watermarks.view} since the last message. They measure silence without our own stalls.
+   */
   #silentLooks = 0;
 
   constructor(latenessMillis: number, clock: Clock) {
@@ -56,10 +62,11 @@ export class Watermarks {
   }
 
   /**
-   * Begins a term. Unless a leader has handed its record over, the entrances are as old as the last samples.
+   * Begins a term. Unless the previous leader has handed over its record, the entrances are assumed to have
+   * been silent since the last samples.
    *
-   * @param closedMillis - The entrances may have held any later sample then. It also stands in for the time of
-   *   the last samples, if a clock that was ahead has stamped them.
+   * @param closedMillis - The end of the closed windows; the entrances may have held any later sample. It
+   *   also replaces the time of the last samples if that time is in the future.
    */
   begin(receivedMillis: number | undefined, closedMillis: number = 0): void {
     this.#silentLooks = 0;
@@ -84,7 +91,7 @@ export class Watermarks {
     const { entrance, sentMillis, heldMillis } = watermark;
     const nowMillis = this.#clock.monotonicMillis();
     const before = this.#entrances.get(entrance);
-    // A message may have been overtaken on its way through a follower, or held up by the network.
+    // A message may have been reordered on its way through a follower, or delayed by the network.
     const passedMillis = sentMillis - (before?.sentMillis ?? sentMillis);
     if (passedMillis < 0) return;
     const latestMillis = (before?.heardMillis ?? Infinity) + (1 + maxDrift) * passedMillis;
@@ -101,7 +108,7 @@ export class Watermarks {
     this.#silentLooks = 0;
   }
 
-  /** The caller must call it at each tick at which the leader accepts samples. */
+  /** Must be called at each tick at which the leader accepts samples. */
   view(): Pick<ClosingView, "entrances" | "outage"> {
     const nowMillis = this.#clock.monotonicMillis();
     const waitedMillis = this.#silentLooks++ * Math.min(tickMillis, this.#latenessMillis / 4);
@@ -144,7 +151,7 @@ export class Watermarks {
     );
   }
 
-  /** If all entrances have been silent, senders had nowhere to go. */
+  /** Records an outage if all entrances were silent, since senders then had nowhere to write. */
   #endSilence(nowMillis: number): void {
     this.#entrances.delete(beforeFirst);
     const heard = [...this.#entrances.values()].map(({ heardMillis }) => heardMillis);

@@ -5,13 +5,13 @@
  * bad sample among 2,000 takes four splits, or 29 requests. Splitting stops after a few splits in a row
  * in which no part was accepted.
  *
- * A part that may not be split further gets a last chance: one of its samples is sent alone, and if that
- * is accepted, splitting resumes. The search may make one such attempt for each sample that it has
- * delivered, and each eighth of the request gets one attempt in any case. So a run of bad series does not lose the good ones elsewhere, and a receiver that rejects
- * everything gets about 32 requests.
+ * A part that may not be split further gets a last chance: one of its samples is sent alone, and if that is
+ * accepted, splitting resumes. The search may make one such attempt for each sample that it has delivered,
+ * and each eighth of the request gets one attempt in any case. So a run of bad series does not lose the good
+ * ones elsewhere, and a receiver that rejects everything gets about 32 requests.
  *
- * After an upgrade from a release without a log, the receiver already has the older samples and rejects them. A part
- * that may not be split further is then given up only if even its newest sample is rejected.
+ * After an upgrade from a release without a log, the receiver already has the older samples and rejects them.
+ * A part that may not be split further is then dropped only if even its newest sample is rejected.
  */
 import { type Group, groupsOf, isSample, type Point } from "./request-points.ts";
 import type { Rejected } from "./response.ts";

@@ -44,7 +44,7 @@ export interface RemoteWriterStatus extends SendResult, ReceiverHealth {
   readonly warnings: readonly string[];
 }
 
-/** What a previous leader may have sent of a flush, and when to give it up. */
+/** What a previous leader may have sent of a flush, and when to drop the flush. */
 export interface SendOptions extends Pick<Retrying, "isInTheWay"> {
   /** An earlier leader may have sent any of the samples. Rejections as duplicates or as out of order are then no loss. */
   readonly isRepeated?: boolean;
@@ -85,11 +85,14 @@ export class RemoteWriter {
    * pause, and any accepted sample ends it.
    */
   #searchAgainMillis = -Infinity;
-  /** Limits the splits of repeated pass-through requests that have a series twice, since fresh samples wait for them. */
+  /**
+   * Limits the splits of resent pass-through requests that contain a series twice, as fresh samples wait for
+   * them.
+   */
   readonly #repeatSplits = new Allowance(250, 60_000);
   /**
-   * Limits the requests of searches at a receiver that has stored the valid samples already. They only make the
-   * count exact, and fresh samples wait for them. What is left unsearched counts as rejected.
+   * Limits the search requests to a receiver that has already stored the valid samples. They only make the
+   * count exact, and fresh samples wait for them. Samples that are not searched count as rejected.
    */
   readonly #countingRequests = new Allowance(100, 10_000);
   readonly #warnings = new Allowance(1, 60_000);
@@ -208,7 +211,7 @@ export class RemoteWriter {
       if (second !== undefined) return await this.#finish(outgoing, second, sending);
       sending.mayTryVersion2 = false;
     }
-    // Nothing among old samples is worth a search, for which fresh ones would have to wait.
+    // Old samples are not worth a search, which would delay fresh ones.
     if (request.isOld === true) return this.#count(outgoing, sending, outgoing.samples, rejected);
     if (sending.wasUnderWay && (await this.#wasStored(outgoing, rejected, sending))) return;
     const metadata = metadataOf(plainBody(request));
@@ -221,8 +224,8 @@ export class RemoteWriter {
 
   /**
    * Finds out whether a rejected request was stored when the previous leader sent it, and if so counts it.
-   * Prometheus accepts the newest sample of a series again, but none before it. The parts of a request that is
-   * too large go in order, so the last such sample speaks for all.
+   * Prometheus accepts the newest sample of a series again, but none before it. The parts of a request that
+   * is too large go in order, so testing the last such sample is enough.
    */
   async #wasStored(outgoing: Outgoing, rejected: Rejected, sending: Sending): Promise<boolean> {
     const samples = outgoing.points.filter(isSample);
@@ -298,7 +301,8 @@ export class RemoteWriter {
         if (scope === "histograms" && points.some(isHistogram)) return false;
         // The last split is left out: the search tries single samples instead.
         if (cause === "other") return !isPaused() && failures < splitsPerSearch - 1;
-        // A request with one sample of each series is mostly sent before or after another as a whole.
+        // A request with one sample per series is usually entirely older or entirely newer than another
+        // request.
         if (isRepeatedRound && cause === "out-of-order") return false;
         if (failures < splitsPerSearch - 1) return true;
         if (!outgoing.isRepeated) return false;

@@ -53,10 +53,12 @@ export interface Delivery {
   readonly isCopy?: boolean | undefined;
 }
 
-/** What ends the retries of a request. */
+/** The conditions that stop the retries of a request. */
 export interface Retrying {
   readonly signal: AbortSignal;
-  /** Whether keeping the samples would soon stop those of others. They are then given up. */
+  /**
+   * Whether keeping the samples would soon block other tenants or receivers. The samples are then dropped.
+   */
   readonly isInTheWay?: (() => boolean) | undefined;
 }
 
@@ -67,7 +69,9 @@ export class RequestSender {
   readonly #url: string;
   readonly #dependencies: RequestSenderDependencies;
   readonly #connection: ReceiverConnection;
-  /** The connections of failing tenants, whose requests may hang and would take all the others. */
+  /**
+   * Separate connections for failing tenants, whose hanging requests would otherwise use up all connections.
+   */
   readonly #failingConnection: ReceiverConnection;
   /** The tenants whose requests are failing, with the monotonic time of the last failure, and the kinds that were logged. */
   readonly #failing = new Map<
@@ -120,7 +124,7 @@ export class RequestSender {
     const { random, timers, clock } = this.#dependencies;
     const beganMillis = clock.monotonicMillis();
     for (let attempt = 0; ; attempt += 1) {
-      // Room must be made faster than the receiver responds.
+      // Drop the request now, since the queue needs room sooner than the receiver would respond.
       if (isInTheWay?.() === true) return this.#giveUp(request);
       const [first, protocol] = await this.#attempt(request, attempt, signal, !isPart);
       let outcome = first;
@@ -420,7 +424,10 @@ const emptyBody = Uint8Array.of(0);
 const delays = { firstMillis: 100, lastMillis: 10_000 };
 /** The backoff for a misconfigured receiver, which fails until somebody changes a setting. */
 const slowDelays = { firstMillis: 5_000, lastMillis: 60_000 };
-/** How long requests must fail before any is given up; longer if only an empty request shows that the receiver works. */
+/**
+ * How long requests must fail before any is dropped; longer if only an empty request shows that the receiver
+ * works.
+ */
 const patienceMillis = 60_000;
 const weakEvidenceMillis = 300_000;
 /** A tenant no longer counts as failing after this long without an attempt. It exceeds every backoff. */

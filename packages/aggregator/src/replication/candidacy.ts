@@ -9,7 +9,7 @@ export interface CandidacyOptions {
   readonly id: string;
   /** The URL at which the other replicas reach this instance. */
   readonly url: string;
-  /** The TTL of the key: how long it stays after the process has died or has lost the store. */
+  /** The TTL of the key: how long it remains after the process has died or has lost the store. */
   readonly ttlSeconds: number;
 }
 

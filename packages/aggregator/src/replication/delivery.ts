@@ -83,7 +83,10 @@ interface ActiveLane {
   acceptedMillis?: number;
 }
 
-/** How often lanes look for work. A pass-through sample waits for that twice, within the second of the stated delay. */
+/**
+ * How often lanes poll for work. A pass-through sample waits for two polls, within the stated delay of a
+ * second.
+ */
 const dispatchMillis = 100;
 
 export class Delivery {
@@ -92,7 +95,7 @@ export class Delivery {
   readonly #dependencies: DeliveryDependencies;
   /** How far former owners have sent, by their shard set and `progressId`. */
   readonly #formerProgress = new Map<string, number>();
-  /** The flushes that are on their way, until the log says that they have arrived. */
+  /** The flushes that are in flight, until the log records their delivery. */
   readonly #underWay = new Set<Promise<unknown>>();
   /** The lanes that have had work lately, and the tasks of those that have some now, by `progressId`. */
   readonly #lanes = new Map<string, ActiveLane>();
@@ -128,7 +131,7 @@ export class Delivery {
     await Promise.all(this.#running.values());
   }
 
-  /** Begins nothing new until the result is disposed of. `idle` resolves when nothing is on its way. */
+  /** Starts no new sends until the result is disposed of. `idle` resolves when nothing is in flight. */
   pause(): Disposable & { readonly idle: Promise<unknown> } {
     this.#isPaused = true;
     const idle = Promise.allSettled(this.#underWay);
@@ -189,7 +192,7 @@ export class Delivery {
     const { log, term } = this.#dependencies;
     const { windowMillis } = lane;
     const id = progressId(windowMillis, receiver.name);
-    /** Only the oldest flush that the previous leader has left can have been on its way. */
+    /** Only the oldest flush that the previous leader left can have been in flight. */
     let leftMillis = this.#left.get(windowMillis) ?? 0;
     return async () => {
       const { sentMillis } = lane;
@@ -220,10 +223,12 @@ export class Delivery {
     return fitted;
   }
 
-  /** Commits known progress again, which a leader cannot that was replaced while it was suspended. */
+  /**
+   * Proves that this replica still leads by recommitting known progress, which a replaced leader cannot do.
+   */
   async #confirmTerm(known: Sent): Promise<void> {
     const { term, senders } = this.#dependencies;
-    // The confirmation may itself be from before a suspension.
+    // A slow confirmation may itself predate a suspension of this process, so it is retried.
     for (let tries = 0, millis = Infinity; tries < 3 && millis > tickMillis; tries++) {
       const beganMillis = senders.clock.monotonicMillis();
       term.append({ kind: "sent", ...known });
@@ -338,8 +343,9 @@ export class Delivery {
   }
 
   /**
-   * Whether a lane holds the older half of a queue that is nearly full, while another tenant or receiver gets the
-   * newer half. If all fail or are slow, none is in the way: the queue fills, and senders keep their samples.
+   * Whether a lane holds the older half of a nearly full queue, while another tenant or receiver is getting
+   * the newer half. If all lanes fail or are slow, none counts as blocking: the queue fills, and senders keep
+   * their samples.
    */
   #isInTheWay(lane: Lane): boolean {
     const { crowdedMillis } = this.#dependencies.log.queue;

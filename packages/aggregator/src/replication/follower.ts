@@ -1,4 +1,4 @@
-/** Follows one term of a leader: appends its entries, confirms them, and passes requests on to it. */
+/** Follows one term of a leader: appends and acknowledges its entries, and forwards requests to it. */
 import {
   codeOf,
   LinkedSignal,
@@ -45,9 +45,9 @@ export class Follower {
   readonly #dependencies: FollowerDependencies;
   readonly #closed = new AbortController();
   readonly #done: Promise<unknown>;
-  /** The monotonic time of the last heartbeat, which comes only while this log is the leader's. */
+  /** The monotonic time of the last heartbeat, which is sent only while this log matches the leader's. */
   #matchedMillis = -Infinity;
-  /** Tells the leader how this replica stands; undefined without a connection. */
+  /** Reports this replica's progress to the leader; undefined without a connection. */
   #report: (() => void) | undefined;
 
   constructor(
@@ -87,7 +87,8 @@ export class Follower {
     const { signal } = this.#closed;
     for (let pauseMillis = 0; await sleep(timers, pauseMillis, signal);) {
       pauseMillis = tickMillis;
-      // A replica that cannot write would confirm nothing. It comes back after a checkpoint has mended its journal.
+      // A replica that cannot write could acknowledge nothing. It reconnects once a checkpoint repairs its
+      // journal.
       if (log.diskProblem !== undefined && !log.state.isBusy) continue;
       const renewal = new AbortController();
       using connection = new LinkedSignal(signal, renewal.signal);
@@ -165,7 +166,7 @@ export class Follower {
       const isTurnDue = clock.monotonicMillis() - turnMillis > tickMillis;
       if (arrived.length > 0 && !isTurnDue) continue;
       report();
-      // Entries that have piled up arrive without any wait, in which a confirmation could go out.
+      // Queued entries arrive without any wait, so yield to let the acknowledgement go out.
       if (isTurnDue) turnMillis = await nextTurn(timers).then(() => clock.monotonicMillis());
       if (log.diskProblem !== undefined && !log.state.isBusy) throw new Error(log.diskProblem);
       if (clock.monotonicMillis() - openedMillis > connectionMillis) return;

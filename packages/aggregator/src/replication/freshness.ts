@@ -1,7 +1,7 @@
 /**
- * Measures how fresh the data of each receiver are, on the leader, in two ways. The newest accepted timestamp lets
- * whoever alerts judge by another clock, and shows samples that have not even arrived. What is overdue in the queue
- * shows a single tenant that fails.
+ * Measures on the leader how fresh each receiver's data are, in two ways. The newest accepted timestamp lets
+ * an alerting system judge by its own clock, and reveals samples that have not even arrived. Overdue samples
+ * in the queue reveal a single failing tenant.
  */
 import type { FreshnessStatus } from "@quorate/placement/internal";
 import type { Clock } from "@quorate/platform";
@@ -77,7 +77,10 @@ export class Freshness {
     });
   }
 
-  /** @param acceptedMillis - The newest timestamp that this leader has sent; an earlier one has left its progress. */
+  /**
+   * @param acceptedMillis - The newest timestamp that this leader has sent. If there is none, the progress
+   *   that an earlier leader recorded is used.
+   */
   #expected(
     receiver: string,
     lengths: readonly number[],
@@ -93,7 +96,7 @@ export class Freshness {
     const usualMillis = isPassThrough
       ? Math.max(latenessMillis, originalsDelayMillis) + deliveries.pauseMillis
       : latenessMillis + Math.min(...lengths);
-    // A kind is idle, and not old, as far as the senders or the windows have come without samples of it.
+    // Time in which senders or windows advanced without samples of this kind counts as idle, not as delay.
     const reachedMillis = isPassThrough
       ? deliveries.newestMillis
       : Math.max(...finished.map(([, endMillis]) => endMillis));

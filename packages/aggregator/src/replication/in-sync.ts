@@ -5,10 +5,10 @@
  * shard-sets/0/in-sync    {"term":1800000000000,"leader":"a1/k3f","url":"http://a1:7206","members":["a1/k3f","a2/x9b"]}
  * ```
  *
- * Safety rests on two rules, and on no clock. An entry is committed only once all members have it. And the key
- * changes only by a transaction that compares its revision: the leader changes the members, and a member begins
- * the next term. A leader that has been replaced thus cannot commit anything, since its successor no longer
- * confirms its entries, and it can no longer remove that one.
+ * Safety rests on two rules, and on no clock. An entry is committed only once all members have it. And the
+ * key changes only by a transaction that compares its revision: the leader changes the members, and a member
+ * begins the next term. A leader that has been replaced thus cannot commit anything, since its successor no
+ * longer confirms its entries, and it can no longer remove the successor from the set.
  */
 import { type Client, compare, type KeyValue, Mirror, op, type Txn } from "@quorate/client";
 import { sentPart, shardSetPrefix } from "@quorate/placement";
@@ -17,7 +17,10 @@ import type { KeptFields } from "../storage/kept-fields.ts";
 
 /** The value of the key. Replicas appear with the name of their log, which is `<id>/<random>`. */
 export interface InSyncSet {
-  /** Greater than that of any earlier leader. It begins as the Unix time, and so outlasts a restore of the store. */
+  /**
+   * Greater than the term of any earlier leader. It starts as the Unix time, so it survives a restore of the
+   * store.
+   */
   readonly term: number;
   readonly leader: string;
   readonly url: string;
@@ -36,7 +39,9 @@ export interface Candidate {
   readonly createRevision: number;
 }
 
-/** The in-sync set as the data directory has it. Its members include those that a write may have added since. */
+/**
+ * The in-sync set as saved in the data directory. Its members include any that a later write may have added.
+ */
 export interface KeptSet extends InSyncSet {
   readonly shardSet: number;
   /** The revision of the key. */
@@ -80,7 +85,10 @@ export class SetKeys {
   readonly prefix: string;
   /** The set that the store has. */
   stored: InSyncSet | undefined;
-  /** The set of the latest term that the store has had. It outlasts a restore, until the leader has written again. */
+  /**
+   * The set of the latest term seen in the store. It survives a restore until the leader writes the key
+   * again.
+   */
   known: InSyncSet | undefined;
   kept: KeptSet | undefined;
   onChange: () => void = () => undefined;

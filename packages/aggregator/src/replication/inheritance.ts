@@ -38,7 +38,7 @@ export class Inheritance {
   readonly #dependencies: InheritanceDependencies;
   /** When places were last copied, for each move and for direct series. */
   readonly #inherited = new Map<string, number>();
-  /** The URLs of each other shard set's replicas, as the store has last given them. */
+  /** The replica URLs of every other shard set, as last read from the store. */
   readonly #replicas = new Map<number, readonly string[]>();
   #directMillis = -Infinity;
   #problem: string | undefined;
@@ -100,7 +100,8 @@ export class Inheritance {
   /**
    * Asks the leader of a shard set, or else its followers, whose logs have the places too.
    *
-   * @returns Undefined if no replica runs, or the signal has aborted. @throws The error of the last one.
+   * @returns Undefined if no replica runs, or the signal has aborted. @throws The error of the last replica
+   *   that was asked.
    */
   async #fetch(
     shardSet: number,
@@ -126,7 +127,7 @@ export class Inheritance {
   ): Promise<readonly SavedPlaces[] | undefined> {
     const { client, peers, log, term } = this.#dependencies;
     const parts: SavedPlaces[] = [];
-    // A leader that hangs must not keep its successor from being asked.
+    // Time out, so that a hung leader does not prevent asking its successor.
     const silent = new AbortController();
     using call = new LinkedSignal(signal, silent.signal);
     const giveUp = () => client.runtime.timers.setTimer(silenceMillis, () => silent.abort());
@@ -150,7 +151,7 @@ export class Inheritance {
     }
   }
 
-  /** Shards move even while the store is away. The replicas that were last known are then asked. */
+  /** Shards move even while the store is unavailable. The last known replicas are used then. */
   async #replicasOf(shardSet: number, signal: AbortSignal): Promise<readonly string[]> {
     const { client } = this.#dependencies;
     const read = candidateUrls(client, shardSetPrefix(this.#prefix, shardSet), signal).then(

@@ -1,6 +1,6 @@
 /**
- * One tenant's way to one receiver, for one window length. Each lane reads the queue at its own pace, and has its
- * own progress in the log, under the name of the receiver and the tenant.
+ * The path of one tenant's samples to one receiver, for one window length. Each lane reads the queue at its
+ * own pace, and has its own progress in the log, under the name of the receiver and the tenant.
  *
  * ```text
  * flushes      1   2   3   4   5

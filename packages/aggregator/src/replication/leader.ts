@@ -4,7 +4,7 @@
  * ```text
  *              its log differs                  keeps pace            has all that was committed
  * connects ───────────────────► copying ─► catching up ─► joining ─────────────────────────► in sync
- *     └── its log is a beginning of ours ──────┘  ▲            └────────── lags ────────────────┘
+ *     └── its log is a prefix of ours ─────────┘  ▲            └────────── lags ────────────────┘
  *                                                 └──────────────────────────┘
  * ```
  *
@@ -51,7 +51,7 @@ export interface LeaderDependencies {
 interface Progress {
   replica: string;
   state: "copying" | "catching up" | "joining" | "in sync";
-  /** The newest version of the log that it can apply; undefined until it has connected. */
+  /** The newest version of the log that the follower can apply; undefined until it has connected. */
   version?: number;
   /** What it has confirmed in this term; -1 before that. */
   written: number;
@@ -194,7 +194,7 @@ export class Leader implements Term {
     const hello = first.done === true ? undefined : first.value;
     if (hello?.kind !== "hello" || hello.leaderTerm > this.term || this.signal.aborted)
       return yield [{ kind: "refused", reason: "it no longer leads" }];
-    // A follower that has missed a placement would give up its state for one that lacks its own shards.
+    // A follower that has missed a placement would replace its state with one that lacks its own shards.
     if ((hello.shardSet ?? shardSet) !== shardSet)
       return yield [{ kind: "refused", reason: `it is not in shard set ${hello.shardSet}` }];
     const connection = new AbortController();
@@ -252,7 +252,7 @@ export class Leader implements Term {
     follower.woken?.resolve();
     Object.assign(follower, { connection, silentTicks: 0, isHeartbeatDue: true });
     follower.version = hello.version ?? firstLogVersion;
-    // A follower of an earlier release would make other totals of the entries so far.
+    // A follower of an earlier release would compute different totals from the existing entries.
     const isEarlier = follower.version < this.version;
     this.#agreeOnVersion();
     if (log.tail.continues(hello) && !isEarlier) {
@@ -320,7 +320,7 @@ export class Leader implements Term {
     let made: ReturnType<Log["copy"]> | undefined;
     try {
       while (!signal.aborted) {
-        // A member must keep its state for as long as it may be elected.
+        // A member must keep its state while it may be elected, so copy only once it is out of the set.
         if (!this.#members.has(follower.replica))
           made ??= log.copy((position) => {
             index = position.index;
@@ -346,7 +346,7 @@ export class Leader implements Term {
       }
       return index;
     } finally {
-      // Only a generator that has begun closes its file.
+      // Start the generator before ending it, because only a started generator closes its file.
       void made?.then((parts) => parts?.next().then(() => parts.return(undefined))).catch(() => 0);
     }
   }

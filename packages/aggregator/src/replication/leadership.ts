@@ -48,9 +48,9 @@ export interface Membership {
   readonly candidacy: Candidacy;
 }
 
-/** How long a leader that resigns waits for the requests that are on their way to receivers. */
+/** How long a resigning leader waits for in-flight requests to receivers. */
 const drainMillis = 1_000;
-/** Senders that are behind are not to blame for this long after an overload. */
+/** For this long after an overload, lagging senders are not reported as late. */
 const overloadMillis = 30_000;
 const overloaded = "the aggregator takes samples more slowly than senders offer them";
 
@@ -101,7 +101,7 @@ export class Leadership {
     return this.#sequencer.problem() ?? (reason && this.isOverloaded ? overloaded : reason);
   }
 
-  /** Whether an entrance has lately been slower than its senders. */
+  /** Whether an entrance has recently been slower than its senders. */
   get isOverloaded(): boolean {
     const { clock, watermarks } = this.#dependencies.senders;
     return clock.monotonicMillis() - watermarks.overloadedMillis < overloadMillis;
@@ -131,11 +131,11 @@ export class Leadership {
   }
 
   /**
-   * Asks a follower that is in sync to begin the next term, once it has all that is under way here.
+   * Asks a follower that is in sync to begin the next term, once it has all of this leader's pending entries.
    *
    * @param options - `isLeaving`: this replica will not follow, and so leaves the in-sync set.
    * @returns False if there is none.
-   * @throws The store's error; this replica then goes on leading.
+   * @throws The store's error; this replica then remains the leader.
    */
   async resign({ isLeaving = false }: { readonly isLeaving?: boolean } = {}): Promise<boolean> {
     const { leader } = this;
@@ -200,7 +200,7 @@ export class Leadership {
     await Promise.all(tasks.map(guard));
   }
 
-  /** Takes what receivers have from the store, where this log does not say it. */
+  /** Adopts the receivers' progress from the store, where this log does not record it. */
   async #continueFrom(
     keys: SetKeys,
     origin: { readonly isFirst: boolean; readonly shardSet: number | undefined },
@@ -213,7 +213,8 @@ export class Leadership {
     };
     for (const [id, endMillis] of keys.sent) {
       const windowMillis = Number.parseInt(id, 10);
-      // For pass-through samples the store has a time before which all were sent. The log is exact.
+      // For pass-through samples the store has only a time before which all were sent, whereas the log is
+      // exact.
       if (!(endMillis > 0 && (windowMillis > 0 || (windowMillis === 0 && origin.isFirst))))
         continue;
       // New totals must not begin in a window that receivers have already.
@@ -227,7 +228,7 @@ export class Leadership {
         advance(name, passThroughWindow, queue.lastEndMillis(passThroughWindow));
   }
 
-  /** Leaves the work to a follower if the disk fails, and keeps this instance's key the oldest. */
+  /** Resigns if the disk fails, and keeps this instance's key the oldest. */
   async #watch({ keys, candidacy }: Membership): Promise<void> {
     const { client, log } = this.#dependencies;
     const { signal } = this.leader;
@@ -236,7 +237,7 @@ export class Leadership {
       const older = keys.candidates.filter(({ createRevision }) => createRevision < revision);
       try {
         if (log.diskProblem !== undefined) await this.resign();
-        // Tools take the oldest key for the leader's, and an instance of an earlier release leads by it.
+        // Tools and instances of earlier releases treat the owner of the oldest key as the leader.
         if (older.length > 0) await keys.delete(older, signal);
       } catch (error) {
         if (!(error instanceof EtcdError)) throw error;

@@ -23,7 +23,7 @@ interface Pipe {
   ticks: number;
 }
 
-/** Carries parts to one instance. It keeps nothing that it cannot deliver: senders retry. */
+/** Carries parts to one instance. It does not buffer parts that it cannot deliver, because senders retry. */
 export class Link {
   readonly target: Target;
   readonly #clock: Clock;
@@ -45,7 +45,7 @@ export class Link {
     return this.#pipes.every(({ pending }) => pending.length === 0);
   }
 
-  /** @throws NotReadyError if the connection fails. The instance may have the part all the same. */
+  /** @throws NotReadyError if the connection fails. The instance may have the part nevertheless. */
   send(part: RoutedPart): Promise<Receipt | Refusal> {
     if (this.#failure !== undefined) return Promise.reject(this.#error(this.#failure));
     const nowMillis = this.#clock.monotonicMillis();

@@ -27,7 +27,10 @@ export interface Report extends Position {
 
 /** What a follower says. It begins with `hello`, and sends `confirm` only once its log is the leader's. */
 export type FollowerMessage =
-  /** `leaderTerm` and `shardSet` are those of the leader that it means to follow. Earlier releases name no shard set, and no version of the log. */
+  /**
+   * `leaderTerm` and `shardSet` identify the leader that the follower wants to follow. Earlier releases send
+   * neither a shard set nor a log version.
+   */
   | ({
       readonly kind: "hello";
       readonly leaderTerm: number;

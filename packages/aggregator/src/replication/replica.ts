@@ -84,7 +84,7 @@ export class Replica {
   readonly #entrance: Entrance;
   readonly #setFile: KeptFields;
   #url = "";
-  /** The shard set that this instance works in, and the last placement that gives it that one. */
+  /** The shard set that this instance works in, and the last placement that assigns it to that set. */
   #place: { readonly shardSet: number | undefined; readonly stored: StoredPlacement | undefined } =
     {
       shardSet: undefined,
@@ -93,7 +93,7 @@ export class Replica {
   /** The term of an instance that the placement does not list. It ingests, to be ready for a new shard set. */
   #alone: { readonly leadership: Leadership; readonly done: Promise<void> } | undefined;
   #tasks: Promise<unknown> = Promise.resolve();
-  /** The last change of place; undefined until the instance has taken its first. */
+  /** The last change of shard set or placement; undefined until the instance has first joined. */
   #joined: Promise<void> | undefined;
   /** The batch of StatsD lines that was offered last. Never rejects. */
   #lastLines: Promise<unknown> = Promise.resolve();
@@ -194,18 +194,18 @@ export class Replica {
     this.leadership?.configure();
   }
 
-  /** Takes a sender's request, as {@link Entrance.write} says. */
+  /** Ingests a sender's request; see {@link Entrance.write}. */
   async write(input: PackedInput): Promise<InputCounts> {
     if (this.log === undefined) throw new NotReadyError(this.watch.problem ?? starting);
     return await this.#entrance.write(input);
   }
 
-  /** Ingests what a router or a follower has sent, with the promises of {@link Replica.write}. */
+  /** Ingests a part from a router or a follower, with the guarantees of {@link Replica.write}. */
   async writePart(part: RoutedPart): Promise<Receipt> {
     this.watch.hear(part.revisions);
     if (part.shardSet !== this.#place.shardSet)
       throw new NotReadyError(`this instance is not in shard set ${part.shardSet}`);
-    // A follower of 0.3.0 states no watermark, so this entrance stands in for it.
+    // A follower of 0.3.0 sends no watermark, so this replica's entrance provides one instead.
     if (part.watermark === undefined && part.samples !== undefined) this.#entrance.isUsed = true;
     const receipt = await this.#submit(part, requestMillis);
     return part.revisions === undefined ? receipt : { ...receipt, revisions: this.watch.revisions };
@@ -258,7 +258,7 @@ export class Replica {
     await this.log?.close(leader === this.log.replica && members.length > 1);
   }
 
-  /** Hands a whole request to the own shard set. */
+  /** Passes a whole request to this replica's shard set. */
   async #passOn({ batch, samples }: Request): Promise<InputCounts> {
     const { taps, expectsDisorder } = this.#dependencies;
     const types = this.log?.state.aggregation.binder.types;
@@ -323,7 +323,9 @@ export class Replica {
     }
   }
 
-  /** A replica to which no sender writes is no way in for those of a silent router. */
+  /**
+   * A replica that no sender writes to has no watermark: a silent router's senders cannot fail over to it.
+   */
   #watermark(): Watermark | undefined {
     return this.#entrance.isUsed ? this.#entrance.watermark : undefined;
   }
@@ -340,7 +342,8 @@ export class Replica {
       this.#joined = this.#joined.then(async () => {
         const isMoved = this.shardSetNumber !== this.#place.shardSet;
         const former = this.shardSet;
-        // A leader cannot write to a shard set that it is no longer in. Its key goes, and a follower takes over.
+        // A leader cannot write to a shard set that it has left. Its key is deleted, and a follower takes
+        // over.
         if (isMoved) await this.#leave(false).then(() => log.idle());
         this.#takePlace();
         if (isMoved) this.#join(log, former);

@@ -1,8 +1,8 @@
 /**
- * One replica's part in its shard set: it follows the leader, and begins a term of its own when `election.ts` says so.
+ * One replica's role in its shard set: it follows the leader, and begins a term when `election.ts` says so.
  *
- * No term begins without the store. But a leader that restarts meanwhile resumes its own: it commits nothing
- * unless all members still follow it.
+ * No term begins without the store. But a leader that restarts while the store is unavailable resumes its own
+ * term, and commits nothing unless all members still follow it.
  */
 import { EtcdError } from "@quorate/client";
 import { deferred, messageOf, onAbort, sleep, within } from "@quorate/platform";
@@ -96,7 +96,7 @@ export class ShardSet {
   }
 
   /**
-   * Hands a part to the leader, and waits for the next one if there is none just now.
+   * Passes a part to the leader. If there is no leader, waits for the next one.
    *
    * @param batch - The part's samples, if this process has just read them.
    * @throws NotReadyError if the sender should retry.
@@ -104,8 +104,9 @@ export class ShardSet {
   async submit(part: () => RoutedPart, waitMillis: number, batch?: SeriesBatch): Promise<Receipt> {
     const { clock, timers } = this.#dependencies.client.runtime;
     const endMillis = clock.monotonicMillis() + waitMillis;
-    // A leader that this replica cannot find waits for it only so long, so the sender must try elsewhere in time.
-    // That time runs from the loss of the leader: a balancer may send the sender here several times in a row.
+    // A leader that this replica cannot reach waits for it only briefly, so the sender must retry elsewhere
+    // in time. The limit counts from the loss of the leader, since a load balancer may send the sender here
+    // repeatedly.
     const hasLeader = this.isFollowing || this.leadership !== undefined;
     const releaseMillis = hasLeader ? endMillis : this.#ledMillis + requestMillis;
     for (let read = batch; ; read = undefined) {
@@ -214,7 +215,8 @@ export class ShardSet {
     if (kept?.leader !== log.replica || kept.isOffered === true || kept.term !== latest?.term)
       return false;
     if (log.term < kept.term || !log.isIdle || log.diskProblem !== undefined) return false;
-    // The half sets its entries apart from those that a power cut has taken, and from those of any other term.
+    // The half term distinguishes these entries from those lost in a power cut, and from those of any other
+    // term.
     const led = this.#lead(kept, undefined, this.#nextTerm() + 0.5);
     const leader = this.leadership?.leader;
     while (leader !== undefined && (await sleep(client.runtime.timers, tickMillis, leader.signal)))
@@ -332,7 +334,8 @@ export class ShardSet {
     const { log, peers } = this.#dependencies;
     const [{ shardSet }, { signal }, { known }] = [this.#options, this.#closed, this.keys];
     const parts = await begun(peers.fetch({ url, shardSet }, { kind: "state" }, signal));
-    // An earlier release leads by the oldest key. It must send no window that the copy lacks.
+    // In an earlier release, the oldest key leads. That leader must not send a window that the copied state
+    // lacks.
     const earlier = this.keys.candidates.filter(({ replica }) => replica === undefined);
     await this.keys.delete(earlier, signal);
     await this.#follow(undefined);
@@ -368,7 +371,7 @@ export class ShardSet {
   }
 }
 
-/** Waits for the first real part of a transfer, so that an instance gives up its own state only for another one. */
+/** Waits for the first real part of a transfer, so that an instance discards its state only to replace it. */
 async function begun(
   parts: AsyncIterable<TransferredState>,
 ): Promise<AsyncIterable<TransferredState>> {

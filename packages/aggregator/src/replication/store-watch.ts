@@ -30,8 +30,8 @@ const storeSilenceMaxMillis = 7_500;
 /**
  * Follows the placement, and tells whether samples may be accepted with it and the rules.
  *
- * A process cannot tell an outage of the store from being cut off alone, but its peers can: they say which
- * changes they know. So it goes on without the store, unless a peer knows a change that it lacks.
+ * A process cannot tell a store outage from being partitioned alone, but its peers can: they report which
+ * changes they know. So the process continues without the store, unless a peer knows a change that it lacks.
  */
 export class StoreWatch {
   /** The last placement that was read; undefined if there is none. */
@@ -49,7 +49,7 @@ export class StoreWatch {
   #silence = { ticks: 0, millis: 0 };
   /** The error from the last attempt to watch the placement, if it failed. */
   #placementProblem: string | undefined;
-  /** Whether the log's last word on the rules is that they may be outdated. */
+  /** Whether the last log message about the rules said that they may be outdated. */
   #hasLoggedOldRules = false;
 
   constructor(options: StoreWatchOptions, dependencies: StoreWatchDependencies) {
@@ -90,7 +90,7 @@ export class StoreWatch {
     const millis = this.#silentMillis();
     const [heard, sinceMillis] = [this.#heard, this.#dependencies.clock.monotonicMillis() - millis];
     const isBehind = heard && heard.millis >= sinceMillis && this.#lacks(heard.revisions);
-    // Senders do not keep samples for ever.
+    // Senders do not keep samples forever, so after `patienceMillis` even outdated rules are used.
     return isBehind && millis <= patienceMillis ? undefined : millis;
   }
 
@@ -109,7 +109,7 @@ export class StoreWatch {
     return this.isSilent ? this.oldRulesMillis !== undefined : this.#hasRead;
   }
 
-  /** Takes the rules and the placement from before a restart, unless the store has been read. */
+  /** Uses the rules and the placement from before a restart, unless the store has been read. */
   recall(config: Config): void {
     if (this.#hasRead) return;
     const { placement: text, revisions = [0, 0] } = config;

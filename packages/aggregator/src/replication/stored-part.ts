@@ -1,4 +1,4 @@
-/** The head of a part as it travels, in a form that 0.3.0 and this release both understand. */
+/** The wire format of a part's head, which both 0.3.0 and this release understand. */
 import type { Clock } from "@quorate/platform";
 import { Refusals } from "../entrance/refusals.ts";
 import type { RoutedPart } from "../model/routed-part.ts";
@@ -6,7 +6,7 @@ import { heartbeatMillis } from "../model/times.ts";
 
 type Head = Omit<RoutedPart, "compressed">;
 
-/** The fields that only 0.2.0 and 0.3.0 go by. */
+/** The fields that only 0.2.0 and 0.3.0 use. */
 interface StoredHead extends Head {
   readonly isDirect?: boolean | undefined;
   readonly isForwarded?: boolean | undefined;
@@ -27,7 +27,10 @@ export function encodeHead({ heldMillis = 0, ...head }: Head, clock: Clock): str
   return JSON.stringify(stored);
 }
 
-/** Reads the heads of one connection. A router of 0.3.0 reports single requests, which become its watermark. */
+/**
+ * Decodes the heads of one connection. A 0.3.0 router reports single requests, from which its watermark is
+ * derived.
+ */
 export function headReader(address: string, clock: Clock): (fields: object) => Head {
   const refusals = new Refusals();
   return (fields) => {
@@ -38,7 +41,8 @@ export function headReader(address: string, clock: Clock): (fields: object) => H
     if (held) refusals.add(nowMillis, nowMillis - (clock.wallMillis() - held.oldestMillis));
     if (head.windowsMillis === undefined) return { ...head, via };
     const heldMillis = Math.max(0, nowMillis - refusals.oldestMillis(nowMillis));
-    // The time of this process means nothing to another, so the entrance has a name of its own here.
+    // This process's monotonic time means nothing to another process, so the entrance's name includes our
+    // pid.
     const entrance = `the router at ${address}/${process.pid}`;
     return { ...head, via, watermark: { entrance, sentMillis: nowMillis, heldMillis } };
   };

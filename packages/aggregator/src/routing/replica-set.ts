@@ -11,7 +11,7 @@ import { earlierRelease } from "../replication/http-peers.ts";
 import type { Link } from "../replication/link.ts";
 import type { StoreWatch } from "../replication/store-watch.ts";
 
-/** A router's way to one instance. */
+/** A router's connection to one instance. */
 export class Route {
   readonly link: Link;
   /** Why the instance has not confirmed the last part; undefined if it has, or has not been tried. */
@@ -85,7 +85,7 @@ export class ReplicaSet {
   }
 
   /**
-   * @returns What the leader has made of the samples; undefined if it has rejected none.
+   * @returns The leader's counts for the samples; undefined if it rejected none.
    * @throws NotReadyError if no replica confirms the part.
    */
   async send(part: RoutedPart, samples: number): Promise<InputCounts | undefined> {

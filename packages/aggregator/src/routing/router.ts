@@ -107,7 +107,10 @@ export class Router {
     );
   }
 
-  /** Whether each shard set has confirmed the last part. One that has not responded yet has no problem either. */
+  /**
+   * Whether every shard set has acknowledged the last part. A set that has not responded yet has no
+   * `problem`, but has not acknowledged either.
+   */
   get isConfirmed(): boolean {
     return [...this.#sets.values()].every(({ routes }) =>
       routes.some(({ receipt }) => receipt !== undefined),
@@ -135,7 +138,7 @@ export class Router {
     this.#splitter = undefined;
   }
 
-  /** Takes a sender's request, as {@link Entrance.write} says. */
+  /** Ingests a sender's request; see {@link Entrance.write}. */
   async write(input: PackedInput): Promise<InputCounts> {
     try {
       return await this.#entrance.write(input);
@@ -160,7 +163,7 @@ export class Router {
     const head = {
       // Senders write to the workers of every machine.
       isSingle: this.#options.fixedPlacement === undefined,
-      // A leader without the store must not accept parts that were split by a placement which it lacks.
+      // A leader without the store must not accept parts that were split by a placement it does not have.
       revisions: this.watch.revisions,
       watermark: this.#entrance.watermark,
     };
@@ -212,7 +215,10 @@ export class Router {
     return isEarly !== true || this.#isRegistered(this.#setOf(shardSet));
   }
 
-  /** Whether a shard set's samples are given up, so that senders go on for the others. A change of leader is waited for. */
+  /**
+   * Whether a shard set's samples are dropped, so that senders can keep writing to the other sets. Samples
+   * are not dropped during a change of leader.
+   */
   #isDropped(shardSet: number): boolean {
     if (this.#options.downShardSet !== "drop") return false;
     const { problem, downMillis = Infinity } = this.#setOf(shardSet);

@@ -89,7 +89,7 @@ export class Splitter {
       for (const lane of lanes.all) {
         if (!lane.isUsed) continue;
         let isEarly = !owners.has(lane.shardSet);
-        // Of two parts, the later could arrive first, and so hide a counter's reset.
+        // Merge the two parts, or the later one could arrive first and hide a counter reset.
         for (const { all, table } of lane.use === "results" ? tables.slice(at + 1) : []) {
           const later = all.find(
             ({ use, shardSet }) => use === lane.use && shardSet === lane.shardSet,

@@ -20,13 +20,14 @@ import type { LinesId, Revisions, RoutedPart } from "../model/routed-part.ts";
 import type { SavedPlaces } from "../model/saved-places.ts";
 
 /**
- * What replicas make of entries. 0.3.0 has the first version. The second spreads gaps, lets outputs wait for slow
- * senders, and frees the rows of ended series. A leader uses it only while all its followers have it.
+ * The version of the rules by which replicas apply entries. 0.3.0 has version 1. Version 2 spreads gaps, lets
+ * outputs wait for slow senders, and frees the rows of ended series. A leader uses it only while all its
+ * followers support it.
  */
 export const logVersion = 2;
 export const firstLogVersion = 1;
 
-/** The flags that decide what a state makes of its samples. All replicas use those of their leader. */
+/** The flags that decide how samples are aggregated. All replicas use their leader's. */
 export type Settings = Pick<
   AggregationOptions,
   | "passesOriginals"
@@ -46,7 +47,7 @@ export interface StoredRules {
 
 /** Everything but samples that results depend on. */
 export interface Config {
-  /** The {@link logVersion} of the entries that follow; absent for the first. */
+  /** The {@link logVersion} of the entries that follow; absent for version 1. */
   readonly version?: number | undefined;
   readonly settings: Settings;
   readonly rules: readonly StoredRules[];
@@ -62,7 +63,7 @@ export interface Config {
 /** A request, or a router's heartbeat, and what the leader has decided about it. */
 export interface RequestEntry extends Pick<RoutedPart, "windowsMillis" | "expectsDisorder"> {
   readonly kind: "request";
-  /** The value of `isDivided` for its part. */
+  /** The value of `isDivided` for the request's part. */
   readonly isDivided: boolean;
   readonly source: string;
   readonly tenant: string;
@@ -80,7 +81,7 @@ export interface RequestEntry extends Pick<RoutedPart, "windowsMillis" | "expect
   readonly lines?: (LinesId & { readonly isSingle: boolean }) | undefined;
   /** The batch, compressed with Snappy; absent if it changes no series. */
   readonly batch?: Uint8Array | undefined;
-  /** The offsets in the batch of the new series that a budget has turned down. */
+  /** The offsets in the batch of the new series that a budget has rejected. */
   readonly refused?: readonly number[] | undefined;
   /** The metrics whose names suggest the wrong type, if the request has changed them. */
   readonly types?: readonly TypeException[] | undefined;
@@ -121,7 +122,7 @@ export type Entry =
   /** The metrics whose names suggest the wrong type, with those of another shard set. */
   | { readonly kind: "types"; readonly types: readonly TypeException[] }
   | ({ readonly kind: "close"; readonly hasSlowSenders?: boolean | undefined } & FlushWindow)
-  /** `endedMillis`: the series with a staleness marker before that time go too. */
+  /** Series with a staleness marker before `endedMillis` are removed too. */
   | {
       readonly kind: "forget";
       readonly closedMillis: number;

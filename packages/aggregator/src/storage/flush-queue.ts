@@ -352,7 +352,9 @@ export class FlushQueue {
     return item?.endMillis === endMillis ? item : undefined;
   }
 
-  /** Takes a flush out of the queue, to make way for another of its window. @returns Whether it is on disk. */
+  /**
+   * Removes a flush from the queue, to replace it with another of its window. @returns Whether it is on disk.
+   */
   #take(item: Item): boolean {
     const list = this.#items.get(item.windowMillis) ?? [];
     list.splice(indexAfter(list, item.endMillis) - 1, 1);

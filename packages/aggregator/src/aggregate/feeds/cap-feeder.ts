@@ -64,7 +64,7 @@ interface Candidate {
 
 /**
  * Decides which output series are within their rule's cap in a window. An admitted series stays admitted
- * while it has inputs. Free places go by the order of labels, so the order of arrival does not matter.
+ * while it has inputs. Free places are assigned in label order, so the order of arrival does not matter.
  */
 export function admit(outputs: Iterable<Candidate>, endMillis: number): void {
   const groups = new Map<string, CapFeeder[]>();

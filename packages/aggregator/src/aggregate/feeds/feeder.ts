@@ -22,7 +22,7 @@ export interface FeedContext {
    * @param key - The receiving output's labels, if they differ from the feeding output's.
    */
   target(key?: SeriesKey): Window;
-  /** Tells the output that receives the feeder's values that it is still fed, though this window may have none. */
+  /** Tells the target output that this feeder still feeds it, even if this window has no values. */
   keepTarget(): void;
   /** Whether the version of `rule` with the cut-over `sinceMillis` is in force in this window. */
   isInForce(rule: string, sinceMillis: number): boolean;

@@ -89,7 +89,7 @@ export class SeriesFeeder implements Feeder {
     return this.#tracks.size > 0;
   }
 
-  /** Whether its target spreads the increases of gaps. */
+  /** Whether the target output spreads the increases of gaps. */
   get #hasGaps(): boolean {
     return outputKinds[this.#feed.kind].consumes === "increase" && this.#plan.keepsTotal !== true;
   }
@@ -261,7 +261,7 @@ export class SeriesFeeder implements Feeder {
   }
 }
 
-/** Stands in for the row of a series, which a track lacks. It is negative, and the same on all replicas. */
+/** A substitute row number for a track, which has no row. It is negative, and the same on all replicas. */
 function rowOf(id: string): number {
   return -1 - createHash("sha256").update(id).digest().readUIntLE(0, 6);
 }

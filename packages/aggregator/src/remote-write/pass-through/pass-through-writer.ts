@@ -22,7 +22,7 @@ export interface PassThroughArrival {
 /** The least time between the ends of two flushes. A double holds it exactly beside a Unix time. */
 const stepMillis = 2 ** -8;
 
-/** Turns the pass-through samples of each request into a flush, without those that came before. */
+/** Turns the pass-through samples of each request into a flush, leaving out duplicates. */
 export class PassThroughWriter {
   readonly #order: SeriesOrder;
   readonly #heldMillis: number;

@@ -10,8 +10,9 @@
  * round      1     1     1  |  2     2    |  3
  * ```
  *
- * The table also holds each series' _run_: its last samples, as far back as they came at equal steps. A sample
- * that falls on one of those steps is a copy, as a retry brings it, or a sender that writes to every replica.
+ * The table also holds each series' _run_: its last samples, as far back as they came at equal steps. A
+ * sample that falls on one of those steps is a duplicate, from a retry or from a sender that writes to every
+ * replica.
  *
  * ```text
  * seen       0   15        45   60   75     the run is 45 to 75, in 2 steps
@@ -280,7 +281,7 @@ export class SeriesOrder {
   }
 }
 
-/** Keeps senders from choosing labels that crowd one place of the table. Nothing that is sent depends on it. */
+/** Keeps senders from choosing labels that collide in the table. Nothing that is sent depends on the seed. */
 const randomSeed = randomInt(2 ** 32) | 0;
 
 interface Time {
