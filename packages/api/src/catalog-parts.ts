@@ -23,10 +23,13 @@ export const catalogParts = {
 /** How many agents hold the whole catalog in any case. */
 export const deputyCount = 2;
 
-/** The most leases that one probe renews. */
+/** The maximum number of leases that one probe renews. */
 export const maxProbeLeases = 256;
 
-/** An IPv6 address can be written in many ways, and may stand for one of IPv4. Its last 32 bits are the same in all. */
+/**
+ * An IPv6 address has many spellings, and may map an IPv4 address. Its last 32 bits are the same in all
+ * forms.
+ */
 function lastBitsOf(address: string): string {
   if (!address.includes(":")) return address;
   const [high = "", low = ""] = address.replace(/\]$/, "").split(":").slice(-2);

@@ -10,7 +10,9 @@ export interface RefusedProgram {
   readonly program: string;
   /** The program's node or id. */
   readonly name: string;
-  /** `sign-in`, `permission`, or `store` if it is the program that refuses; `none` takes an earlier announcement back. */
+  /**
+   * `sign-in`, `permission`, or `store` if the program refuses the store; `none` retracts an announcement.
+   */
   readonly reason: string;
 }
 
