@@ -26,7 +26,7 @@ import { type LeadOptions, Owners, type Work } from "./owners.ts";
 
 /** Options of {@link App.close}. Its `deadlineMillis` is 10,000 by default. */
 export interface CloseOptions extends CallOptions {
-  /** The server whose requests may finish, if it did not exist yet for `join`. @default that of `join` */
+  /** The server to drain, if it did not exist yet when `join` was called. @default that of `join` */
   readonly server?: ServiceServer;
 }
 
@@ -52,7 +52,7 @@ export async function join(options: JoinOptions = {}): Promise<App> {
   return await App.open(options.client ?? connectBy(options, logger), options, logger);
 }
 
-/** A program that has joined a cluster. {@link join} makes one, and a process needs no more. */
+/** A program that has joined a cluster. {@link join} creates it, and a process needs only one. */
 export class App implements AsyncDisposable {
   /** The client, for keys and for the recipes. */
   readonly client: Client;
@@ -90,21 +90,23 @@ export class App implements AsyncDisposable {
   }
 
   /**
-   * Works like the global `fetch`, with the name of a service as the host, and balances over its healthy instances.
+   * Works like the global `fetch`, with the name of a service as the host, and balances over its healthy
+   * instances.
    *
-   * If one fails, the request goes to another: always if no connection came about, and otherwise only for GET,
-   * HEAD and OPTIONS. It can be passed on without `bind`.
+   * If an instance fails, the request is retried on another: always if no connection was established, and
+   * otherwise only for GET, HEAD and OPTIONS. The function can be passed around without `bind`.
    * @throws NoInstanceError if the service has no available instance; what `fetch` throws.
    */
   readonly fetch = (input: string | URL | Request, init?: RequestInit): Promise<Response> =>
     this.#caller.fetch(input, init);
 
   /**
-   * Waits for a lock, also through outages of the store, runs the work and releases the lock. It is not re-entrant.
+   * Acquires a lock, waiting through store outages, then runs the work and releases the lock. Not re-entrant.
    *
    * @param options - `deadlineMillis` limits only the wait; `signal` also aborts the signal of the work.
    * @returns The result of the work.
-   * @throws What the work throws; OwnershipLostError if the lock was lost before the work ended; WaitCancelledError.
+   * @throws What the work throws; OwnershipLostError if the lock was lost before the work ended;
+   *   WaitCancelledError.
    */
   withLock<Result>(name: string, work: Work<Result>, options: CallOptions = {}): Promise<Result> {
     return this.#owners.withLock(name, work, options);
@@ -113,9 +115,10 @@ export class App implements AsyncDisposable {
   /**
    * Campaigns, runs the work when elected, and campaigns again after every loss, once the work has ended.
    *
-   * It goes on leading when the work returns. If the work throws, it logs that and lets another candidate lead.
+   * The application remains the leader when the work returns. If the work throws, the error is logged and
+   * another candidate may lead.
    * @returns A promise that resolves when the application closes, or the signal aborts.
-   * @throws An error of the first campaign that waiting cannot mend, such as a missing permission.
+   * @throws An error of the first campaign that a retry cannot fix, such as a missing permission.
    */
   lead(name: string, work: Work<unknown>, options: LeadOptions = {}): Promise<void> {
     const value =
@@ -138,8 +141,8 @@ export class App implements AsyncDisposable {
   }
 
   /**
-   * Deregisters and resigns, lets the server's requests finish, stops the work under locks, and disconnects. It
-   * ends within the deadline, even without a store; what is left then expires with its TTL. Idempotent.
+   * Deregisters and resigns, drains the server, stops the work under locks, and disconnects. It returns
+   * within the deadline even without a store; any remaining keys then expire with their TTL. Idempotent.
    */
   async close(options: CloseOptions = {}): Promise<void> {
     checkOptions("close", options, { ...callOptionNames, server: true });
@@ -220,7 +223,9 @@ export class App implements AsyncDisposable {
       this.#logger.warn("The instance is registered again", { service });
   }
 
-  /** Each call of the store may take a quarter of the time, and requests may run until the last quarter. */
+  /**
+   * Each call to the store may use a quarter of the deadline, and the server may drain for three quarters.
+   */
   async #close(options: CloseOptions): Promise<void> {
     const { deadlineMillis = defaultMillis, signal, server = this.#options.server } = options;
     const { timers } = this.client.runtime;
@@ -241,7 +246,7 @@ export class App implements AsyncDisposable {
 
   async #drain(server: ServiceServer, signal: AbortSignal): Promise<void> {
     const closed = new Promise<true>((resolve) => server.close(() => resolve(true)));
-    // Node keeps a connection open after the response that was under way.
+    // Node keeps a connection open after its in-flight response has finished.
     while (!(await within(this.client.runtime.timers, 50, closed, signal))) {
       server.closeIdleConnections?.();
       if (!signal.aborted) continue;

@@ -1,4 +1,4 @@
-/** `fetch` for the names of services. */
+/** A `fetch` that takes service names as hosts. */
 import type { Client } from "@quorate/client";
 import { within } from "@quorate/platform";
 import {
@@ -17,10 +17,10 @@ import type { AppMetrics } from "./metrics.ts";
 const lookUpMillis = 10_000;
 /** The time that instances get to register with a recovered store. */
 const graceMillis = 10_000;
-/** A request that has reached so many instances may be what ends them. */
+/** The most instances that one request is sent to, since the request itself may be crashing them. */
 const maxSent = 3;
 const safeMethods = new Set(["GET", "HEAD", "OPTIONS"]);
-/** The errors of a connection that never came about, so that nothing was sent. */
+/** The errors which mean that no connection was established, so that nothing was sent. */
 const unsentCodes = new Set([
   "ECONNREFUSED",
   "EHOSTUNREACH",
@@ -58,7 +58,7 @@ export class Caller implements Disposable {
     if (this.#isStarted) await this.#catalog.sync(waitMillis).catch(() => undefined);
   }
 
-  /** Follows a service from now on, whether it is called or not. */
+  /** Keeps watching a service from now on, whether or not it is called. */
   async keep(service: string, waitMillis: number, signal: AbortSignal | undefined): Promise<void> {
     this.#catalog.keep(catalogParts.service(service));
     await this.#lookUp(service, waitMillis, signal);
@@ -87,14 +87,15 @@ export class Caller implements Disposable {
       throw new TypeError(
         `Cannot fetch "${url.href}": expected a URL such as http://prices/items/7`,
       );
-    // A part that is asked for stays in the catalog.
+    // Acquiring the part on each request keeps it in the catalog.
     if (!this.#isStarted || !this.#catalog.has(part))
       await this.#lookUp(service, lookUpMillis, init.signal ?? undefined);
     else void this.#catalog.acquire(part);
     const isSafe = init.method === undefined || safeMethods.has(init.method.toUpperCase());
     if (isSafe || (init.redirect ?? "follow") !== "follow")
       return await this.#send(url, init, isSafe);
-    // If fetch followed a redirect itself, a refused connection would not show that nothing was done.
+    // If fetch followed redirects itself, a refused connection would not prove that the request had no
+    // effect.
     const response = await this.#send(url, { ...init, redirect: "manual" }, false);
     const location = redirectStatuses.has(response.status)
       ? response.headers.get("location")
@@ -111,7 +112,7 @@ export class Caller implements Disposable {
       : fetch(next, rest));
   }
 
-  /** Stops following. The instances that it knows can still be called. */
+  /** Stops watching the catalog. Known instances can still be called. */
   [Symbol.dispose](): void {
     this.#closed.abort();
     this.#catalog.close();
@@ -213,7 +214,7 @@ export class Caller implements Disposable {
 
 /** EHOSTUNREACH can also end a connection that was established. */
 function isUnsent(cause: unknown): boolean {
-  // Under Jest, Node's errors are no instances of the test's Error.
+  // Under Jest, Node's errors are not instances of the test's Error class.
   const { code = "", syscall = "connect" }: { code?: string; syscall?: string } = Object(cause);
   return unsentCodes.has(code) && (syscall === "connect" || syscall === "getaddrinfo");
 }

@@ -1,8 +1,8 @@
-/** The metrics of an application, in its own registry of prom-client. */
+/** An application's metrics, recorded in its own prom-client registry. */
 import { Counter, Gauge } from "prom-client";
 import type { JoinOptions } from "./options.ts";
 
-/** Each metric with its labels. Locks have no label for their names, of which there may be any number. */
+/** Each metric with its labels. Lock names are not a label, because their cardinality is unbounded. */
 export const appCatalogue: Readonly<
   Record<MetricName, { readonly help: string; readonly labelNames: readonly string[] }>
 > = {
@@ -35,13 +35,13 @@ type GaugeName = `quorate_client_${"registered" | "leader" | "catalog_age_second
 type MetricName = CounterName | GaugeName;
 type Labels = Readonly<Record<string, string>>;
 
-/** Records metrics, if there is a registry. Applications that share one share its metrics. */
+/** Records metrics if there is a registry. Applications that share a registry share its metrics. */
 export class AppMetrics {
   readonly #registry: JoinOptions["metrics"];
 
   constructor(registry: JoinOptions["metrics"]) {
     this.#registry = registry;
-    // A counter that appears with its first event hides that from rate().
+    // Start counters at 0, or rate() would miss their first increase.
     for (const kind of ["lock", "leadership"]) this.add("quorate_client_losses_total", { kind }, 0);
     this.add("quorate_client_locks_total", {}, 0);
     this.add("quorate_client_lock_wait_seconds_total", {}, 0);
@@ -55,7 +55,7 @@ export class AppMetrics {
     if (this.#registry !== undefined) this.#find(name, Gauge).set(labels, value);
   }
 
-  /** Has a gauge read at each scrape. */
+  /** Sets a gauge from `read` at each scrape. */
   follow(name: GaugeName, read: () => number): void {
     if (this.#registry === undefined) return;
     const gauge = this.#find(name, Gauge);
@@ -74,7 +74,7 @@ export class AppMetrics {
   }
 }
 
-/** A metric with one of our names is one that we have made. */
+/** A registered metric with one of our names was created by us, so its type is known. */
 function toKind<Metric>(known: object): Metric {
   return known as Metric;
 }

@@ -28,13 +28,16 @@ export type ServiceServer = Server &
 export interface JoinOptions extends CallOptions {
   /** The name to register under. It needs `port` or `server`. @default none: nothing is registered */
   readonly service?: string;
-  /** The port at which others reach it. @default that of `server` */
+  /** The port at which others reach the service. @default that of `server` */
   readonly port?: number;
-  /** The service's server. Closing lets its requests finish, and then closes it. @default none */
+  /** The service's server, which `close` drains and then closes. @default none */
   readonly server?: ServiceServer;
-  /** The host at which others reach it. @default QUORATE_APP_ADDRESS, the server's address, or the host's first IPv4 address */
+  /**
+   * The host at which others reach the service.
+   * @default QUORATE_APP_ADDRESS, the server's address, or the host's first IPv4 address
+   */
   readonly address?: string;
-  /** Tells it from other instances of the service. @default `address:port` */
+  /** Distinguishes this instance from others of the service. @default `address:port` */
   readonly id?: string;
   /** Labels of the instance. @default none */
   readonly tags?: readonly string[];
@@ -42,7 +45,7 @@ export interface JoinOptions extends CallOptions {
   readonly metadata?: Readonly<Record<string, string>>;
   /** The instance is withdrawn while this throws, returns false or takes a third of the TTL. @default always healthy */
   readonly health?: (signal: AbortSignal) => unknown;
-  /** How long its registration, locks and leaderships outlast the process. @default 10 */
+  /** How long the registration, locks and leaderships outlive the process. @default 10 */
   readonly ttlSeconds?: number;
   /** Services that are looked up at once, instead of at their first `fetch`. @default none */
   readonly calls?: readonly string[];
@@ -52,11 +55,11 @@ export interface JoinOptions extends CallOptions {
   readonly endpoints?: string | readonly string[];
   /** A client to use in place of those settings. It stays open. @default a new one */
   readonly client?: Client;
-  /** Gets the metrics. @default none */
+  /** The registry in which metrics are recorded. @default none */
   readonly metrics?: Pick<Registry, "getSingleMetric" | "registerMetric">;
-  /** Makes a span for each call of the store. @default none */
+  /** Creates a span for each call to the store. @default none */
   readonly tracer?: Tracer;
-  /** Gets a line for each trouble that no call reports. @default console */
+  /** Receives a warning for each problem that no call reports. @default console */
   readonly logger?: { warn(message: string): void };
 }
 
@@ -83,7 +86,10 @@ const optionNames: OptionNames<JoinOptions> = {
 
 const prefix = "QUORATE_APP_";
 const plain = text({ help: "" });
-/** The settings of a profile and of the variables. The last three are for `quoratectl`, which reads the same file. */
+/**
+ * The settings of a profile and of the environment. The last three are for `quoratectl`, which shares the
+ * file.
+ */
 const settings = {
   ...storeSettings,
   user: plain,
@@ -93,7 +99,7 @@ const settings = {
   output: plain,
 };
 
-/** @throws InvalidOptionsError with every mistake. */
+/** @throws InvalidOptionsError, which lists every invalid option. */
 export function checkJoinOptions(options: JoinOptions): void {
   const problems = optionProblems(options, optionNames);
   if (problems.length > 0) throw new InvalidOptionsError(problems);
@@ -130,7 +136,7 @@ export function addressOf(options: JoinOptions): string | undefined {
 }
 
 /**
- * Makes the client. Options override variables, and those the profile.
+ * Creates the client. Options override environment variables, which override the profile.
  *
  * @throws InvalidOptionsError; FileSystemError if a certificate or a password cannot be read.
  */
@@ -170,7 +176,7 @@ export function connectBy(options: JoinOptions, logger: Logger): Client {
   );
 }
 
-/** OpenSSL's own error names no file. One that cannot be read is reported by the client. */
+/** OpenSSL's own error does not name the files. The client reports a file that cannot be read. */
 function checkPair({ certFile, keyFile }: Pick<StoreConnection, "certFile" | "keyFile">): void {
   if (certFile === undefined || keyFile === undefined) return;
   try {
@@ -182,7 +188,7 @@ function checkPair({ certFile, keyFile }: Pick<StoreConnection, "certFile" | "ke
   }
 }
 
-/** Passes warnings and errors on, each as one line of text, which every logger accepts. */
+/** Forwards warnings and errors as single lines of text, which every logger accepts. */
 export function loggerOf({ logger = console }: JoinOptions): Logger {
   const warn: Logger["warn"] = (message, fields = {}) => {
     const details = Object.entries(fields).map(([name, value]) => `${name}: ${String(value)}`);

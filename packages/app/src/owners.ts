@@ -1,8 +1,9 @@
 /**
  * Runs work under a lock or a leadership. All of them share one session, which is replaced when it is lost.
  *
- * The store may give a name to the next task while work that has lost it is still stopping. Work in this process
- * then waits for that; work elsewhere cannot, and is told apart by its token.
+ * The store may grant a lock or leadership to the next task while the previous owner's work is still
+ * stopping. Work in this process waits for it to stop. Work in other processes cannot, and relies on the
+ * fencing token.
  */
 import {
   type CallOptions,
@@ -60,7 +61,7 @@ export interface LeadOptions {
 interface Job<Result> {
   readonly name: string;
   readonly kind: "lock" | "leadership";
-  /** Ends the wait. */
+  /** Aborts the wait. */
   readonly signal: AbortSignal;
   readonly take: (session: Session) => Promise<Ownership>;
   readonly run: (ownership: Ownership) => Promise<Result>;
@@ -68,9 +69,9 @@ interface Job<Result> {
 
 const foreverMillis = 2 ** 31 - 1;
 const pauseMillis = 200;
-/** A release that takes longer goes on in the background. */
+/** A release that takes longer continues in the background. */
 const releaseMillis = 1_000;
-/** The pauses after a leader's work has failed, in which another candidate takes over. */
+/** The backoff after a leader's work has failed, during which another candidate can take over. */
 const failureBounds = { firstMillis: 1_000, lastMillis: 30_000 };
 /** Errors after which a new attempt, perhaps with a new session, can succeed. */
 const passingCodes = new Set(["session-lost", "lease-lost", "lease-not-found", "already-queued"]);
@@ -116,7 +117,7 @@ export class Owners {
       this.#metrics.add("quorate_client_locks_total", {});
       this.#metrics.add("quorate_client_lock_wait_seconds_total", {}, seconds);
       const result = await work(ownedOf(lock, new LinkedSignal(lock.lost, ended.signal).signal));
-      // Another holder may have worked at the same time, so the result must not pass for a success.
+      // Another holder may have run at the same time, so the result must not be reported as a success.
       if (!lock.isHeld()) throw lock.lost.reason;
       return result;
     };
@@ -198,7 +199,7 @@ export class Owners {
       });
     const run = async (leadership: Ownership): Promise<void> => {
       isAdmitted = true;
-      // This is not disposed of: what failed work has left running is stopped by the release.
+      // Deliberately not disposed: the release must still abort whatever failed work has left running.
       const stop = new LinkedSignal(leadership.lost, signal);
       const show = (flag: number) =>
         this.#metrics.set("quorate_client_leader", { election: name }, flag);
@@ -206,7 +207,7 @@ export class Owners {
       show(1);
       try {
         await work(ownedOf(leadership, stop.signal));
-        // Work that has only started something, such as a timer, leads on.
+        // Stay the leader after the work returns, since it may only have started something, such as a timer.
         while (await sleep(timers, foreverMillis, stop.signal));
       } catch (error) {
         if (!stop.aborted) throw error;
@@ -218,7 +219,7 @@ export class Owners {
         backoff.reset();
       } catch (error) {
         if (error instanceof WaitCancelledError && error.cause === signal.reason) return;
-        // Once it has worked, a refusal may be of a store that is being restored.
+        // After a successful campaign, a refusal may only mean that the store is being restored.
         if (!isAdmitted || this.#client.closed.aborted) throw error;
         this.#logger.warn("Cannot lead; campaigning again", { name, error: messageOf(error) });
         await sleep(timers, backoff.next(), signal);
@@ -226,7 +227,10 @@ export class Owners {
     }
   }
 
-  /** Waits for the name, through outages and lost sessions, runs the job and releases the name. */
+  /**
+   * Acquires the lock or leadership, retrying through outages and lost sessions, runs the job and releases
+   * it.
+   */
   async #own<Result>(job: Job<Result>): Promise<Result> {
     const { name, kind, signal } = job;
     const { timers } = this.#client.runtime;
@@ -315,7 +319,7 @@ function isPassing(error: unknown): boolean {
   return error instanceof EtcdError && error.isTransient && !isRefusal(error);
 }
 
-/** A function call makes the compiler forget earlier checks. */
+/** Reading the flag through a function avoids TypeScript's narrowing from earlier checks. */
 function isAborted(signal: AbortSignal): boolean {
   return signal.aborted;
 }
