@@ -121,7 +121,7 @@ export class Client implements AsyncDisposable {
 
   /**
    * @param core - Shared parts when this is a namespace of another client.
-   * @param clusterChoice - That of another client, with whose cluster this one stays.
+   * @param clusterChoice - The choice of another client, whose cluster this client must also use.
    * @internal
    */
   constructor(options: ClientOptions, core?: Core, clusterChoice?: ClusterChoice) {
@@ -172,7 +172,7 @@ export class Client implements AsyncDisposable {
     return { transport: this.#core.transport, namespace: this.#namespace };
   }
 
-  /** Which cluster the client is with. @internal */
+  /** Tracks which cluster the client uses. @internal */
   get clusterChoice(): ClusterChoice {
     return this.#core.transport.clusterChoice;
   }

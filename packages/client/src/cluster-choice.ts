@@ -1,12 +1,12 @@
 /**
  * Keeps a client with one cluster, although its endpoints may lead to several.
  *
- * Every response names its cluster. That is too late for a write, so a new connection is asked for its
- * cluster first. When the client meets another cluster than its own:
+ * Every response names its cluster. That is too late for a write, so the client first asks each new
+ * connection for its cluster. When it finds a cluster other than its own:
  *
- *   the other states a later generation, from a recovery   change over, and never return
- *   some endpoint still serves the own cluster             refuse the other
- *   none does                                              change over
+ *   the other reports a later generation, from a recovery   switch to it, and never return
+ *   some endpoint still serves the client's cluster         refuse the other
+ *   none does                                               switch to the other
  */
 import { messageOf, onAbort, sleep, within } from "@quorate/platform";
 
@@ -33,7 +33,7 @@ interface Owner {
   readonly closedSignal: AbortSignal;
 }
 
-/** A program's own reasons against a store; see `StoreGuard`. @internal */
+/** A program's own checks of whether a store may be used; see `StoreGuard`. @internal */
 export interface StoreJudge {
   /** Resolves when the client knows the cluster from before the program's start. */
   readonly recalled: Promise<void>;
@@ -41,7 +41,10 @@ export interface StoreJudge {
   objection(probe: Probe, found: StoreState): Promise<string | undefined>;
 }
 
-/** Connections to one endpoint that are asked for the own cluster: it may be a load balancer, or in an election. */
+/**
+ * Connections tried per endpoint when looking for the client's cluster. The endpoint may be a load balancer,
+ * or its cluster may be in an election.
+ */
 const searchAttempts = 5;
 const electionMillis = 1_000;
 /** How long an endpoint that was refused is not asked again. */
@@ -51,7 +54,7 @@ const refusalMillis = 1_000;
 export class ClusterChoice {
   readonly known: KnownStore = new KnownStore();
   judge: StoreJudge | undefined;
-  /** Grows whenever all connections have to be checked again. */
+  /** Incremented whenever all connections have to be checked again. */
   epoch = 0;
   /** Why the judge has refused a server, until a trusted one responds. */
   problem: string | undefined;
@@ -63,9 +66,14 @@ export class ClusterChoice {
     Endpoint,
     { refusal: Promise<string | undefined>; untilMillis: number }
   >();
-  /** The clusters that the client has left for a recovery, with the generation of that recovery. */
+  /**
+   * The clusters that the client has left for a recovered cluster, each with the generation of that recovery.
+   */
   readonly #superseded = new Map<bigint, number>();
-  /** The highest generation that the own cluster has stated. It is asked only when there is another one. */
+  /**
+   * The highest generation that the client's cluster has reported. It is queried only if another cluster
+   * appears.
+   */
   #generation = 0;
   readonly #calls = new Set<ChannelCall>();
   #hasMetOther = false;
@@ -78,7 +86,7 @@ export class ClusterChoice {
     });
   }
 
-  /** @param listener - Must leave its streams. With `isReplaced`, what it knows is of another cluster. */
+  /** @param listener - Must close its streams. With `isReplaced`, its state belongs to another cluster. */
   listen(listener: (isReplaced: boolean) => void, closed: AbortSignal): void {
     this.#listeners.add(listener);
     onAbort(closed, () => this.#listeners.delete(listener));
@@ -95,7 +103,10 @@ export class ClusterChoice {
     return isBlind && this.known.state.clusterId !== 0n;
   }
 
-  /** Whether a response is of the own cluster. If not, this begins to decide between the two. */
+  /**
+   * Whether a response comes from the client's cluster. If not, this starts choosing between the two
+   * clusters.
+   */
   accepts(header: StoreState | undefined, endpoint: Endpoint): boolean {
     if (header === undefined) return true;
     if (isOtherCluster(header, this.known.state)) {
@@ -111,7 +122,7 @@ export class ClusterChoice {
   }
 
   /**
-   * Checks the connection of an endpoint, and changes over to its cluster if that is due.
+   * Checks the connection of an endpoint, and switches to its cluster if necessary.
    *
    * @param seen - From a response on this connection.
    * @returns Why it must not be used; undefined if it may.
@@ -140,7 +151,7 @@ export class ClusterChoice {
     return refusal;
   }
 
-  /** Has all streams leave their connections, and each connection checked again. */
+  /** Makes all streams leave their connections, and has each connection checked again. */
   doubt(isReplaced: boolean = false): void {
     this.epoch += 1;
     for (const listener of [...this.#listeners]) listener(isReplaced);
@@ -193,7 +204,8 @@ export class ClusterChoice {
       if (isClosed && judge !== undefined) return this.#object(this.#closedProblem(error));
     }
     const known = this.known.state;
-    // A server that does not tell will refuse the call too, or name its cluster in the response.
+    // A server that does not reveal its cluster will refuse the call too, or name its cluster in the
+    // response.
     found ??= known;
     const isOther = isOtherCluster(found, known);
     this.#hasMetOther ||= isOther;
@@ -249,7 +261,10 @@ export class ClusterChoice {
     endpoint.reconnect();
   }
 
-  /** Learns the generation of the own cluster from its members that respond soon, with a leader or without. */
+  /**
+   * Asks the members of the client's cluster for its generation, with or without a leader. Slow ones are
+   * skipped.
+   */
   async #askGeneration({ clusterId }: StoreState): Promise<void> {
     const { endpoints, options, runtime, closedSignal } = this.#owner;
     const ask = async (name: string): Promise<void> => {

@@ -21,7 +21,7 @@ const idleMillis = 1_000;
 const testMillis = 1_000;
 /** A spare connection that does not come about is tried anew at most this often. */
 const redialMillis = 250;
-/** Timers may fire this much before the clock says that their time is up. @internal */
+/** Timers may fire this much earlier than the clock says they should. @internal */
 export const timerSlackMillis = 2;
 
 /** How long one attempt to connect is kept, as in gRPC's specification. @internal */
@@ -30,11 +30,10 @@ export const maxDialMillis = 20_000;
 /**
  * One server address with its own HTTP/2 connection.
  *
- * It tracks two kinds of trouble. After a failed call the endpoint is penalised: other endpoints
- * are preferred until the penalty ends or a call succeeds. And a connection may be silent: it does
- * not come about, or a request gets no response while the server sends nothing else either. It may
- * be dead or just slow. So a spare one is opened beside it if the budget allows, and the first that is
- * heard from is kept.
+ * It tracks two kinds of trouble. After a failed call the endpoint is penalised: other endpoints are
+ * preferred until the penalty ends or a call succeeds. And a connection may be silent: it is not established,
+ * or a request gets no response while the server sends nothing else either. It may be dead or just slow. So a
+ * spare connection is opened if the retry budget allows, and the first of the two to respond is kept.
  * @internal
  */
 export class Endpoint {
@@ -96,7 +95,7 @@ export class Endpoint {
     return this.#isSlowToConnect;
   }
 
-  /** Whether the last attempt to connect has failed without a wait. */
+  /** Whether the last connection attempt failed immediately. */
   get isRefusing(): boolean {
     return !this.#isEstablished && !this.#isSlowToConnect;
   }
@@ -259,11 +258,12 @@ export class Endpoint {
   }
 
   /**
-   * Begins a new attempt to connect and keeps the oldest. The oldest is the first to reach a distant
-   * server. The new one is the first after an outage, since TCP repeats its handshake ever more rarely.
-   * The budget pays for it, unless the last attempt is known to have reached no server, or a lease is about to be lost.
-   * A server that has accepted a connection is there but busy, and each further handshake would slow it more. A sole
-   * endpoint still gets one spare, since it may be a load balancer with a frozen member behind it.
+   * Starts a new connection attempt and keeps the oldest one. The oldest attempt is the first to reach a
+   * distant server. The new one is the first to succeed after an outage, since TCP backs off between
+   * handshake retries. The attempt is charged to the retry budget, unless the last one is known to have
+   * reached no server, or a lease is about to expire. A server that has accepted a connection is up but busy,
+   * and more handshakes would slow it further. A sole endpoint still gets one spare, since it may be a load
+   * balancer with a frozen member behind it.
    */
   #redial(): void {
     const newest = this.#spare?.channel ?? (this.#options.endpoints.length > 1 && this.#channel);

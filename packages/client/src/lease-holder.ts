@@ -45,12 +45,12 @@ export interface Lease extends AsyncDisposable {
   /** Stops renewing and lets the lease expire; `lost` fires. Idempotent. */
   release(): void;
   /**
-   * Ends the lease and deletes its keys; `lost` fires. Idempotent.
+   * Revokes the lease and deletes its keys; `lost` fires. Idempotent.
    *
-   * @throws The store's error. The client then goes on trying in the background, until it is closed.
+   * @throws The store's error. The client then retries in the background until it is closed.
    */
   revoke(options?: CallOptions): Promise<void>;
-  /** Has it revoked in the background if no renewal is confirmed in time. @internal */
+  /** Makes the client revoke the lease in the background if no renewal is confirmed in time. @internal */
   revokeWhenLost?(): void;
 }
 
@@ -256,7 +256,8 @@ export class LeaseHolder implements Lease, KeptLease {
     this.#ignoreClosing();
     this.#trial?.resolve();
     if (reason === "deadline" && this.#revokesWhenLost) {
-      // Its work may use the margin to stop, so the lease lasts for as long as was promised.
+      // The holder may need the safety margin to stop its work, so do not revoke before the promised TTL is
+      // over.
       const endMillis = this.#sentMillis + this.#ttlSeconds * 1_000;
       const leftMillis = endMillis - this.#dependencies.runtime.clock.monotonicMillis();
       this.#dependencies.revoker.add(this.id, Math.max(0, leftMillis));

@@ -66,7 +66,7 @@ export class LeaseKeeper {
   #hasFailed = false;
   /** A token that one member has refused, for the next stream. */
   #oldToken: string | undefined;
-  /** Ends the waits of `#openUntilCurrent`; undefined while that does not run. */
+  /** Aborts the waits of `#openUntilCurrent`; undefined while that is not running. */
   #reopening: AbortController | undefined;
 
   constructor(transport: Transport) {
@@ -112,7 +112,7 @@ export class LeaseKeeper {
       const { signal } = this.#reopening;
       const isRetry = this.#hasFailed;
       this.#hasFailed = false;
-      // A lease that is about to be lost does not wait for the budget.
+      // A lease that is about to expire does not wait for the retry budget.
       if (isRetry)
         await transport.budget.spendOnRetry(transport.budget.maxPauseMillis(), {
           signal,
@@ -180,8 +180,8 @@ export class LeaseKeeper {
       endpoint: endpoint.name,
     });
     const isRefused = errorClass.retry === "refresh-token";
-    // A member that has restarted refuses a new stream, but the others still know the token. One of them is
-    // asked during the login, which takes more round trips than a renewal.
+    // A restarted member refuses the token of a new stream, but other members still accept it. The next
+    // stream uses one of them during the login, which takes more round trips than a renewal.
     const isLatest = token !== undefined && token === this.#transport.token;
     const isForgotten = isRefused && isLatest && stream.heardMillis === -Infinity;
     if (isForgotten) this.#oldToken = token;

@@ -8,8 +8,8 @@ import type { Transport } from "./transport.ts";
 const pauseMillis = 100;
 
 /**
- * Revokes leases as soon as the store is available. After an outage the store gives every lease its
- * whole TTL again, and the keys of one that was given up would block locks and elections that long.
+ * Revokes leases as soon as the store is available. After an outage the store resets every lease to its full
+ * TTL, so the keys of an abandoned lease would block locks and elections for that long.
  * @internal
  */
 export class LeaseRevoker {
@@ -21,7 +21,7 @@ export class LeaseRevoker {
     [this.#transport, this.#revoke] = [transport, revoke];
   }
 
-  /** Tries after the delay, and then until it succeeds, is refused, or the client is closed. */
+  /** Revokes after the delay, and retries until the call succeeds or is refused, or the client is closed. */
   add(id: bigint, delayMillis: number): void {
     if (this.#pending.has(id)) return;
     const own = new AbortController();
@@ -33,7 +33,7 @@ export class LeaseRevoker {
     });
   }
 
-  /** Stops trying: the lease is gone, or wanted again. */
+  /** Stops retrying, because the lease is gone or is wanted again. */
   remove(id: bigint): void {
     this.#pending.get(id)?.abort();
     this.#pending.delete(id);
@@ -43,7 +43,7 @@ export class LeaseRevoker {
     const { runtime, options, responseTimes } = this.#transport;
     for (let wait = delayMillis; await sleep(runtime.timers, wait, signal); wait = pauseMillis) {
       try {
-        // A silent member must not use up a whole deadline, since the call is safe to repeat.
+        // The call is safe to retry, so do not let a silent member use up a whole deadline.
         const deadlineMillis = responseTimes.patienceMillis(options.readAttemptMillis);
         return await this.#revoke(id, { signal, deadlineMillis });
       } catch (error) {

@@ -280,7 +280,7 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
     const { revision } = update;
     const { epoch } = this.#client.clusterChoice;
     yield update;
-    // The client may have changed over to a cluster in which this revision means something else.
+    // The client may have switched to a cluster in which this revision means something else.
     if (epoch !== this.#client.clusterChoice.epoch) return;
     const watching = { startRevision: revision + 1, progress: true, signal };
     await using watcher = this.#client.watch(this.#range, watching);

@@ -60,7 +60,9 @@ export interface ClientOptions {
   readonly logger?: Logger;
   /** OpenTelemetry tracer: one span for each call. @default none */
   readonly tracer?: Tracer;
-  /** Whether a refused call for keys names them, and the command that grants them. @default false @internal */
+  /**
+   * Whether a permission error names the keys and the command that grants access. @default false @internal
+   */
   readonly explainsRefusals?: boolean;
   /** Replaceable time and randomness. @default those of the process */
   readonly runtime?: Partial<{

@@ -27,7 +27,9 @@ export interface ProbeOptions {
   readonly calls: Set<ChannelCall>;
 }
 
-/** Asks the server behind one connection, which may be of any cluster. It tries nowhere else. @internal */
+/**
+ * Queries the server behind one connection, which may belong to any cluster. It never fails over. @internal
+ */
 export class Probe {
   readonly #options: ProbeOptions;
   #token: string | undefined;
@@ -38,8 +40,8 @@ export class Probe {
   }
 
   /**
-   * The server's cluster and revision. Every user may run an empty transaction, and Quorate tells
-   * anybody whether it has users. Only etcd makes a stranger sign in.
+   * The server's cluster and revision. Every user may run an empty transaction, and Quorate tells anybody
+   * whether it has users. Only etcd requires an unknown client to sign in.
    */
   async identify(): Promise<StoreState | undefined> {
     const orElse =
@@ -48,7 +50,7 @@ export class Probe {
         error instanceof EtcdError && error.isTransient ? Promise.reject(error) : next();
     const status = () => this.#send(auth.authStatus, {}, undefined);
     const { header } = await this.#send(kv.txn, {}, this.#token)
-      // A member that has restarted without a quorum serves no keys, but the catalog.
+      // A member that has restarted without a quorum serves no keys, but it does serve the catalog.
       .catch((error: unknown) =>
         codeOf(error) === "no-leader" && !this.#options.requireLeader
           ? status()
@@ -58,7 +60,7 @@ export class Probe {
     return header;
   }
 
-  /** What the server states about its history, if anything. @param isConfirmed - Whether a quorum must confirm it. */
+  /** The server's report of its history, if any. @param isConfirmed - Whether a quorum must confirm it. */
   history(isConfirmed: boolean = false): Promise<HistoryResponse | undefined> {
     return ifStated(this.#send(services.history.get, { isConfirmed }, undefined));
   }
@@ -116,7 +118,9 @@ export class Probe {
   }
 }
 
-/** The result of a call of `History.Get`; undefined if the store states nothing, as etcd and members up to 0.3.0. @internal */
+/**
+ * The result of `History.Get`; undefined if the server lacks it, like etcd and members up to 0.3.0. @internal
+ */
 export function ifStated(call: Promise<HistoryResponse>): Promise<HistoryResponse | undefined> {
   return call.catch((error: unknown) => {
     if (error instanceof EtcdError && error.code === "unimplemented") return undefined;

@@ -1,4 +1,6 @@
-/** Errors that waiting cannot mend, with what is missing and the command that grants it. */
+/**
+ * Explains errors that a retry cannot fix, by naming the missing permission and the command that grants it.
+ */
 import { X509Certificate } from "node:crypto";
 import { deferred, messageOf } from "@quorate/platform";
 
@@ -8,7 +10,7 @@ import { EtcdError, ServerError } from "./errors.ts";
 import type { Runtime } from "./runtime.ts";
 import type { Transport } from "./transport.ts";
 
-/** The parts of a `Client` that say who it is. */
+/** The parts of a `Client` that identify its user. */
 interface Client {
   readonly runtime: Runtime;
   readonly wire: { readonly transport: Transport; readonly namespace: Uint8Array };
@@ -20,23 +22,26 @@ export interface Need {
   readonly doing: string;
   readonly access: "read" | "write";
   readonly prefixes: readonly string[];
-  /** The words of `quoratectl app add` that grant just these prefixes, if it has such a flag. */
+  /** The arguments of `quoratectl app add` that grant exactly these prefixes, if there is such a flag. */
   readonly flag?: readonly string[] | undefined;
 }
 
 /** A first read that keeps failing is reported after this time, even without a logger. */
 const silenceMillis = 10_000;
 
-/** Whether the store refuses the client's user, or TLS fails for the client's settings. @internal */
+/** Whether the store refuses the client's user, or TLS fails because of the client's settings. @internal */
 export function isRefusal(error: unknown): boolean {
   const codes = ["permission-denied", "user-empty", "authentication-failed", "no-password-user"];
   return error instanceof ServerError ? codes.includes(error.code) : isTlsMismatch(error);
 }
 
-/** Gives a refusal of the user a message that helps, and keeps its code. Other errors stay as they are. @internal */
+/**
+ * Gives an authentication or permission error a helpful message, and keeps its code. Other errors are
+ * returned unchanged. @internal
+ */
 export function explainRefusal(error: unknown, client: Client, need: Need): unknown {
   if (!(error instanceof ServerError) || !isRefusal(error)) return error;
-  // A recipe knows better than the call what is needed.
+  // Replace the single call's explanation: a recipe knows better which permission is needed.
   if (error.cause instanceof ServerError) return explainRefusal(error.cause, client, need);
   const [user, namespace] = [userOf(client), toText(client.wire.namespace)];
   const prefixes = need.prefixes.map((prefix) => namespace + prefix);
@@ -54,7 +59,7 @@ export function explainRefusal(error: unknown, client: Client, need: Need): unkn
   return Object.assign(new ServerError(error.code, message, error), { cause: error });
 }
 
-/** What a request needs, by the keys of its operations up to their last slash. @internal */
+/** The permission that a request needs: the keys of its operations, each up to its last slash. @internal */
 export function needOf(request: unknown, isWrite: boolean, namespaceLength: number): Need {
   const keysOf = (value: unknown): readonly string[] =>
     Object.entries(Object(value)).flatMap(([name, each]) => {
@@ -78,7 +83,7 @@ export class FirstRead {
   constructor(client: Client, need: Need) {
     [this.#client, this.#need] = [client, need];
     this.#warnMillis = client.runtime.clock.monotonicMillis() + silenceMillis;
-    // Nobody has to wait for it.
+    // Avoid an unhandled rejection if nobody awaits the promise.
     this.promise.catch(() => undefined);
   }
 

@@ -1,13 +1,15 @@
 /**
- * Limits how much more a client asks of a store that is in trouble, as gRPC's retry throttling does.
+ * Limits the extra load that a client puts on a struggling store, as gRPC's retry throttling does.
  *
- * All retries of a client, its reopened streams and its spare connections are paid from one budget, which successes
- * refill. When it is empty they wait in one queue, heartbeats first, and one of them goes after each pause. The pause
- * is half of the time that the trouble has lasted, and at most about two seconds. So a short election delays calls
- * little, and a thousand calls of one client ask no more of an overloaded store than one does.
+ * A client's retries, reopened streams and spare connections all draw on one budget, which successes refill.
+ * When the budget is empty they wait in one queue, heartbeats first, and one is released after each pause.
+ * The pause is half as long as the trouble has lasted, and at most about two seconds. So a short election
+ * delays calls only a little, and a thousand calls of one client put no more load on an overloaded store than
+ * one call.
  *
- * A client that probes the store all the time can tell a dead connection from a slow store: in the first case, some other
- * connection responds in time. While none does, it keeps those that it has, so a fleet needs no handshakes to recover.
+ * A client that constantly probes the store can tell a dead connection from a slow store: if only one
+ * connection is dead, another responds in time. While none responds, the client keeps its connections, so
+ * that a fleet needs no handshakes to recover.
  */
 import { deferred, type Timer, within } from "@quorate/platform";
 import type { Runtime } from "./runtime.ts";
@@ -17,51 +19,55 @@ const pauseBounds = { leastMillis: 50, mostMillis: 2_000 } as const;
 /** A handshake costs a member as much as a hundred calls. */
 const connectionCost = 3;
 /**
- * What a success refills. A retry that succeeds pays for two more, so that a long queue drains within a few round
- * trips. A stream pays for less than itself, or one that is accepted and ended at once would be reopened without pause.
+ * The tokens that a success refills. A successful retry pays for two more, so that a long queue drains within
+ * a few round trips. A stream refills less than it costs; otherwise a stream that is accepted and closed at
+ * once would be reopened without a pause.
  */
 const refills = { call: 0.25, retry: 2, stream: 0.75 } as const;
 
-/** While the store is slow, a further connection is tried this rarely, in case all present ones are dead. */
+/**
+ * While the store is slow, a new connection is tried only at this interval, in case all existing ones are
+ * dead.
+ */
 const slowDialMillis = 15_000;
 
 /** The budget of one client. @internal */
 export class RetryBudget {
-  /** The longest pause that the held leases allow. Their renewals, and the login for those, wait no longer. */
+  /** The longest pause that the held leases allow. Renewals, and the login that they need, wait no longer. */
   maxPauseMillis: () => number = () => Infinity;
-  /** The number of streams that probe the store, and ask other members when theirs is silent. */
+  /** The number of streams that probe the store and try other members when their own is silent. */
   probers = 0;
   readonly #promptMillis: number;
   readonly #runtime: Pick<Runtime, "clock" | "timers" | "random">;
   readonly #waiters = { urgent: new Set<() => void>(), others: new Set<() => void>() };
   #tokens: number = capacity;
   #refilledMillis = 0;
-  /** When it was last full. */
+  /** When the budget was last full. */
   #fullMillis = 0;
-  /** When a response last came in time, and when a connection was last paid for. */
+  /** When a response last arrived in time, and when a connection was last charged to the budget. */
   #servedMillis = 0;
   #dialedMillis = -Infinity;
   #timer: Timer | undefined;
 
-  /** @param promptMillis - A response that takes longer does not come in time. */
+  /** @param promptMillis - A response that takes longer than this counts as late. */
   constructor(runtime: Pick<Runtime, "clock" | "timers" | "random">, promptMillis: number = 5_000) {
     this.#promptMillis = promptMillis;
     this.#runtime = runtime;
   }
 
-  /** Whether so much has failed lately that work which can wait should. */
+  /** Whether so many calls have failed recently that optional work should wait. */
   get isLow(): boolean {
     this.#refill();
     return this.#tokens < connectionCost;
   }
 
-  /** Whether no member has lately responded in time, although they were asked. */
+  /** Whether no member has recently responded in time, although the store is being probed. */
   get isStoreSlow(): boolean {
     const silenceMillis = this.#runtime.clock.monotonicMillis() - this.#servedMillis;
     return this.probers > 0 && silenceMillis > this.#promptMillis;
   }
 
-  /** Records a response of any kind, also an error. The times are monotonic. */
+  /** Records any response, including an error. The times are monotonic. */
   noteResponse(askedMillis: number, nowMillis: number): void {
     if (nowMillis - askedMillis <= this.#promptMillis) this.#servedMillis = nowMillis;
   }
@@ -71,7 +77,7 @@ export class RetryBudget {
     if (this.#tokens < capacity) this.#add(refills[kind]);
   }
 
-  /** Pays for a connection that is not needed for a call to go on. @returns False if the budget is too low. */
+  /** Charges the budget for a connection that no call depends on. @returns False if the budget is too low. */
   spendOnConnection(): boolean {
     const nowMillis = this.#runtime.clock.monotonicMillis();
     if (this.isLow || (this.isStoreSlow && nowMillis < this.#dialedMillis + slowDialMillis))
@@ -81,7 +87,9 @@ export class RetryBudget {
     return true;
   }
 
-  /** Pays for a retry, as soon as that is possible. @returns False if the time was up or the signal aborted first. */
+  /**
+   * Charges the budget for a retry as soon as it can pay. @returns False on a timeout or an aborted signal.
+   */
   async spendOnRetry(
     waitMillis: number,
     {
@@ -104,7 +112,9 @@ export class RetryBudget {
     return isPaid;
   }
 
-  /** Time refills it too, at the rate of the longest pause. Those who wait get that through the timer. */
+  /**
+   * Adds one token per longest pause of elapsed time. While callers wait, the timer adds the tokens instead.
+   */
   #refill(): void {
     const nowMillis = this.#runtime.clock.monotonicMillis();
     if (this.#timer === undefined)

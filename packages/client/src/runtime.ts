@@ -12,7 +12,9 @@ export interface Runtime {
   readonly createChannel: ChannelFactory;
   readonly logger: Logger | undefined;
   readonly tracer: Tracer | undefined;
-  /** Tells a channel that no other connection does better, so that it keeps one whose ping is late. @default never */
+  /**
+   * Tells a channel that all connections are slow, so that it keeps one whose ping is late. @default never
+   */
   readonly isStoreSlow?: () => boolean;
 }
 

@@ -26,15 +26,19 @@ const guards = new WeakMap<Client, StoreGuard>();
 const acceptAdvice = 'To accept the store as it is, run "quoratectl recover --accept"';
 const pollMillis = 5_000;
 const pollsPerSurvey = 6;
-/** One survey in so many makes new connections. Handshakes are what a large fleet costs the members most. */
+/**
+ * Only one survey in this many opens new connections, since handshakes are a large fleet's main cost to
+ * members.
+ */
 const surveysPerHandshake = 20;
-/** The revision on disk only has to tell a wiped store from the known one. */
+/** The saved revision may lag this far, since it only has to distinguish a wiped store from the known one. */
 const maxUnsavedRevisions = 1_000_000;
 
 /**
- * Keeps a program that has known users away from a store that has lost them, or whose history has broken off
- * without an operator's word. All calls of the client, and of those made from it, then fail as in an outage, so
- * that the program keeps what it has and admits nobody new. etcd states no history, so there only the users count.
+ * Once a program has seen users in its store, keeps it from using a store that has lost them, or whose
+ * history was reset or rolled back without an operator's approval. All calls of the client and of its derived
+ * clients then fail as in an outage, so the program keeps its state and admits nobody new. etcd reports no
+ * history, so only its users are checked.
  */
 export class StoreGuard implements StoreJudge {
   readonly recalled: Promise<void>;
@@ -45,14 +49,14 @@ export class StoreGuard implements StoreJudge {
   readonly #closed = new AbortController();
   #hadUsers = false;
   #askedMillis = -Infinity;
-  /** When an operator last vouched for each cluster that may be used. */
+  /** When an operator last accepted each cluster that may be used. */
   readonly #vouchedMillis = new Map<bigint, number>();
   /** The cluster that an operator has accepted without users. */
   #openClusterId: bigint | undefined;
   #saved = { clusterId: 0n, revision: 0, hadUsers: false, vouchedMillis: 0 };
   #saving: Promise<void> = Promise.resolve();
 
-  /** Make it before the client's first call. */
+  /** Create the guard before the client's first call. */
   constructor(client: Client, options: StoreGuardOptions = {}) {
     [this.#client, this.#choice, this.#options] = [client, client.clusterChoice, options];
     this.#path = options.kept && `${options.kept.directory}/known-store.json`;
@@ -131,7 +135,9 @@ export class StoreGuard implements StoreJudge {
     return undefined;
   }
 
-  /** Reads the operator's last word for a store whose users have appeared since its connections were checked. */
+  /**
+   * Reads when an operator last accepted a store that has enabled users since its connections were checked.
+   */
   async noteHistory(signal: AbortSignal | undefined): Promise<void> {
     const { clusterId } = this.#choice.known.state;
     if (!this.#hadUsers || this.#vouchedMillis.has(clusterId)) return;
@@ -147,7 +153,7 @@ export class StoreGuard implements StoreJudge {
       status: () => probe.ask(authStatus, {}),
       signIn: (request) => probe.ask(authenticate, request),
     }).catch((error: unknown) => {
-      // Only a store with users turns a password down.
+      // Only a store with users rejects a password.
       if (["authentication-failed", "no-password-user"].includes(String(codeOf(error))))
         return "some";
       throw error;
@@ -242,7 +248,9 @@ export async function askAuthRevision(
   return users === "some" ? Math.floor(runtime.clock.monotonicMillis() / 30_000) : users;
 }
 
-/** Spares the client's {@link StoreGuard} its next poll, because a member has said that it has users. */
+/**
+ * Skips the next poll of the client's {@link StoreGuard}, because a member has reported that it has users.
+ */
 export function noteUsers(client: Client): void {
   guards.get(client)?.noteUsers(true);
 }

@@ -1,10 +1,10 @@
-/** What a store states about its history, and how an operator vouches for it. */
+/** Reads what a store reports about its history, and lets an operator accept that history. */
 import { type HistoryResponse, services } from "@quorate/api";
 import { type AcceptedStore, acceptedStoreKey } from "@quorate/api/internal";
 import type { Client } from "./client.ts";
 import { ifStated } from "./probe.ts";
 
-/** Reads the statement of a client's store. */
+/** Reads the history of a client's store; undefined if the store reports none. */
 export function readHistory(
   { wire }: Client,
   signal?: AbortSignal,
@@ -14,7 +14,7 @@ export function readHistory(
   );
 }
 
-/** Tells all programs that the store is meant to be as it is now, with its users or without any. */
+/** Tells all programs that the store's current state is intended, with or without users. */
 export async function acceptStore(client: Client, stated: HistoryResponse): Promise<void> {
   const { enabled, authRevision } = await client.auth.authStatus({});
   const accepted: AcceptedStore = {

@@ -57,7 +57,10 @@ export interface OpenStream {
 export interface Outgoing<Result> {
   readonly path: string;
   readonly safety: MethodSafety;
-  /** Whether a lease depends on it, so that its retries come first, and wait a share of its time. */
+  /**
+   * Whether a lease depends on the call. Its retries then go first, and wait only a share of the lease's
+   * time.
+   */
   readonly isUrgent?: boolean;
   /** Sends it once. `onOutcome` runs once, never before this has returned. */
   send(
@@ -243,7 +246,7 @@ export class Transport {
    *
    * @param options - `waitMillis` is how long connecting may take; `connectMillis` by default. `isBlind`
    *   says that the responses do not name their cluster. `oldToken` is used without waiting for a new one.
-   * @throws {@link TransportError} if the endpoint cannot be reached. Pay for a retry, then try again.
+   * @throws {@link TransportError} if the endpoint cannot be reached. Charge the retry budget, then retry.
    */
   async prepareStream(
     path: string,
@@ -400,7 +403,8 @@ export class Transport {
       const { error, retry, isEndpointAtFault } = errorClass;
       if (isEndpointAtFault) this.endpoints.fail(endpoint);
       if (retry === "no") throw error;
-      // etcd refuses a certificate's request that has met the change of any user. It had no effect.
+      // etcd refuses a certificate user's request that races with a change to any user. The request had no
+      // effect.
       const isOvertaken = !this.hasUser && error.code === "auth-revision-old";
       if (outcome.kind === "failed" && retry === "refresh-token" && !isOvertaken) {
         refreshes += 1;
@@ -417,7 +421,7 @@ export class Transport {
   }
 
   /**
-   * Waits until the budget pays for another attempt.
+   * Waits until the retry budget allows another attempt.
    *
    * @param hasTriedAll - Whether every endpoint has had its chance to accept a connection.
    * @returns False if the call's time is up first, its signal aborts, or a late response comes.
@@ -426,7 +430,7 @@ export class Transport {
     const { outgoing, options, untilMillis } = call;
     const endMillis = hasTriedAll ? Math.min(untilMillis, this.#hopelessMillis(call)) : untilMillis;
     const leftMillis = endMillis - this.runtime.clock.monotonicMillis();
-    // An attempt without any time would only hide the error of the one that has used it up.
+    // An attempt with no time left would only hide the error of the previous attempt.
     if (leftMillis < timerSlackMillis) return false;
     const leasesMillis = options.withoutToken === true ? this.budget.maxPauseMillis() : Infinity;
     using linked = new LinkedSignal(call.late?.signal ?? options.signal, this.closedSignal);
@@ -559,8 +563,8 @@ export class Transport {
   }
 
   /**
-   * Connects to the endpoint that the call names, or else to any. One that refuses has had no work, so the next one is
-   * tried at once, as part of the same attempt.
+   * Connects to the endpoint that the call names, or else to any. A refused connection costs the server
+   * nothing, so the next endpoint is tried immediately, as part of the same attempt.
    */
   async #connect(
     { endpoint: name }: Pick<TransportCallOptions, "endpoint">,

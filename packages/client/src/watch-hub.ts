@@ -180,7 +180,8 @@ export class WatchHub {
       // If we closed the stream ourselves, nothing failed: watchers added since need not wait.
       isFirstTry = this.#stream?.isClosing === true;
       this.#dropStream();
-      // For a client that has been served, a store that has lost its users is away until they are back.
+      // Once a watch has been accepted, a store that has lost its users counts as unavailable until they are
+      // back.
       if (error !== undefined && !(this.#hasWatched && isAwaitingUsers(error))) this.#endAll(error);
     }
     this.#isRunning = false;

@@ -108,7 +108,10 @@ export class Http2Connection {
     if (this.#callCount === 0) this.#destroy();
   }
 
-  /** Pings a server that has been silent, and gives up if it stays so, unless the whole store is slow. */
+  /**
+   * Pings a silent server, and closes the connection if the ping gets no response, unless the whole store is
+   * slow.
+   */
   #watch(isPinged = false): void {
     const { keepaliveTimeMillis, keepaliveTimeoutMillis } = this.#options;
     const { bytesRead } = this.#socket;

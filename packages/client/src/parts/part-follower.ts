@@ -1,11 +1,13 @@
 /**
  * Follows parts of a catalog over `quoratepb.Catalog`, as a `Mirror` follows a range.
  *
- * A new stream names each part with the digest of its rows, so only parts that have changed are sent again. Until
- * those are complete nothing is applied, and then all at once: the rows are always at one revision.
- * They wait for a quorum to confirm them, too, unless none can be found. No member sends older rows than are held.
+ * A new stream sends the digest of each part's rows, so the member resends only the parts that have changed.
+ * Those are applied together once all are complete, so the rows are always at one revision. They also wait
+ * for a quorum to confirm them, unless no quorum can be found. No member sends rows older than the client
+ * already has.
  *
- * A *probe* asks for that confirmation, and renews leases on its way. So an idle agent sends one message in two seconds.
+ * A *probe* requests that confirmation and also renews leases, so an idle agent sends one message every two
+ * seconds.
  */
 import {
   decodeKeyValue,
@@ -40,7 +42,9 @@ export interface PartListener {
 export interface CarriedLeases {
   /** The leases to renew with the next probe. */
   take(): readonly bigint[];
-  /** @param ttlSeconds - 0 if the lease has ended; undefined if the probe has failed, so that it is due again. */
+  /**
+   * @param ttlSeconds - 0 if the lease is gone; undefined if the probe failed, so the renewal is due again.
+   */
   onRenewed(lease: bigint, ttlSeconds: number | undefined): void;
 }
 
@@ -54,18 +58,18 @@ interface Part {
 
 /** A response, with the parts that its changes were meant for. */
 type Received = Pick<FollowResponse, "header" | "probe"> & {
-  /** When its probe was sent, on the monotonic clock; undefined if it has none. */
+  /** When the response's probe was sent, on the monotonic clock; undefined if it responds to no probe. */
   readonly askedMillis: number | undefined;
   readonly changes: readonly (readonly [Part, PartChange])[];
 };
 
 /** How often a quorum is asked whether the rows are current. */
 const verifyMillis = 2_000;
-/** How long a wait for a revision counts on a change before it asks how far the stream is. */
+/** How long a wait for a revision expects a change, before it asks for the stream's progress. */
 const progressMillis = 50;
-/** While so many probes are open, the next one waits. It then does the work of all that were due. */
+/** While this many probes are in flight, the next one waits. It then replaces all probes that became due. */
 const maxOpenProbes = 2;
-/** The parts of a new stream are named in requests of about this size. */
+/** A new stream lists its parts in requests of about this size. */
 const requestBytes = 64 * 1024;
 
 /** @internal */
@@ -81,7 +85,10 @@ export class PartFollower {
   readonly #closer = new AbortController();
   readonly #closed: LinkedSignal;
   readonly #parts = new Map<string, Part>();
-  /** The number of requests to add each part that await their first response. What comes before is of an earlier one. */
+  /**
+   * For each part, the add requests that await their first response. Until then, changes belong to an earlier
+   * add.
+   */
   readonly #adding = new Map<string, number>();
   readonly #waiters = new Set<() => void>();
   /** The parts that a new stream has yet to complete, and its responses so far; undefined once it has caught up. */
@@ -93,14 +100,17 @@ export class PartFollower {
   #lastProbe = 0;
   #confirmedProbe = 0;
   #asOfMillis = -Infinity;
-  /** The probe that is due; a routine one may wait a moment at the member. */
+  /** The kind of probe that is due. The member may briefly delay a routine probe. */
   #due: "routine" | "urgent" | undefined;
   #soon: Timer | undefined;
   #routine: Timer | undefined;
-  /** The shortest TTL that a probe has renewed. Short leases need more probes, and an earlier move to another member. */
+  /**
+   * The shortest TTL that a probe has renewed. Short leases need more frequent probes and an earlier
+   * failover.
+   */
   #ttlMillis = Infinity;
 
-  /** @param prefix - That of `catalog/` and `registry/`, for each of which there is a table. */
+  /** @param prefix - The common prefix of `catalog/` and `registry/`, each of which has a table. */
   constructor(client: Client, prefix: string, tables: readonly Table[], listener: PartListener) {
     const { transport, namespace } = client.wire;
     [this.#client, this.#tables, this.#listener] = [client, tables, listener];
@@ -121,7 +131,7 @@ export class PartFollower {
     return this.#now() - this.#asOfMillis;
   }
 
-  /** Whether a member serves it, but no quorum can be found. */
+  /** Whether a member serves the rows, but no quorum can be found. */
   get isStale(): boolean {
     return this.#stream.isStale;
   }
@@ -180,7 +190,7 @@ export class PartFollower {
     return this.#until(() => this.#confirmedProbe > earlier, signal);
   }
 
-  /** Sends a probe soon, or as soon as a member takes it. */
+  /** Sends a probe soon, or as soon as a member can accept one. */
   probe(kind: "routine" | "urgent"): void {
     if (this.#due !== "urgent") this.#due = kind;
     this.#soon ??= this.#client.runtime.timers.setImmediate(() => {
@@ -246,7 +256,10 @@ export class PartFollower {
     }
   }
 
-  /** @param ttls - Undefined if it has failed. @returns When it was sent; undefined if it is not open. */
+  /**
+   * @param ttls - Undefined if the probe failed.
+   * @returns When the probe was sent; undefined if it is not in flight.
+   */
   #endProbe(probe: number, ttls: readonly number[] | undefined): number | undefined {
     const { lease = [], sentMillis } = this.#probes.get(probe) ?? {};
     this.#probes.delete(probe);
@@ -276,7 +289,10 @@ export class PartFollower {
     this.#catchUp(probe > 0);
   }
 
-  /** Applies the responses of a new stream once they are complete, and are confirmed or cannot be. */
+  /**
+   * Applies a new stream's responses once they are complete, and a quorum has confirmed them or cannot be
+   * found.
+   */
   #catchUp(isTrusted: boolean): void {
     if (this.#resuming === undefined) return;
     const { awaited, responses } = this.#resuming;
@@ -284,7 +300,7 @@ export class PartFollower {
     if (awaited.size > 0 || !this.#resuming.isTrusted || responses.length === 0) return;
     this.#resuming = undefined;
     const isReset = responses.some((each) => each.changes.some(([, change]) => change.isReset));
-    // A restore may have left these parts as they are, but its revisions will come again.
+    // A restore may have left these parts unchanged, but the store will reuse revision numbers.
     const hasGoneBack = (responses.at(-1)?.header?.revision ?? this.revision) < this.revision;
     this.#apply(responses, isReset || hasGoneBack);
     this.#listener.onResumed();
@@ -303,7 +319,7 @@ export class PartFollower {
         if (isComplete || part.digest !== 0) part.digest = digest;
       }
     }
-    // Listeners see by the age whether the changes come late.
+    // Commit before updating the age, from which listeners can tell whether the changes are late.
     for (const table of this.#tables) table.commit(this.revision, isReload);
     for (const { probe, askedMillis } of responses)
       if (askedMillis !== undefined && probe > this.#confirmedProbe)

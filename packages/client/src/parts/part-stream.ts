@@ -1,9 +1,9 @@
 /**
  * Keeps one stream of `Catalog.Follow` open, at any member.
  *
- * A stream whose probes are not confirmed may be at a member that is frozen or cut off. But the whole store may be slow,
- * or lack a leader, and a new stream would then only add work. So the stream stays while one read asks the other members
- * for a quorum, and moves only when that read has succeeded.
+ * If a stream's probes are not confirmed, its member may be frozen or partitioned. But the whole store may
+ * also be slow or leaderless, and then a new stream would only add load. So the stream stays open while one
+ * read looks for a quorum through the other members, and moves only when that read succeeds.
  */
 import { type FollowRequestInit, type FollowResponse, services } from "@quorate/api";
 import { deferred, LinkedSignal, type Timer } from "@quorate/platform";
@@ -23,7 +23,7 @@ export interface PartStreamListener {
   isWaiting(): boolean;
   /** The longest usual wait for that response. */
   maxPatienceMillis(): number;
-  /** No member has confirmed anything in time, so what this one sends is the best that can be had. */
+  /** No member has confirmed a read in time, so this member's stale rows are the best available. */
   onStale(): void;
   onError(error: unknown): void;
 }
@@ -32,7 +32,10 @@ interface OpenPartStream {
   readonly call: BidiCall;
   readonly endpoint: Endpoint;
   readonly giveUp: (why: string) => void;
-  /** Whether its last probe was confirmed. Only then does a change show that the member has a quorum. */
+  /**
+   * Whether the stream's last probe was confirmed. Only then does a change prove that the member has a
+   * quorum.
+   */
   isConfirmed: boolean;
 }
 
@@ -49,7 +52,7 @@ const silence = "The member does not respond";
 export class PartStream {
   /** When a member last sent anything, on the monotonic clock. */
   heardMillis: number = -Infinity;
-  /** Whether the open stream is the best that can be had, although no quorum confirms it. */
+  /** Whether the open stream is the best available, although no quorum confirms it. */
   isStale = false;
   readonly #transport: Transport;
   readonly #listener: PartStreamListener;
@@ -57,11 +60,11 @@ export class PartStream {
   readonly #key: Uint8Array;
   #open: OpenPartStream | undefined;
   #patience: Timer | undefined;
-  /** When the present wait for a response began. */
+  /** When the current wait for a response began. */
   #waitingMillis = 0;
-  /** Ends the search for a better member; undefined while there is none. */
+  /** Aborts the search for a better member; undefined while no search runs. */
   #search: AbortController | undefined;
-  /** The streams that were given up since a response last came in the usual time. */
+  /** The number of streams that were abandoned since a response last arrived in the usual time. */
   #moves = 0;
 
   constructor(transport: Transport, key: Uint8Array, listener: PartStreamListener) {
@@ -72,7 +75,10 @@ export class PartStream {
     return this.#open !== undefined;
   }
 
-  /** Sends a request if a stream is open. A new stream begins with all that is wanted then. */
+  /**
+   * Sends a request if a stream is open. Otherwise it is dropped: a new stream requests all wanted parts
+   * anyway.
+   */
   write(request: FollowRequestInit): void {
     this.#open?.call.write(follow.encodeRequest(request));
     this.#awaitResponse();
@@ -170,12 +176,12 @@ export class PartStream {
     const millis = Math.ceil(usualMillis * 2 ** Math.min(this.#moves, maxDoublings));
     this.#waitingMillis = runtime.clock.monotonicMillis();
     this.#patience = runtime.timers.setTimer(millis, () => {
-      // If this process has stood still, the response may be waiting to be read.
+      // If this process has stalled, the response may be waiting to be read.
       this.#patience = runtime.timers.setImmediate(() => void this.#lookElsewhere(open));
     });
   }
 
-  /** Gives the stream up as soon as any member confirms a read. */
+  /** Abandons the stream as soon as any member confirms a read. */
   async #lookElsewhere(open: OpenPartStream): Promise<void> {
     const transport = this.#transport;
     this.#search = new AbortController();

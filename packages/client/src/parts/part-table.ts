@@ -28,7 +28,7 @@ export class PartTable<Row> {
     [this.prefix, this.#parse, this.#onUpdate] = [prefix, parse, onUpdate];
   }
 
-  /** @param isGained - Whether the part that sends the row has not had its key. */
+  /** @param isGained - Whether the key is new to the part that sends the row. */
   put(key: string, kv: KeyValue, encoded: Uint8Array, isGained: boolean): void {
     const entry = this.#entries.get(key) ?? { holders: 0, checksum: -1 };
     const checksum = crc32c(encoded);
