@@ -104,7 +104,7 @@ export class ConsulApi {
       describe,
       respondWithError: (response, { status, message }) => {
         if (status !== 503) return respondWithText(response, status, message);
-        // A store that the agent does not trust looks like one that is away.
+        // A store that the agent does not trust looks like one that is unavailable.
         const why = catalog.client.clusterChoice.problem;
         const text = why === undefined ? message : `${message}. ${why}`;
         respondWithText(response, this.#statusWhenUnavailable(response.req), text);
@@ -162,7 +162,7 @@ export class ConsulApi {
    */
   #statusWhenUnavailable(request: IncomingMessage): 500 | 503 {
     const { path, query } = targetOf(request);
-    // Consul serves these without its servers, so clients take a 500 for a lost registration.
+    // Consul serves these without its servers, so clients interpret a 500 as a lost registration.
     if (path.startsWith("/v1/agent/")) return 503;
     // After a 500, the holder of a lock or semaphore would keep it for as many retries as its program has set.
     const mayBeHolder =

@@ -3,9 +3,10 @@
  * of a user of the store.
  *
  * Reads come from the agent's memory, so the store cannot check them. The agent follows the rows of the
- * tokens that it has been sent. It reads a user's roles with that user's credentials, and keeps them until users or
- * roles change. While the store is away, what is known holds, as with Consul's `extend-cache`. If the
- * store responds but refuses the agent, that would never end by itself, and so everybody is refused.
+ * tokens that it has been sent. It reads a user's roles with that user's credentials, and keeps them until
+ * users or roles change. While the store is unavailable, cached permissions stay valid, as with Consul's
+ * `extend-cache`. If the store responds but refuses the agent, that would never end by itself, and so
+ * everybody is refused.
  */
 import { isUtf8 } from "node:buffer";
 import type { IncomingMessage } from "node:http";
@@ -60,7 +61,7 @@ interface Known {
 }
 
 const pollMillis = 2_000;
-/** The time between two comparisons of the rows with the store's. Every other also asks for users. */
+/** The interval between comparisons of the rows with the store. Every second one also checks for users. */
 const restMillis = 16_000;
 const maxCallers = 10_000;
 
@@ -96,7 +97,7 @@ export class Tokens {
   #dueMillis = 0;
   #comparisons = 0;
 
-  /** @param isStale - Whether no quorum can be found. What the agent lacks is then read from any member. */
+  /** @param isStale - Whether no quorum can be found. Missing rows are then read from any member. */
   constructor(
     client: Client,
     layout: Layout,
@@ -141,7 +142,7 @@ export class Tokens {
       return this.#find(secret) ?? this.#defaultUser ?? this.#nobody;
     } catch (error) {
       if (!(error instanceof NotHeld)) throw error;
-      // The token has a new policy, which is on its way.
+      // The token has a new policy, which is still being fetched.
       return this.#known.get(secret)?.caller ?? this.#defaultUser ?? this.#nobody;
     }
   }
@@ -250,7 +251,8 @@ export class Tokens {
     const { defaultToken: given = "" } = this.#options;
     const defaultToken = typeof given === "string" ? given : given();
     const isDue = this.#isDue || defaultToken !== this.#defaultToken;
-    // No watch tells of users. They matter to callers that are users, and if they would close the agent.
+    // Users cannot be watched. Poll for them if some callers are users, or if enabling them would close the
+    // agent.
     const needsUsers = this.hasUsers ? this.#users.size > 0 : this.defaultPolicy !== "deny";
     try {
       const asksUsers = isDue && (this.#dueMillis === 0 || ++this.#comparisons % 2 === 0);
@@ -262,7 +264,7 @@ export class Tokens {
         this.#dueMillis = clock.monotonicMillis() + restMillis;
         this.rows.mirror.forgetUnused();
       }
-      // This also keeps their rows, which an outage must find complete.
+      // Fetching also keeps these tokens' rows in memory, where they must be complete when an outage starts.
       const secrets = [defaultToken || anonymousSecret, ...this.#known.keys()];
       await Promise.all(secrets.map((secret) => this.#fetch(secret)));
     } catch (error) {
@@ -378,7 +380,7 @@ export class Tokens {
   #caller(fields: Omit<Caller, "identity" | "store">, login: AuthOptions): Caller {
     const storeOf = (): Client => {
       if (this.hasUsers) return this.#stores.get(login);
-      // An agent that needs a caller's rights may have lost its own to the first users.
+      // Check for users now: if they were just enabled, the agent may have lost its own rights.
       this.#dueMillis = 0;
       return this.#client;
     };

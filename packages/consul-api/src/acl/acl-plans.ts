@@ -25,7 +25,10 @@ export function planRole(rows: AclRows, id: string, body: RoleBody): Change {
   return { kind: "roles", id, record: { id, name, description, ...resolveLinks(rows, body) } };
 }
 
-/** Refuses a chosen secret that is an accessor id. To fetch that one row would name the secret to the store. */
+/**
+ * Refuses a chosen secret that equals an accessor id. Fetching only that row would reveal the secret to the
+ * store.
+ */
 export function checkChosenSecret(rows: AclRows, secret: string): void {
   if (secret !== "" && rows.all("tokens").has(secret))
     throw new HttpError(400, "Invalid Token: SecretID is already in use");

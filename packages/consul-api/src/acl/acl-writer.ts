@@ -1,9 +1,9 @@
 /**
  * Changes tokens, policies and roles, with the rights of whoever asks for it.
  *
- * The rows are the truth, and agents decide by them alone. The tokens' users in the store cannot change
- * in the same transaction, so a change leaves a `pending` row until they have followed. If a writer
- * stops halfway, the next change by anybody finishes its work.
+ * The rows are the source of truth, and agents decide by them alone. The tokens' users in the store cannot
+ * change in the same transaction, so a change leaves a `pending` row until those users are updated. If a
+ * writer stops halfway, the next change by anybody finishes its work.
  *
  * ```text
  * pending/grants/<id>                  the roles of the grants with that policy or role
@@ -66,7 +66,7 @@ const maxPurged = 20;
 /** Rows in one transaction. */
 const maxRows = 100;
 
-/** Makes one change at a time, and revocations at once. */
+/** Applies changes one at a time. Revocations do not wait their turn. */
 export class AclWriter {
   readonly #rows: AclRows;
   readonly #kvRoot: string;
@@ -117,7 +117,7 @@ export class AclWriter {
       .commit()
       .catch(async (error: unknown) => {
         if (codeOf(error) !== "no-space") throw error;
-        // A leaked token must go even from a full store, which takes no `pending` row.
+        // A leaked token must be revocable even in a full store, which accepts no `pending` row.
         const deletion = await actor.store.delete(key);
         return { revision: deletion.revision, succeeded: deletion.deleted > 0 };
       });
@@ -186,7 +186,7 @@ export class AclWriter {
     const all = await rows.read(() => new Set([...marks, ...rows.pending]));
     await this.#settle(actor, [...all].slice(0, maxRows));
     await this.#purge(actor).catch((error: unknown) => {
-      // The change may have taken the actor's own rights.
+      // The change may have revoked the actor's own rights.
       if (codeOf(error) !== "permission-denied") throw error;
     });
   }
@@ -256,7 +256,9 @@ export class AclWriter {
     ];
   }
 
-  /** What must follow a change. The users of a policy's or role's tokens change only with their roles. */
+  /**
+   * The `pending` marks for a change. The users of a policy's or role's tokens change only if their roles do.
+   */
   #marksOf(change: Change): readonly string[] {
     const rows = this.#rows;
     const { kind, id } = change;
@@ -384,7 +386,7 @@ export class AclWriter {
     throw new HttpError(503, "Other changes of ACLs came between too often; try again");
   }
 
-  /** @param name - Of a row below `pending/`. */
+  /** @param name - The name of a row below `pending/`. */
   #concerned(name: string): {
     readonly grants: readonly Grant[];
     readonly tokens: readonly string[];

@@ -1,16 +1,16 @@
 /**
  * A copy of those rows below a prefix that have been asked for.
  *
- * The copy is always of one revision, or it could show a policy's new rules together with a token that
- * had lost the policy before. A few rows have a watch each. Those watches keep no order among them, so an
- * event only has all rows read again. Folders or many rows share one watch of the whole prefix, whose
- * events apply in order.
+ * The copy is always of one revision, or it could show a policy's new rules together with a token that had
+ * lost the policy before. A few rows have a watch each. Those watches keep no order among them, so an event
+ * only triggers a reload of all rows. Folders or many rows share one watch of the whole prefix, whose events
+ * apply in order.
  *
  * Rows have names without the prefix. A name that ends at its first slash stands for all rows of
  * that folder, and the empty name for all rows. Every change writes the row `version`, which shows
  * whether the copy is current.
  *
- * While no quorum can be found, the copy is read from any member that is not behind it.
+ * While no quorum can be found, the copy is read from any member that is not behind the copy.
  */
 import { type Client, type KeyValue, op } from "@quorate/client";
 import { HttpError } from "@quorate/http";
@@ -30,7 +30,7 @@ interface Listener {
   readonly onError: () => void;
 }
 
-/** Thrown for a row that is not held, which must never be taken for one that does not exist. */
+/** Thrown for a row that is not held, which must never be mistaken for a row that does not exist. */
 export class NotHeld extends Error {
   readonly row: string;
 
@@ -40,12 +40,12 @@ export class NotHeld extends Error {
   }
 }
 
-/** The most rows that have a watch each. */
+/** The maximum number of rows that get a watch each. */
 const fewRows = 500;
 /** The most rows below `secrets/`, besides those being fetched. Anybody can ask for one, with any secret. */
 const maxSecrets = 32;
 
-/** The copy. */
+/** A local copy of the ACL rows that have been requested, always at one revision. */
 export class HeldRows implements Disposable {
   readonly #client: Client;
   readonly #root: string;
@@ -64,7 +64,7 @@ export class HeldRows implements Disposable {
   #held: Set<string>;
   #used = new Set<string>();
   #listener: Listener | undefined;
-  /** Settled to have all rows read again. */
+  /** Resolved to trigger a reload of all rows. */
   #outdated = deferred<void>();
   /** Whether the whole prefix is watched. */
   #isWide = false;
@@ -151,7 +151,7 @@ export class HeldRows implements Disposable {
   }
 
   /**
-   * Waits until the copy has every change so far. A watch that does not bring them is replaced.
+   * Waits until the copy has every change so far. A watch that does not deliver them is replaced.
    *
    * @param revision - Of a change that has not written the row `version`.
    * @throws Errors of the store; HttpError 503 if it responds, but the copy does not follow it.
@@ -163,19 +163,19 @@ export class HeldRows implements Disposable {
     const isRestored = (): boolean => version < known && this.#reloads === reloads;
     const isCurrent = (): boolean =>
       !isRestored() && this.version >= version && this.#revision >= revision;
-    // No watch of a single row brings `version`.
+    // Watches of single rows do not deliver `version`, so reload.
     if (!this.#needsAll() && !isCurrent()) this.#outdated.resolve();
     for (const millis of [isRestored() ? 0 : 2_000, 5_000]) {
       using deadline = new Deadline(runtime.timers, millis + 4 * responseMillis);
       if (await this.#until(isCurrent, deadline.signal)) return;
-      // A store that has gone away meanwhile is an outage, and must throw as one.
+      // If the store has become unavailable meanwhile, this read throws the outage's own error.
       await this.#client.get(`${this.#root}version`);
       this.#outdated.resolve();
     }
     throw new HttpError(503, "The copy of the tokens does not follow the store");
   }
 
-  /** Waits until the rows have been read once, with a quorum or without. @throws As {@link HeldRows.sync}. */
+  /** Waits until the rows have been read once, with or without a quorum. @throws As {@link HeldRows.sync}. */
   async loadOnce(): Promise<void> {
     if (this.#reloads > 0) return;
     // This throws if the rows may not be read.
@@ -256,7 +256,7 @@ export class HeldRows implements Disposable {
       const txn = client.txn().then(...gets.slice(at, at + 100));
       pages.push(...(await txn.commit({ signal })).results);
     }
-    // The client has changed over to a cluster in which this revision means something else.
+    // The client has switched to a cluster in which this revision means something else.
     if (epoch !== client.clusterChoice.epoch) return;
     // The read could bring back a token that has been revoked since.
     if (revocations !== this.#revocations) return;
@@ -279,7 +279,8 @@ export class HeldRows implements Disposable {
       if (batch.kind !== "events") continue;
       const events = batch.events.map(({ kv }) => kv);
       const changes = events.map((kv) => this.#changeOf(kv));
-      // A store that was restored can pass its former revision unnoticed, but counts its changes anew.
+      // A restored store can pass its former revision unnoticed, but this row's version then does not follow
+      // ours.
       const next = changes.find(({ name }) => name === "version")?.row;
       if (next !== undefined && next.version !== (this.#rows.get("version")?.version ?? 0) + 1)
         return;
@@ -299,7 +300,7 @@ export class HeldRows implements Disposable {
     try {
       const watching = { startRevision: since + 1, signal: linked.signal };
       for await (const { type } of this.#client.watch(this.#root + name, watching)) {
-        // The end of a token is safe in any order, and so waits for no read.
+        // Deleting a token is safe in any order, so it is applied without waiting for a reload.
         if (type === "delete" && name.startsWith("tokens/")) {
           this.#revocations += 1;
           this.#apply([{ name, row: undefined }]);
@@ -327,7 +328,7 @@ export class HeldRows implements Disposable {
       this.#holdOnly(this.#held);
     }
     if (this.#isStale()) {
-      // No watch runs, so all rows are read again, with this one.
+      // No watch is running, so reload all rows, including this one.
       this.#used.add(wanted);
       this.#outdated.resolve();
       return await this.#untilRead(() => this.#holds(wanted));

@@ -24,7 +24,7 @@ interface Permission {
   readonly rangeEnd: Uint8Array;
 }
 
-/** The name of a token's user, or of a grant's role. No `NAME:PASSWORD` can name it, for the colon. */
+/** The name of a token's user, or of a grant's role. Its colon keeps any `NAME:PASSWORD` from naming it. */
 export function userNameOf(rows: Pick<AclRows, "root">, id: string): string {
   return `token:${rows.root}${id}`;
 }
@@ -64,7 +64,7 @@ export function grantOf(rows: AclRows, token: Token): Grant | undefined {
   return { policies: policies.toSorted(), roles: token.roles.toSorted() };
 }
 
-/** Names a grant. It is as long as an accessor id, and cannot be one. */
+/** The name of a grant. It is as long as an accessor id, but can never equal one. */
 export function hashOfGrant({ policies, roles }: Grant): string {
   const text = JSON.stringify([policies, roles]);
   return createHash("sha256").update(text).digest("hex").slice(0, 36);
@@ -82,7 +82,7 @@ export function authorizerOf(rows: AclRows, grant: Grant): Authorizer {
   return new Authorizer(rows.rulesOf(grant), "deny");
 }
 
-/** Makes the permissions of a role these, and adds the role if it is missing. */
+/** Sets a role's permissions, and adds the role if it is missing. */
 export async function alignRole(
   { auth }: Client,
   name: string,
@@ -91,7 +91,7 @@ export async function alignRole(
   const role = await unless("role-not-found", auth.roleGet({ role: name }));
   if (role === undefined) await unless("role-exists", auth.roleAdd({ name }));
   const present = byRange(role?.perm ?? []);
-  // Granted first, so that a key that both versions permit is never refused.
+  // Grant before revoking, so that a key that both versions permit is never refused.
   for (const [range, perm] of wanted)
     if (present.get(range)?.permType !== perm.permType)
       await auth.roleGrantPermission({ name, perm });
@@ -104,8 +104,8 @@ export async function alignRole(
 }
 
 /**
- * Gives a token's user these roles, and takes `root` and those of other grants. In 0.2.0 each user
- * had a role of its own name, which is removed.
+ * Grants a token's user these roles, and revokes `root` and the roles of other grants. In 0.2.0 each user had
+ * a role of its own name, which is removed.
  *
  * @param wanted - Undefined removes the user.
  */
@@ -126,7 +126,7 @@ export async function alignUser(
   for (const role of wanted)
     if (!roles.includes(role))
       await unless("user-not-found", auth.userGrantRole({ user: name, role }));
-  // Root goes last: the user may be the one that makes this change.
+  // Revoke root last, because the user may be the one that is making this change.
   for (const role of [...roles.filter((each) => each.startsWith(userNameOf(rows, ""))), "root"]) {
     if (wanted.includes(role) || !roles.includes(role)) continue;
     if (role === name) await unless("role-not-found", auth.roleDelete({ role }));

@@ -66,7 +66,7 @@ const maxKeptLength = 2 * 1024 * 1024;
 /** A larger one with locks is no semaphore, and too dear to read every few seconds. */
 const maxLockLength = 256 * 1024;
 const maxOrphans = 32;
-/** More holders share one watch of all sessions. */
+/** With more holders than this, one watch of all sessions is used. */
 const fewHolders = 8;
 const maxIndexes = 20_000;
 const failedWatchMillis = 250;

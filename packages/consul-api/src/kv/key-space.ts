@@ -29,7 +29,7 @@ export class KeySpace {
       onReload: () => this.sweeper.scanSoon(),
       onChange: (previous, next) => this.sweeper.noteSession(previous, next),
     });
-    // The store may have been restored, and then a revision can come again with other content.
+    // The store may have been restored, and then a revision number can be reused for other content.
     catalog.listen({
       onRows: ({ isReload }) => {
         if (!isReload) return;

@@ -1,6 +1,7 @@
 /**
- * Ends sessions whose checks have failed, and frees the keys of ended ones. An agent does so at once
- * for those of its own node, once it has created one. The first deputy does so for all within a second.
+ * Invalidates sessions whose checks have failed, and releases the keys of ended sessions. An agent does so at
+ * once for its own node's sessions, once it has created one. The first deputy does so for all within a
+ * second.
  */
 import { EtcdError } from "@quorate/client";
 import { sleep } from "@quorate/platform";
@@ -77,7 +78,7 @@ export class SessionSweeper {
     const { deputy, node, sessions } = this.#parts;
     sessions.need("deputy", deputy.isOwner);
     while (await sleep(timers, 1_000, signal)) {
-      // The sessions of other nodes are the first deputy's.
+      // The first deputy handles the sessions of other nodes.
       for (const id of deputy.isOwner ? [] : this.#suspects)
         if (sessions.known(id)?.node !== node) this.#suspects.delete(id);
       await this.#scan()
@@ -136,7 +137,7 @@ export class SessionSweeper {
     }
   }
 
-  /** Whether a session has a problem. Of a node that the catalog does not hold, it knows none. */
+  /** Whether a session has a problem. False if the catalog does not hold the session's node. */
   #isFailing(session: Pick<StoredSession, "node" | "checks">): boolean {
     const { catalog, sessions } = this.#parts;
     return catalog.has(catalogParts.node(session.node)) && !!sessions.problemOf(session);

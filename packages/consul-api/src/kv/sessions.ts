@@ -1,5 +1,5 @@
 /**
- * Consul's sessions. One lives as long as its row: until it is destroyed, or its lease ends.
+ * Consul's sessions. One lives as long as its row: until it is destroyed, or its lease expires.
  *
  * An id is a fixed mark, a hash of the session's node, and random digits. So a node's sessions are one small
  * range, which its agent mirrors from the first one that it creates. Only the first deputy mirrors all.
@@ -94,7 +94,7 @@ export class Sessions {
     return this.#start === "" && this.#mirror?.changedRevision !== 0;
   }
 
-  /** Says whether a use of the memory applies, and mirrors what all uses need. */
+  /** Records whether the sessions are needed for one purpose, and mirrors those that all purposes need. */
   need(use: "own" | "deputy", isNeeded: boolean = true): void {
     this.#needs[use] = isNeeded;
     const { own, deputy } = this.#needs;
@@ -253,7 +253,7 @@ export function parseSession(json: string): Session | undefined {
   }
 }
 
-/** How the ids of a node's sessions begin. Nodes that share it only read a few sessions more. */
+/** The id prefix of a node's sessions. Nodes that share a prefix only read a few extra sessions. */
 function startOf(node: string): string {
   return idMark + createHash("sha256").update(node).digest("hex").slice(0, 4);
 }

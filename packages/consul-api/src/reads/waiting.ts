@@ -24,7 +24,7 @@ const maxWaiting = 100_000;
 const maxPipelined = 100;
 /** A quorum is asked every two seconds, so a smaller age says nothing. */
 const usualAgeMillis = 3_000;
-/** Stands for the age of rows that no quorum has confirmed since the agent started. Clients need a number. */
+/** The age reported for rows that no quorum has confirmed since the agent started. Clients need a number. */
 const unknownAgeMillis: number = 2 ** 31 - 1;
 /** Parameters that do not change a result. */
 const incidental = new Set(["index", "wait", "token", "stale", "consistent", "dc", "pretty"]);

@@ -64,8 +64,8 @@ interface Selection {
 }
 
 /**
- * Reads sessions from the store. That keeps no revision of a deletion, so only a single session has an index
- * of its own. Otherwise a client's index stays if the result was the same at that revision.
+ * Reads sessions from the store. The store keeps no revision for a deletion, so only a single session has its
+ * own index. For lists, a client's index is kept if the result was the same at that revision.
  */
 async function viewOf(
   { catalog, keySpace: { sessions } }: Context,
@@ -114,7 +114,7 @@ async function viewOf(
           .watch(span, { startRevision: revision + 1, signal })
           .batches()
           .next()
-          // The read that follows meets the same trouble, and reports it.
+          // The read that follows will hit the same error, and report it.
           .catch(() => sleep(client.runtime.timers, 250, signal))
           .then(listener);
     },
