@@ -178,7 +178,7 @@ function bodyOf(flags: TokenFlags, description = "") {
 function findToken(rows: AclRows, id: string) {
   const token = rows.get("tokens", id === "anonymous" ? anonymousId : id);
   if (token !== undefined) return token;
-  // The operand may be a secret that was taken for an id, so it is not repeated.
+  // The operand may be a secret that was mistaken for an id, so the message does not repeat it.
   throw new HttpError(404, 'Cannot find the token: expected an id that "token list" shows');
 }
 
@@ -199,7 +199,7 @@ async function change<Result>(
   result: (rows: AclRows) => Result,
 ): Promise<Result> {
   const store = await context.client();
-  // Only root may list roles. Another user who may write the rows could not give a token its user.
+  // Only root may list roles. Any other user who may write the rows could not create a token's user.
   await store.auth.roleList({});
   return await withRows(context, flags, async (rows) => {
     await new AclWriter(rows, `${flags.prefix}consul/`).change({ store, user: "" }, () => {

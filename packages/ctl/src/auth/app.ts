@@ -23,7 +23,7 @@ export interface AppFlags extends Grants {
   readonly out: string | undefined;
 }
 
-/** Creates what is missing. It can be repeated, and takes no right away. */
+/** Creates whatever is missing. It is safe to repeat, and never revokes a permission. */
 export async function add(
   context: Context,
   flags: AppFlags,
@@ -90,7 +90,7 @@ function grantsOf(name: string, flags: AppFlags): Grants {
   return { read: read.filter((prefix) => !write.includes(prefix)), write };
 }
 
-/** The files come first, so that the store never has a password that nobody knows. @returns The profile's path. */
+/** Writes the files before the user, so that the password cannot get lost. @returns The profile's path. */
 async function addWithPassword(
   { globals, initFolder, output }: Context,
   { auth }: Client,
@@ -130,7 +130,7 @@ async function addWithPassword(
   return join(path, "profile.yaml");
 }
 
-/** The role is not the one that `init --users` resets. */
+/** Uses a separate role, because `init --users` resets the role that it manages. */
 async function grant({ auth }: Client, user: string, { read, write }: Grants): Promise<void> {
   const role = `app-${user}`;
   if (!(await auth.roleList({})).roles.includes(role)) await auth.roleAdd({ name: role });
@@ -140,7 +140,7 @@ async function grant({ auth }: Client, user: string, { read, write }: Grants): P
     const mayWrite =
       write.includes(prefix) ||
       present.some((each) => each.permType !== 0 && Buffer.compare(each.key, key) === 0);
-    // etcd's types: 0 reads, 2 reads and writes.
+    // etcd's permission types: 0 is read, 2 is read and write.
     await auth.roleGrantPermission({
       name: role,
       perm: { permType: mayWrite ? 2 : 0, key, rangeEnd: prefixEnd(key) },

@@ -98,7 +98,8 @@ export async function copyAcls(job: Job): Promise<void> {
       const what = `${singular[kind]} ${name === undefined ? id : `"${name}"`}`;
       try {
         const change = toChange(kind, item, copied, (part) => job.leaveOut(`of ${what}: ${part}`));
-        // Another record here may have the name or secret. It gives way if it is pruned or gets a new name.
+        // Another record here may have the same name or secret. That is no conflict if it will be pruned or
+        // renamed.
         const unique = change.kind === "tokens" ? hashOfSecret(change.secret ?? "") : name;
         const other = rows.idOf(kind, unique ?? "") ?? id;
         const givesWay =

@@ -63,7 +63,7 @@ export async function copyServices(job: Job): Promise<void> {
   const writer = new CatalogWriter(catalog);
   const instanceCounts = job.countsOf("external instances", 0);
   const counts = job.countsOf("external nodes", external.length);
-  /** Whether a part is left out as unchecked. An earlier copy of it is as stale, and so is pruned. */
+  /** Whether a part is skipped as unchecked. An earlier copy of it is just as stale, so it is pruned. */
   const isUnchecked = (what: string, part: Part<NodeDefinition | ServiceDefinition>): boolean => {
     const keeper = job.isCopyingUnchecked ? undefined : keeperOf(part);
     if (keeper !== undefined)
@@ -126,7 +126,7 @@ export async function copyServices(job: Job): Promise<void> {
   }
 }
 
-/** Says who keeps a node or instance current in Consul; undefined if it shows no sign of that. */
+/** Names what keeps a node or instance current in Consul; undefined if there is no sign of such a program. */
 function keeperOf({ definition }: Part<NodeDefinition | ServiceDefinition>): string | undefined {
   const { "external-source": source = "", "synthetic-node": isSynthetic } = definition.meta;
   const mirror = isSynthetic === "true" ? "consul-k8s or consul-ecs" : mirrors.get(source);

@@ -37,7 +37,7 @@ const items = z.array(
 );
 const maxNames = 10;
 
-/** Leaves out each kind of which Consul has any, or of which it will not say. */
+/** Reports as left out each kind of object that Consul has, or that Consul refuses to list. */
 export async function noteUnsupported(job: Job): Promise<void> {
   const copied: Record<string, string> = {
     "catalog/datacenters": job.datacenter,

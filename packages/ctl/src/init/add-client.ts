@@ -11,7 +11,9 @@ import { Folder } from "./folder.ts";
 import { connectAsRoot, folderPathOf } from "./init.ts";
 import { writeFolder } from "./write-folder.ts";
 
-/** Writes the client's folder, and leaves all others as they are. @returns Its profile, and a client that is root. */
+/**
+ * Writes only this client's folder. @returns The path of its profile, and a client that is connected as root.
+ */
 export async function addClient(
   context: Context,
   name: string,

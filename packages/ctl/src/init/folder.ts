@@ -51,7 +51,10 @@ export class Folder {
     return line;
   }
 
-  /** Writes the changed files, for their owner's eyes only. Changes outside the prefix are dropped. @returns Their names. */
+  /**
+   * Writes the changed files, readable only by their owner. Changes outside the prefix are dropped.
+   * @returns The names of the changed files.
+   */
   async save(prefix: string = ""): Promise<readonly string[]> {
     for (const name of this.#changes.keys())
       if (!name.startsWith(prefix)) this.#changes.delete(name);

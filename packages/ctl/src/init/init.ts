@@ -142,7 +142,7 @@ function copyCommands({ path }: Folder): readonly string[] {
   return [`  scp -r ${join(path, "hosts/HOST")} HOST:`, "  sudo HOST/install    # on HOST"];
 }
 
-/** What to do with the folders that have changed. Without a command, no users are due. */
+/** Advice on the folders that have changed. Without `command`, no users need to be created. */
 function adviceOn(folder: Folder, changed: readonly string[], command?: string): readonly string[] {
   const lines: string[] = [];
   if (changed.some((name) => name.startsWith("hosts/"))) {
@@ -250,7 +250,7 @@ async function createUsers(
   if (other !== undefined) throw new Failure("error", `Cannot create the users: ${other}`);
   const { added, unlisted } = await applyUsers(client, cluster, present, password);
   const history = await readHistory(client);
-  // Programs that have known an earlier cluster wait for this.
+  // Programs that knew an earlier cluster refuse this one until it is accepted.
   if (history !== undefined && (isAnew || history.vouchedMillis === 0))
     await acceptStore(client, history);
   // The Helm chart's folder has no authority, and cannot be written.
@@ -258,7 +258,7 @@ async function createUsers(
   if (isRecordable) await folder.write(storeRecord, `${storeId}\n`);
   const replacement = await readReplacement(folder);
   if (replacement.step === "distrust") {
-    // The file comes first, so that the store never has a password that nobody knows.
+    // Write the file first, so that the store never has a password that nobody knows.
     password = createSecret();
     await folder.write("admin/root-password", `${password}\n`);
     await folder.save();

@@ -8,8 +8,8 @@
  * | `switch`   | old and new | new           | new in use, and old |
  * | `distrust` | new         | new           | new                 |
  *
- * Root's new password comes last, since the old authority can make a root until then. A folder that
- * replaces a lost one lacks what is old, so `install` takes that from the files on the host.
+ * Root's new password comes last, since the old authority can issue a root certificate until then. A folder
+ * that replaces a lost one lacks the old credentials, so `install` reads them from the files on the host.
  */
 import { X509Certificate } from "node:crypto";
 import { join } from "node:path";
@@ -27,7 +27,7 @@ import { listenersOf } from "./settings.ts";
 /** The latest step of a replacement. */
 export interface Replacement {
   readonly step: "trust" | "switch" | "distrust" | "done";
-  /** Grows from step to step, also from a lost folder to its successor. */
+  /** Increases with each step, even from a lost folder to its successor. */
   readonly serial: number;
   /** The fingerprints of the former authorities. By them a host recognises its cluster. */
   readonly replaced: readonly string[];
@@ -108,7 +108,7 @@ async function readAuthorities(file: string): Promise<readonly X509Certificate[]
     const found = certificatesIn(text);
     if (found.length > 0 && found.every(({ ca }) => ca)) return found;
   } catch {
-    // A damaged certificate gets the same sentence.
+    // A damaged certificate gets the same error message.
   }
   throw new Failure("invalidInput", `Cannot use "${file}": expected the ca.crt of the cluster`);
 }

@@ -55,7 +55,7 @@ export function needsRestart(change: Change): boolean {
     /^(tls|peer|ca|peer-ca|settings)\.|^sender-tokens$/.test(name);
   return (
     !isDeepStrictEqual(lasting(present), lasting(wanted)) ||
-    // Only a restart ends the connections that a former authority has vouched for.
+    // Only a restart closes the connections that were authenticated by a former authority.
     sides.some((side) => dropsAuthority(change, side)) ||
     Object.keys(wanted).some((name) => !isFollowed(name) && wanted[name] !== present[name])
   );

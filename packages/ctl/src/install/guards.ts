@@ -28,7 +28,7 @@ export async function whyShutOut(
 ): Promise<string | undefined> {
   for (const side of sides.filter((each) => changesAuthority(change, each))) {
     const all = host.members[side.port];
-    // This host's member changes with the same installation, so only a lone one has a say.
+    // This host's member changes with the same installation, so it is tested only if it is the only member.
     const members = all.filter((each) => all.length === 1 || each.host !== host.name);
     const obstacle = await findObstacle(members, credentialsOf(change.wanted, side));
     if (obstacle?.isDistrust === true) {

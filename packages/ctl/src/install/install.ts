@@ -296,7 +296,7 @@ function readFiles(directory: string, pattern = /^[^.]/): Files {
   return Object.fromEntries(files.map(([name, path]) => [name, fs.readFileSync(path, "latin1")]));
 }
 
-/** A running program may read the file at any moment, so it has its group and mode before its name. */
+/** A running program may read the file at any moment, so its group and mode are set before the rename. */
 function replaceFile(path: string, text: string, mode: number, gid = -1): void {
   const part = `${path}.new`;
   fs.writeFileSync(part, text, { encoding: "latin1", mode: 0o600, flush: true });

@@ -6,7 +6,7 @@ export interface PlanFlags {
   readonly keepExisting: boolean;
   readonly prune: boolean;
   readonly withoutLeases: boolean;
-  /** Whether keys with a lease stay as they are, in the store and in the export. @default false */
+  /** Whether keys with a lease are left alone, both in the store and in the export. @default false */
   readonly sparesLeases?: boolean;
 }
 
@@ -24,7 +24,7 @@ export interface Plan {
   readonly unchanged: number;
   /** The keys that differ, but stay because of `--keep-existing`. */
   readonly kept: readonly Uint8Array[];
-  /** Number of keys that are skipped because their lease does not exist, or is spared. */
+  /** Number of keys that are skipped because their lease does not exist, or because of `sparesLeases`. */
   readonly leftOut: number;
 }
 

@@ -16,11 +16,13 @@ const maxBatchKeys = 128;
 const maxBatchBytes = 1024 * 1024;
 const previewKeys = 20;
 
-/** What decides how keys are written. */
+/** The flags that control how keys are written. */
 export interface WriteFlags extends PlanFlags {
   readonly dryRun: boolean;
   readonly yes: boolean;
-  /** Says what a key stands for. With it, keys that stay are listed too, and every change must be confirmed. */
+  /**
+   * Labels each key in the preview. If set, kept keys are listed too, and every change needs confirmation.
+   */
   readonly labelOf?: (key: Uint8Array) => string;
 }
 
@@ -45,9 +47,9 @@ export async function importKeys(
 }
 
 /**
- * Compares keys with the store, asks, and writes those that differ.
+ * Compares keys with the store, asks for confirmation, and writes those that differ.
  *
- * @param leftOut - Ends the sentence about keys that are left out.
+ * @param leftOut - The end of the message about skipped keys.
  */
 export async function writeKeys(
   context: Context,

@@ -35,7 +35,7 @@ const labels = [
   ["rules", /^_kv\/.*\/(ruleset|namespaces-options)\//],
 ] as const;
 
-/** Puts back the keys under a prefix. */
+/** Restores the keys under a prefix. */
 export async function restoreKeys(
   context: Context,
   flags: RestoreKeysFlags,
@@ -80,7 +80,10 @@ export async function restoreKeys(
   await writeKeys(context, { prefix, pairs: wanted }, plan, leftOut);
 }
 
-/** The missing tokens that have no user. Without their secrets nobody can add one, so they would only half work. */
+/**
+ * Finds the deleted tokens whose user is gone too. The user cannot be recreated without the token's secret,
+ * so a restored token would only partly work.
+ */
 async function findRevokedTokens(
   client: Client,
   pairs: Export["pairs"],

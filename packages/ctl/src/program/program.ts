@@ -113,7 +113,8 @@ async function runCommand(
       given,
     );
   } finally {
-    // The shared client's responses have named their cluster, so the right one costs no call.
+    // The shared client already knows its cluster from responses, so the check costs no call if that is the
+    // right one.
     const warning = await clients
       .get(undefined)
       ?.then((client) => whyOtherStore(initFolder, client, client.clusterChoice.known.state))

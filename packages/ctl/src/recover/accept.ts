@@ -3,7 +3,7 @@ import { confirm } from "../program/confirm.ts";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 
-/** `quoratectl recover --accept`: vouches for the store as it is. */
+/** `quoratectl recover --accept`: tells all programs to accept the store as it is. */
 export async function accept(
   context: Context,
   flags: { readonly yes: boolean; readonly "dry-run": boolean },

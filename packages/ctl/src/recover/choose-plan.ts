@@ -1,6 +1,7 @@
 /**
- * Chooses among the plans of several members. Each has heard only the peers that it can reach, so one that is cut off
- * reports a lost majority while the others serve. A plan is carried out only if it has heard every member that runs.
+ * Chooses among the plans of several members. Each plan covers only the peers that its member can reach, so a
+ * partitioned member reports a lost majority while the others still serve. A plan is carried out only if it
+ * covers every running member.
  */
 import type { Plan } from "@quorate/snapshot/internal";
 
@@ -17,7 +18,7 @@ const refusal = [
 ].join("\n");
 
 /**
- * Returns the view to act on. Its plan has no order if it has missed a member that runs. Does no I/O.
+ * Returns the view to act on. Its plan has no order if it misses a running member. Does no I/O.
  *
  * @param views - At least one, in any order.
  * @param runningUrls - The best plan's `silentUrls` at which a process has responded, but not with a plan.
@@ -59,7 +60,7 @@ export function choosePlan<Chosen extends View>(
   return { ...best, plan };
 }
 
-/** The plan that has heard a leader comes first, then that with the most members. */
+/** Sorts a plan that has found a leader first, then the plan to which the most members responded. */
 function compare(one: Plan, other: Plan): number {
   return (
     Number(hasLeader(other)) - Number(hasLeader(one)) ||
@@ -72,7 +73,7 @@ function hasLeader({ progress }: Plan): boolean {
   return progress.servingGeneration >= 0;
 }
 
-/** The line of each process that has responded, by the quoted name with which the line begins. */
+/** The plan's line for each process that responded, keyed by the quoted name at the start of the line. */
 function heardBy({ members, progress }: Plan): ReadonlyMap<string, string> {
   const lines = members.slice(0, progress.responding);
   return new Map(lines.map((line) => [/^"(?:[^"\\]|\\.)*"/.exec(line)?.[0] ?? line, line]));

@@ -50,7 +50,7 @@ export async function recover(context: Context, flags: RecoverFlags): Promise<vo
     needsYes: true,
     describe: () => "The other members move their data aside, and join by themselves.",
   });
-  // While the question was open, members may have started that the one with the plan cannot reach.
+  // While the prompt was open, members may have started that the planning member cannot reach.
   if (!flags.yes && (await survey(context, ways, wish)).plan.id !== plan.id)
     throw new Failure("error", "The members' state has changed, so nothing was done; try again");
   output.note("Recovering. The members go on with it even if this command is interrupted.");
