@@ -1,13 +1,13 @@
 /** Time for handshakes in one turn of the event loop. The last one may exceed it. */
 const turnBudgetMillis = 10;
-/** The most turns in a row that only accept connections. */
+/** The maximum number of consecutive event-loop turns that only accept connections. */
 const maxAcceptingTurns = 16;
 
 /** A connection whose handshake has not begun. */
 export interface WaitingHandshake {
   /** The client's address, without its port. */
   readonly host: string;
-  /** Begins the handshake. Its work may go on in the next tick, as that of `node:tls` does. */
+  /** Starts the handshake. The work may continue in the next tick, as it does in `node:tls`. */
   begin(): void;
 }
 
@@ -20,13 +20,13 @@ export interface WaitingHandshake {
 export class HandshakeQueue {
   readonly #onDelay: (millis: number) => void;
   readonly #nowMillis: () => number;
-  /** The handshakes of each host, with the times at which they were added. The next host comes first. */
+  /** Each host's handshakes, with the times at which they were added. The first host is served next. */
   readonly #hosts = new Map<string, Map<WaitingHandshake, number>>();
   #isScheduled = false;
   #hasAccepted = false;
   #acceptingTurns = 0;
 
-  /** @param onDelay - Told how long each handshake has waited. */
+  /** @param onDelay - Called with the time that each handshake has waited. */
   constructor(
     onDelay: (millis: number) => void,
     nowMillis: () => number = () => performance.now(),
@@ -36,8 +36,9 @@ export class HandshakeQueue {
   }
 
   /**
-   * Records a new connection. Node accepts only one in each turn, so more may wait in the kernel, where their delay
-   * is not seen, and those that were given up are not told apart. Handshakes pause until they are all here.
+   * Records a new connection. Node accepts only one per turn, so more may wait in the kernel, where we can
+   * neither measure their delay nor see which were abandoned. Handshakes pause until all of them are
+   * accepted.
    */
   noteAccepted(): void {
     this.#hasAccepted = true;

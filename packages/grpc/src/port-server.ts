@@ -61,7 +61,7 @@ export interface PortServerDependencies {
    * @param tlsProblem - What was wrong with the client's TLS, unless it just hung up.
    */
   onRefused?(reason: RefusedReason, peer: string, tlsProblem?: string): void;
-  /** A TLS handshake has had to wait so long for its turn. */
+  /** Called with the time that a TLS handshake has waited in the queue. */
   onDelay?(millis: number): void;
 }
 
@@ -75,7 +75,7 @@ export type RefusedReason =
 
 const defaultFirstBytesTimeoutMillis = 10_000;
 const defaultMaxConnections = 16_384;
-/** The connections that the kernel holds for us. With Node's 511, a fleet that connects at once loses its first packets. */
+/** The listen backlog. With Node's default of 511, a fleet that connects at once loses its first packets. */
 const backlog = 4_096;
 const defaultTcpKeepaliveMillis = 30_000;
 /** A client sends no more than this before the server has responded to its hello. */
@@ -218,7 +218,7 @@ export class PortServer {
       isHandedOver = true;
       clearTimeout(timer);
     };
-    // The socket is read while it waits, so that it closes at no cost if its client gives up.
+    // The socket is read while it is queued, so that it closes without a handshake if the client gives up.
     const handshake: WaitingHandshake = {
       host: socket.remoteAddress ?? "",
       begin: () => {

@@ -39,7 +39,10 @@ export function trailersOf(
   return fields;
 }
 
-/** The last failure with each code. An overloaded server sends the same one to all, and encodes a frozen list only once. */
+/**
+ * The last failure for each status code. An overloaded server sends the same failure to every client, and a
+ * frozen list is encoded only once.
+ */
 const lastFailures = new Map<StatusCode, { message: string; fields: readonly HeaderField[] }>();
 
 /** Headers and trailers in one, for a call that ends without a response message. */

@@ -68,7 +68,9 @@ export interface GrpcServerDependencies {
   /** A handler or listener threw. Its call was ended with INTERNAL. */
   onHandlerError(path: string, error: unknown): void;
   readonly observer?: RpcObserver;
-  /** Told how long data from sockets have waited to be handled. `GrpcJsServer` cannot tell. */
+  /**
+   * Called with the time that data from sockets have waited to be handled. `GrpcJsServer` cannot measure it.
+   */
   readonly onDelay?: (millis: number) => void;
 }
 

@@ -20,7 +20,7 @@ export interface LoopBudgetOptions {
   readonly sliceMillis: number;
   /** How many bytes may be deferred. Beyond that, nothing is deferred, whatever the time. */
   readonly maxHeldBytes: number;
-  /** Told how long deferred work has waited. @default nobody is */
+  /** Called with the time that deferred work has waited. @default none */
   readonly onDelay?: ((millis: number) => void) | undefined;
 }
 
@@ -143,11 +143,11 @@ class Backlog {
   #in: DeferredWork[] = [];
   #out: DeferredWork[] = [];
   #next = 0;
-  /** When the first of `#in`, and of `#out`, was added. */
+  /** When the first item was added to `#in`, and to `#out`. */
   #inMillis = 0;
   #outMillis = 0;
 
-  /** No work has waited since before this time. */
+  /** A lower bound for the time at which the oldest waiting work was added. */
   get sinceMillis(): number {
     return this.#next < this.#out.length ? this.#outMillis : this.#inMillis;
   }

@@ -34,7 +34,7 @@ export interface RequestStreamsOwner {
 /** How much all streams of a connection together may send before the window is extended. */
 const connectionWindowBytes = 16_777_216;
 const maxHeaderFields = 128;
-/** Further streams of a connection are refused, whatever the settings allow. */
+/** A connection's streams beyond this number are refused, whatever the settings allow. */
 const maxOpenStreams = 100_000;
 /**
  * Header blocks up to this multiple of the largest list are decoded, so that only their own call
