@@ -18,7 +18,7 @@ export interface MemberContext extends MemberDependencies {
   readonly transport: PeerTransport;
   /** Adds a linearizable read. */
   readonly read: (read: QueuedRead) => void;
-  /** Adds one that passes the others. */
+  /** Queues a read that goes ahead of the ordinary reads. */
   readonly readUrgent: (read: QueuedRead) => void;
   /** The leader, if it is another member. */
   readonly remoteLeader: () => MemberId | undefined;

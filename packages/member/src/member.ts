@@ -77,7 +77,7 @@ export class Member {
   readonly #leaderState: LeaderState;
   readonly #proposals: ProposalQueue<MemberProposal, RequestOutcome>;
   readonly #router: ProposalRouter;
-  /** The queue of renewals comes first. */
+  /** The urgent queue, which serves renewals, comes first. */
   readonly #reads: readonly [urgent: ReadQueue, ordinary: ReadQueue];
   readonly #applier: Applier;
   readonly #membership: Membership;
@@ -381,7 +381,7 @@ export class Member {
     this.#addRead(this.#reads[1], read);
   }
 
-  /** The same for a heartbeat, which passes all other reads. It must take little time. */
+  /** A linearizable read for a heartbeat, which goes ahead of all other reads. It must be quick. */
   readUrgent(read: QueuedRead): void {
     this.#addRead(this.#reads[0], read);
   }

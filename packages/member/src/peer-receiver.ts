@@ -38,7 +38,10 @@ export class PeerReceiver implements PeerHandler, MemberPart {
   #isClosed = false;
   /** This member has found out that its disk lost something: it does no more harm until it ends. */
   #isStale = false;
-  /** What peers have done while the term history is being read: without it, nobody can be judged. */
+  /**
+   * Peer events that are deferred while the term history is being read, since no peer can be checked without
+   * it.
+   */
   #held: (() => void)[] | undefined;
 
   /** Starts to receive. */

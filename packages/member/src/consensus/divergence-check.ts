@@ -1,9 +1,9 @@
 /**
  * Keeps members apart whose logs have diverged, and stops those that are left without a majority.
  *
- * Say A and B are put back to older disk images while C is down, and write on. C returns with the
- * only copy of some acknowledged writes. By Raft's rules, C would take a snapshot over its data, or
- * win an election and replace what A and B have written since.
+ * Say A and B are put back to older disk images while C is down, and continue to accept writes. C returns
+ * with the only copy of some acknowledged writes. By Raft's rules, C would overwrite its data with a
+ * snapshot, or win an election and replace what A and B have written since.
  *
  * So members send each other their {@link TermHistory}: first on each connection, and whenever a term
  * is added, before the messages that depend on it. Each ignores the peers whose history diverges
@@ -69,7 +69,7 @@ export class DivergenceCheck implements MemberPart {
     return this.#own.encode(3);
   }
 
-  /** Whether no frame and no snapshot of a peer may be taken. */
+  /** Whether all frames and snapshots from a peer must be ignored. */
   // Hot: once for each frame.
   ignores(peer: MemberId): boolean {
     return this.#hasStopped || (this.#diverged.size > 0 && this.#diverged.has(peer));
@@ -79,7 +79,7 @@ export class DivergenceCheck implements MemberPart {
   // Hot: once for each Ready.
   handleReady({ snapshot, entries, committedEntries }: Ready): void {
     if (snapshot !== undefined) {
-      // The state is the leader's from now on, and so is its past.
+      // The snapshot replaces our state with the leader's, so adopt the leader's history too.
       const { leader } = this.#dependencies.raft;
       this.#own = new TermHistory();
       this.#own.addCommitted([snapshot]);
@@ -129,7 +129,7 @@ export class DivergenceCheck implements MemberPart {
   }
 
   #send(peer: MemberId): void {
-    // Earlier releases drop this kind of frame in silence unless it has the size that they know.
+    // Earlier releases silently drop this kind of frame unless it has the size that they know.
     const payload = Buffer.from(this.#own.encode().padEnd(acknowledgedStateBytes + 1));
     const isSent = this.#dependencies.transport.send(peer, FrameKind.acknowledgedState, [payload]);
     if (isSent) this.#due.delete(peer);
@@ -138,7 +138,8 @@ export class DivergenceCheck implements MemberPart {
 
   #diverges(history: TermHistory): boolean {
     if (this.#own.divergesFrom(history)) return true;
-    // A term that is used again may have no entry with data yet, but its leader knows all of it.
+    // A reused term may have no entry with data to compare yet, but its leader has all of that term's
+    // entries.
     const { leadingTerm, raft } = this.#dependencies;
     const term = leadingTerm();
     return term !== undefined && history.lastOf(term) > raft.status().log.lastIndex;

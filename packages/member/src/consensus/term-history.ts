@@ -13,8 +13,8 @@
  *
  * A and B may also use a term again that C has seen begin at the same index. Then the checksums differ.
  *
- * An outline holds only facts, and may lack any of them. So a gap can hide a divergence, but never
- * feigns one.
+ * An outline holds only facts, and may lack any of them. So a gap can hide a divergence, but never reports a
+ * false one.
  */
 import { createHash } from "node:crypto";
 import { parseFields, toFields } from "@quorate/platform";
@@ -34,7 +34,7 @@ interface Sample {
   readonly checksum: number;
 }
 
-/** Most terms that are kept. */
+/** The maximum number of terms that are kept. */
 const termsMax = 256;
 /** No leader has this term: first members and restores write its entries, each in its own way. */
 const firstTerm = 1;
@@ -111,7 +111,7 @@ export class TermHistory {
     return isTaken;
   }
 
-  /** Takes from another outline what precedes this one, unless the two diverge. */
+  /** Prepends the older part of another outline, unless the two diverge. */
   prepend(other: TermHistory): void {
     const [oldest] = this.#spans;
     if (oldest === undefined || this.divergesFrom(other)) return;

@@ -24,7 +24,9 @@ export interface EmptyResponse extends Newcomer {
   readonly kind: "empty";
   /** The URLs of the responding process' `--join`, sorted. */
   readonly joinUrls: readonly string[];
-  /** Whether it has listened for a while without being dialled by a member, and has no evidence of a cluster. */
+  /**
+   * Whether it has listened for a while without a connection from a member, and has no evidence of a cluster.
+   */
   readonly isUnclaimed: boolean;
   /** What shows that there has been a cluster. @default nothing */
   readonly evidence?: string | undefined;

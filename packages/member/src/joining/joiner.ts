@@ -266,7 +266,7 @@ export class Joiner {
 const admittingReason = "the leader is adding this member";
 const recoverAdvice = 'run "quoratectl recover"';
 
-/** Data that were restored by hand and have not served do not count: they give way to a working cluster. */
+/** Manually restored data that have not served yet count as generation 0, so that a working cluster wins. */
 function generationOf(outcome: Outcome): number {
   const data = outcome.kind === "silent" ? undefined : outcome.report?.data;
   return data?.isUnstarted === false ? data.generation : 0;

@@ -89,7 +89,8 @@ export async function moveDataAside(
   const lock = await files.lock(`${dataDirectory}/member/lock`);
   if (lock === undefined) throw new DirectoryInUseError("data-dir", dataDirectory);
   try {
-    // What a finished restore has left after a crash would look like an unfinished one without `member`.
+    // Remove what a finished restore left after a crash. Without `member`, it would look like an unfinished
+    // one.
     await files.removeDirectory(`${dataDirectory}/${restoringName}`);
     await files.syncDirectory(dataDirectory);
     // The log goes first. After a crash the database alone is unusable, and follows at the next start.

@@ -2,8 +2,8 @@ import type { MemberId } from "@quorate/raft";
 import { highOfId, IdTable, type LeaseRecord, lowOfId } from "@quorate/state-machine";
 
 /**
- * When leases expire. Only the leader keeps this schedule, on its monotonic clock: a wall clock
- * that is set back or forward must neither extend leases nor end them.
+ * When leases expire. Only the leader keeps this schedule, on its monotonic clock: a wall clock that is set
+ * back or forward must neither extend leases nor expire them.
  *
  * A binary heap orders leases by the time of their next *check*, which is never later than their
  * expiry. A renewal only moves the deadline: O(1), no allocation, no heap work, however many
@@ -101,8 +101,8 @@ export class LeaseSchedule {
   }
 
   /**
-   * Renews a lease. A lease whose expiry was proposed cannot be renewed: its keys may be deleted by
-   * the time the client gets the answer.
+   * Renews a lease. A lease whose expiry was proposed cannot be renewed: its keys may be deleted by the time
+   * the client gets the response.
    *
    * @param via - The member that the holder is connected to.
    * @returns The TTL in seconds; undefined for a lease that is being expired.
@@ -121,7 +121,7 @@ export class LeaseSchedule {
    * @param limit - Most leases returned by one call, so that one turn stays short.
    * @param looks - Most leases checked by one call: a million renewed leases may all have their
    *   check at the same moment. `nextCheckAt` says whether some are left.
-   * @param waitsUntil - The time before which a lease stays although its deadline has passed.
+   * @param waitsUntil - The time until which a lease's expiry is postponed although its deadline has passed.
    */
   takeDue(
     nowMillis: number,
@@ -214,7 +214,9 @@ export class ScheduledLease {
   checkAt: number;
   /** Whether the lease's expiry was proposed, so that it can no longer be renewed. */
   isExpiring = false;
-  /** The member through which it was last renewed; undefined before its first renewal under this leader. */
+  /**
+   * The member through which the lease was last renewed; undefined until its first renewal under this leader.
+   */
   via: MemberId | undefined = undefined;
   /** Whether the log has, or may get, a checkpoint of it; see `lease-checkpoints.ts`. */
   checkpoint: "none" | "made" | "clearing";

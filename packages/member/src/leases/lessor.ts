@@ -2,15 +2,16 @@
  * The leader's half of leasing: when leases expire, and renewals. The other half, which leases
  * exist, is replicated (`state-machine`).
  *
- * A renewal is answered only after a quorum has confirmed, since the renewal arrived, that this
- * member still leads; it shares the round of linearizable reads. Say A leads and is cut off, and B
- * is elected. A client still reaches A and renews its lease there. Without the round A would answer
- * "renewed" while B lets the lease expire and deletes its keys. With it A gets no confirmation, and
- * the client's renewal goes on to B. For the same reason A cannot expire a lease that B keeps: its
- * proposal carries the term and is void in any other.
+ * A renewal gets its response only after a quorum has confirmed, since the renewal arrived, that this member
+ * still leads; it shares the round of linearizable reads. Say A leads and is cut off, and B is elected. A
+ * client still reaches A and renews its lease there. Without the round A would respond "renewed" while B lets
+ * the lease expire and deletes its keys. With it A gets no confirmation, and the client's renewal goes on to
+ * B. For the same reason A cannot expire a lease that B keeps: its proposal carries the term and is void in
+ * any other.
  *
- * A lease whose time is up waits while the leader, or the member that its holder uses, is saturated
- * (`saturation.ts`): its renewal may be in their queues. A late expiry never gives a lock to two holders.
+ * The expiry of a lease is postponed while the leader, or the member that the holder uses, is saturated
+ * (`saturation.ts`), because the renewal may be in their queues. A late expiry never gives a lock to two
+ * holders.
  */
 import type { Clock, Timer, Timers } from "@quorate/platform";
 import type { MemberId, SoftState } from "@quorate/raft";
@@ -43,7 +44,7 @@ export interface LessorDependencies {
 
 /** How often due leases are looked for. */
 const scanMillis = 100;
-/** The longest that a lease waits for saturated members after its time is up. */
+/** The longest time for which saturated members can postpone a lease's expiry. */
 const maxWaitMillis = 5 * 60_000;
 /** Most leases that one log entry expires, so that a mass expiry does not stall other requests. */
 const expiriesPerScan = 1_000;
@@ -180,9 +181,9 @@ export class Lessor implements MemberPart {
   /**
    * Renews a lease by the halves of its id, after a quorum has confirmed that this member leads.
    *
-   * @param via - The member that has passed the renewal on.
-   * @returns TTL in seconds, or 0 if there is no such lease; undefined for one that is being
-   *   expired or has a checkpoint, as its renewal has no answer until an entry is applied.
+   * @param via - The member that forwarded the renewal.
+   * @returns TTL in seconds, or 0 if there is no such lease; undefined for one that is being expired or has a
+   *   checkpoint, as its renewal gets no response until an entry is applied.
    */
   tryRenew(idHigh: number, idLow: number, via?: MemberId): number | undefined {
     const ttlSeconds = this.#renew(idHigh, idLow, this.#now(), via);

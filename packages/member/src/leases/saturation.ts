@@ -1,17 +1,19 @@
 /**
- * Whether members are too slow to tell that the holder of a lease is dead.
+ * Detects when members are too slow to tell whether the holder of a lease is dead.
  *
- * A member is *saturated* while a renewal would wait in it for a quarter of an election timeout:
- * because its event loop is late, or because sockets, handshakes or log entries pile up. It stays so
- * afterwards for as long as that has lasted, up to ten seconds, in which clients catch up. Followers tell the leader.
+ * A member is *saturated* while a renewal would wait in it for a quarter of an election timeout: because its
+ * event loop is late, or because sockets, handshakes or log entries pile up. It then stays saturated for as
+ * long again as the delay lasted, up to ten seconds, so that clients can catch up. Followers report their
+ * saturation to the leader.
  *
  *     delay        ____|^^^^^^^^|__________
  *     saturated    ____|^^^^^^^^^^^^^^^^^|_
  *
  * A member that is dead reports nothing, so the leases of a zone that dies expire on time.
  *
- * A follower that is late by seconds, while its leader is well, is worse than a dead one: its clients stay with it.
- * So it *withdraws* until its ticks are on time again. It serves no clients then, and no lease waits for it.
+ * A follower that is seconds late while its leader is healthy is worse than a dead one, because its clients
+ * do not fail over. So it *withdraws* until its ticks are on time again: it serves no clients, and postpones
+ * no expiry.
  */
 import type { MemberId, SoftState } from "@quorate/raft";
 import { LeaderRequestKind, type LeaderRequests } from "../leader-requests.ts";
@@ -21,7 +23,7 @@ import { decodeSeconds, encodeSeconds } from "./lease-frames.ts";
 
 type Dependencies = Pick<MemberContext, "clock" | "timing" | "remoteLeader" | "logger">;
 
-/** What the queues of a member tell a {@link Saturation} at each tick. */
+/** The queue delays that a {@link Saturation} reads from its member at each tick. */
 export interface Backlogs {
   /** How long the oldest committed entry has waited to be applied. */
   applyMillis(nowMillis: number): number;
@@ -30,18 +32,20 @@ export interface Backlogs {
 }
 
 const maxCatchUpMillis = 10_000;
-/** The least time between two reports to the leader, unless the last one is about to run out. */
+/** The minimum time between two reports to the leader, unless the last report is about to expire. */
 const reportMillis = 1_000;
-/** A member withdraws after so many ticks that are an election timeout late, and a second at least. */
+/**
+ * A member withdraws after this many ticks that are late by an election timeout, and by at least a second.
+ */
 const withdrawalTicks = 3;
-/** The leader's response may wait as long as everything else. */
+/** The timeout of a report. It is long because the leader may be saturated too. */
 const responseMillis = 60_000;
 
 /** Measures the delay of this member, and keeps the reports of the others. */
 export class Saturation implements MemberPart {
-  /** How far the event loop, or applying, was behind at the last tick. */
+  /** How far behind the event loop, or the applying of entries, was at the last tick. */
   busyMillis = 0;
-  /** Told when the member withdraws, and when it returns. */
+  /** Called when the member withdraws, and when it returns. */
   onWithdrawal: (isWithdrawn: boolean) => void = () => undefined;
   readonly #dependencies: Dependencies;
   readonly #requests: Pick<LeaderRequests, "ask">;
@@ -54,7 +58,7 @@ export class Saturation implements MemberPart {
   #lookedMillis = Infinity;
   #sinceMillis = 0;
   #untilMillis = -Infinity;
-  /** The end of the saturation, as the leader was last told. */
+  /** The end of the saturation, as last reported to the leader. */
   #reportedMillis = -Infinity;
   #isLogged = false;
   /** Rises with each very late tick, and falls by a quarter with each that is on time. */
@@ -79,7 +83,7 @@ export class Saturation implements MemberPart {
     return nowMillis < this.#untilMillis ? nowMillis - this.#sinceMillis : 0;
   }
 
-  /** Records that something has waited which every renewal may have to wait for. */
+  /** Records a delay that any renewal could also suffer. */
   note(delayMillis: number): void {
     this.#notedMillis = Math.max(this.#notedMillis, delayMillis);
   }
@@ -87,14 +91,14 @@ export class Saturation implements MemberPart {
   /**
    * The monotonic time until which a lease must not expire.
    *
-   * @param via - The member through which it was last renewed; undefined if it may be any.
+   * @param via - The member through which the lease was last renewed; undefined if it could be any member.
    */
   untilMillis(via: MemberId | undefined): number {
     const others = via === undefined ? Math.max(...this.#peers.values()) : this.#peers.get(via);
     return Math.max(this.#untilMillis, others ?? -Infinity);
   }
 
-  /** Brings the verdict up to date. After a standstill, other timers may run before the tick. */
+  /** Updates whether the member is saturated. After a stall, other timers may run before the tick does. */
   look(nowMillis: number): void {
     const { electionTicks, tickMillis } = this.#dependencies.timing;
     const lastMillis = Math.min(this.#lookedMillis, nowMillis);
@@ -126,7 +130,7 @@ export class Saturation implements MemberPart {
     if (role === "leader") this.#isLeaderWell = false;
   }
 
-  /** Takes the report of a follower, and responds with how long this member has been saturated. */
+  /** Records a follower's report, and responds with how long this member has been saturated. */
   respond(from: MemberId, payload: Uint8Array): Uint8Array {
     const [seconds = 0] = decodeSeconds(payload);
     const leftMillis = Math.min(1_000 * seconds, maxCatchUpMillis);

@@ -1,16 +1,18 @@
-/** Compares data with a member's newest backup, which may show that a disk was put back to an older image. */
+/**
+ * Compares a member's data with its newest backup, to detect a disk that was restored from an older image.
+ */
 import { TermHistory } from "../consensus/term-history.ts";
 import type { Member } from "../member.ts";
 import { MismatchedDataError } from "../storage.ts";
 import type { BackupReport, Generation, Report } from "./report.ts";
 
-/** A member's data are older than a backup beside them, so writes are lost. */
+/** A member's data are older than its backup, so writes have been lost. */
 class OutdatedDataError extends MismatchedDataError {}
 
 /**
  * Checks the data of a member that has not started yet.
  *
- * @param advice - Ends the message.
+ * @param advice - The end of the error message.
  * @throws {@link OutdatedDataError}
  */
 export function checkAgainstBackup(
@@ -20,7 +22,7 @@ export function checkAgainstBackup(
   advice: string,
 ): void {
   const { lastIndex } = member.status().log;
-  // A recovery or restore that came after the backup has chosen these data. A newcomer has none yet.
+  // A recovery or restore after the backup chose these data on purpose. A new member has no data yet.
   if (backup === undefined || generation >= backup.atMillis || member.term <= 1) return;
   if (member.isRestoring) return;
   const revision = member.state.store.currentRevision;
@@ -47,7 +49,7 @@ export function hasMajorityLost(backup: BackupReport, reports: readonly Report[]
   return lacking.some((each) => lacking.length > each.voters / 2);
 }
 
-/** Whether two encoded histories cannot be of the same log. */
+/** Whether two encoded histories cannot belong to the same log. */
 export function haveDiverged(one: string = "", other: string = ""): boolean {
   const [first, second] = [TermHistory.decode(one), TermHistory.decode(other)];
   return first !== undefined && second !== undefined && first.divergesFrom(second);

@@ -1,4 +1,4 @@
-/** Says in figures what one side of a recovery has written beyond the data that are kept. */
+/** Quantifies the writes that one side of a recovery has beyond the data that are kept. */
 import { decodeStored, keyFromBytes, mainOf, type MvccStore } from "@quorate/mvcc";
 import { revisionKey } from "@quorate/mvcc/internal";
 import { TermHistory } from "../consensus/term-history.ts";
@@ -32,7 +32,7 @@ export function changedPrefixes(store: MvccStore): readonly ChangedPrefix[] {
   return [...last].toSorted(([, one], [, other]) => other - one).slice(0, shownPrefixes + 1);
 }
 
-/** Where a side has parted from the members whose data are kept; undefined if the reports do not show it. */
+/** Where a side diverged from the members whose data are kept; undefined if the reports do not show it. */
 export function forkOf(side: Side, kept: readonly Holder[]): Fork | undefined {
   const [lost, held] = [newestOf(side.members), newestOf(kept)];
   if (lost === undefined || held === undefined) return undefined;
@@ -67,7 +67,7 @@ export function describeWrites({ members }: Side, { revision, atMillis }: Fork):
   return writes === 0 ? `none to keys ${since}` : `up to ${count(writes)} ${since}${where}`;
 }
 
-/** A number with separators of thousands. */
+/** Formats a number with thousands separators. */
 export function count(value: number): string {
   return String(value).replaceAll(/\B(?=(\d{3})+$)/g, ",");
 }

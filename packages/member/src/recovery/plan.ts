@@ -14,7 +14,7 @@ export interface Survey {
   /** The report of the process that has asked comes first. */
   readonly reports: readonly Report[];
   readonly silent: readonly { readonly url: string; readonly cause: string }[];
-  /** The URLs in the member list of the process that has asked; absent if it runs no member. */
+  /** The URLs in the member list of the surveying process; absent if it runs no member. */
   readonly urls?: readonly UrlPair[] | undefined;
   readonly nowMillis: number;
 }
@@ -94,7 +94,7 @@ export function planRecovery(survey: Survey, wish: Wish): Plan {
   };
 }
 
-/** A member with the wrong certificate, or behind a firewall, is as silent to its peers as a dead one. */
+/** To its peers, a member with the wrong certificate or behind a firewall looks the same as a dead one. */
 function silentUrlsOf({ reports, silent, urls }: Survey): readonly string[] {
   const peerUrls = silent.map(({ url }) => url);
   const pairs = urls ?? reports[0]?.backup?.urls ?? [];

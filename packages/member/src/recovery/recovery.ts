@@ -75,7 +75,7 @@ const recovering: Standby = { reason: "recovering", message: "it is making a new
 
 /** The state of one process, and what it knows of the others. */
 export class Recovery {
-  /** Why no member serves; undefined while one does. */
+  /** Why no member is serving; undefined while one is. */
   standby: Standby | undefined = opening;
   readonly #options: RecoveryOptions;
   readonly #dependencies: RecoveryDependencies;
@@ -147,7 +147,7 @@ export class Recovery {
     return isExisting ? "the setting --initial-cluster-state=existing" : "";
   }
 
-  /** Notes why the joiner waits. @throws {@link StandbyError} if it must give way to a recovery. */
+  /** Records why the joiner waits. @throws {@link StandbyError} if a recovery has been ordered. */
   wait(message: string): void {
     if (this.isOrdered) throw new StandbyError(recovering);
     this.standby = { reason: "joining", message };
@@ -180,7 +180,7 @@ export class Recovery {
     if (!this.#generation.isUnstarted) return;
     const seen = sidesOf(survey.reports).map(({ generation }) => generation + 1);
     await this.#raise(Math.max(clock.wallMillis(), ...seen));
-    // Restored members that start at once have ignored each other so far.
+    // Check again, because restored members that start at the same time have ignored each other so far.
     await this.admit(member);
   }
 
@@ -259,7 +259,10 @@ export class Recovery {
     return { ...own, data: { ...own.data, prefixes: changedPrefixes(this.#member.state.store) } };
   }
 
-  /** A member that is older than its backup must not join a majority that has lost the same writes, and hide their loss. */
+  /**
+   * A member whose data are older than its backup must not join a majority that has lost the same writes,
+   * because that would hide the loss.
+   */
   #mayRebuild({ reports }: Survey): boolean {
     const [backup, others] = [this.#missedBackup, reports.slice(1)];
     if (backup === undefined) return true;
@@ -314,7 +317,8 @@ export class Recovery {
     // A member may have missed the order by which its cluster prevails.
     if (own?.isUnstarted === false && own.generation > this.#generation.generation)
       await this.#raise(own.generation);
-    // The holder of a last copy stops nobody. It gives way once the rest of its cluster prevails.
+    // A member with the last copy of writes blocks nobody. It yields once the rest of its cluster has a
+    // leader.
     const rivals = sides.filter((side) => {
       if (side.clusterId !== own?.clusterId) return true;
       return side !== own && (own.isLastCopy ? side.hasLeader : !side.isLastCopy);
@@ -329,7 +333,7 @@ export class Recovery {
   async #survey(millis: number): Promise<Survey> {
     const { clock, timers } = this.#dependencies;
     const askedAtMillis = clock.monotonicMillis();
-    // The disk of the backups may hang, and must not hold up a member.
+    // Do not wait: the disk of the backups may hang, and must not block a member.
     void this.#readBackup();
     const silent = new Set(this.#urls());
     for (let left = millis; left > 0 && silent.size > 0; left -= repeatMillis) {

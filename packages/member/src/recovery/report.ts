@@ -22,7 +22,9 @@ export interface Generation {
   readonly generation: number;
   /** Whether `snapshot restore` has made these data, and they have not served yet. */
   readonly isUnstarted: boolean;
-  /** The revision and the time of the data from which a recovery has begun. Only the member that made it knows them. */
+  /**
+   * The revision and time of the data from which a recovery started. Only the member that ran it knows them.
+   */
   readonly origin?: Origin | undefined;
 }
 
@@ -33,7 +35,7 @@ export interface Origin {
   readonly atMillis: number;
 }
 
-/** A prefix of keys, with the last revision that has changed one of them. */
+/** A key prefix, with the last revision that changed a key under it. */
 export type ChangedPrefix = readonly [prefix: string, revision: number];
 
 /** The data of a member. */
@@ -54,7 +56,9 @@ export interface DataReport extends Generation {
   /** The revision of the applied entries. The log may have more. */
   readonly revision: number;
   readonly appliedIndex: number;
-  /** What it has written lately, newest first. A member reports that when it stands by, or makes a plan. */
+  /**
+   * The prefixes recently written to, newest first. A member reports them when it stands by or makes a plan.
+   */
   readonly prefixes?: readonly ChangedPrefix[] | undefined;
 }
 
@@ -67,12 +71,14 @@ export interface BackupReport {
   readonly clusterId: string;
   readonly revision: number;
   readonly appliedIndex: number;
-  /** The members' URLs at that time, for a process that has lost its member list. Only its own report has them. */
+  /**
+   * The members' URLs at backup time, for a process that has lost its member list. Only in the local report.
+   */
   readonly urls?: readonly UrlPair[];
-  /** The member that saved it, and the end of its `TermHistory`. Only its own report has them. */
+  /** The member that saved the backup, and the end of its `TermHistory`. Only in the local report. */
   readonly memberId?: string | undefined;
   readonly history?: string | undefined;
-  /** Whether it was saved under another name: by this member before it was renamed, or in a shared directory. */
+  /** Whether the backup has another member name: this member was renamed, or the directory is shared. */
   readonly isOfOtherName?: boolean;
 }
 
@@ -91,7 +97,7 @@ export interface Report {
   readonly name: string;
   /** The reason why it serves no clients; undefined while its member runs. */
   readonly standby: Standby | undefined;
-  /** Whether it must make a new cluster. Its member may still run, and others must reckon with that. */
+  /** Whether it has been ordered to create a new cluster. Its member may still be running. */
   readonly isOrdered: boolean;
   /** The data of its member; undefined if there are none that can be read. */
   readonly data: DataReport | undefined;

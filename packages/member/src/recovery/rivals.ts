@@ -59,9 +59,9 @@ export function sidesOf(reports: readonly Report[]): readonly Side[] {
 }
 
 /**
- * Old disk images, and a second restore with the same flags, bring back a cluster id with another list of members.
- * So each majority whose members know each other is a side, with all whom it knows. The rest are one more, or several
- * if nobody links them, as when their logs have diverged.
+ * Old disk images, or a second restore with the same flags, bring back a cluster id with another member list.
+ * So each majority whose members know each other is a side, together with all members that it knows. The rest
+ * form one more side, or several if no member links them, as when their logs have diverged.
  */
 function splitByMajority(members: readonly Holder[]): readonly (readonly Holder[])[] {
   const majorities: (readonly Holder[])[] = [];
@@ -148,7 +148,7 @@ export function findObjection(
     const isOlder = !own.isUnstarted && rival.generation < own.generation;
     if (!isOlder && rival.hasMajority)
       return object(`${says}; run "quoratectl recover" to choose one`);
-    // Even one without a majority: it may regain that before it has noticed this cluster.
+    // Wait even for an older cluster without a majority, which it may regain before it notices this cluster.
     if (isOlder && isStarting && rival.members.some(({ standby }) => standby === undefined))
       return object(`${says}; it is older, and must stop first`);
   }
