@@ -10,7 +10,7 @@ import type { WatcherStatus, WatchSink, WatchStream } from "./watch-stream.ts";
 import type { StreamOutput, Watcher, WatcherGroup } from "./watcher.ts";
 import { WatcherGroups } from "./watcher-groups.ts";
 
-/** The most keys of a new watcher's range that are looked up in the index. */
+/** The maximum number of keys in a new watcher's range that are looked up in the index. */
 const maxQuietKeys = 64;
 
 /**
@@ -200,7 +200,9 @@ export class WatchHub implements StreamHost {
     for (const stream of this.#streams) stream.close();
   }
 
-  /** After a restart, a whole fleet resumes its watches of a few quiet keys. The index spares them the history. */
+  /**
+   * After a restart, a whole fleet resumes watches on a few unchanged keys. The index avoids a history scan.
+   */
   #hasMissedNothing({ nextRevision, group: { key, rangeEnd } }: Watcher): boolean {
     const { currentRevision, compactRevision } = this.#source;
     if (this.#isStopped || nextRevision > currentRevision || nextRevision <= compactRevision)
