@@ -155,9 +155,9 @@ export interface FreshnessStatus {
   readonly kind: "results" | "pass-through";
   /** The age of the newest sample that it has accepted from this leader; absent before the first. */
   readonly ageSeconds?: number | undefined;
-  /** The timestamp of the newest sample that it has accepted, by which any clock can tell its age. */
+  /** The timestamp of the newest sample that the receiver accepted, so that any clock can tell its age. */
   readonly newestMillis?: number | undefined;
-  /** The age that this sample may have, given the windows, the lateness, and for how long there has been none to send. */
+  /** The expected age of that sample, given the windows, the lateness, and the time with nothing to send. */
   readonly usualAgeSeconds?: number | undefined;
   /** How long it has lacked samples of any tenant, beyond the lateness; 0 if none are due. */
   readonly overdueSeconds: number;
