@@ -93,7 +93,9 @@ export function inTraceOf<T>(headers: object, run: () => T): T {
   return context.with(propagation.extract(context.active(), headers), run);
 }
 
-/** Starts work that outlasts its caller, so that its spans do not join the caller's trace. It must not reject. */
+/**
+ * Starts work that outlives its caller, and keeps its spans out of the caller's trace. `run` must not reject.
+ */
 export function inBackground(
   { tracer }: { readonly tracer: Tracer | undefined },
   run: () => Promise<unknown>,

@@ -16,8 +16,9 @@ const nodeMajor = Number.parseInt(process.versions.node);
 const inlining = { flag: "max-inlined-bytecode-size-cumulative", default: 920, tuned: 2_000 };
 
 /**
- * Node 20 has only the costly optimizing compiler, and runs it after a few hundred calls of a function. Under a light load it
- * would take more time than the program. So it waits for thousands of calls, as later versions do, unless the program is busy.
+ * Node 20 has only the costly optimizing compiler, and runs it after a few hundred calls of a function. Under
+ * a light load, compiling would take more time than the program itself. So unless the program is busy, this
+ * setting makes V8 wait for thousands of calls, as later versions do.
  */
 const patience = { flag: "ticks-before-optimization", default: 3, tuned: 3, light: 40 };
 let lastLoad = performance.eventLoopUtilization();
