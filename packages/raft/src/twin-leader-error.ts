@@ -1,4 +1,6 @@
-/** A leader has met another leader of its own term. Only voters that have forgotten their votes can elect one. */
+/**
+ * A leader has found another leader in the same term. That can happen only if voters have lost their votes.
+ */
 export class TwinLeaderError extends Error {
   override readonly name = "TwinLeaderError";
   readonly code = "twin-leader";
