@@ -18,7 +18,8 @@
  *
  * Readers and semaphores use the same queue, with another {@link Admission}.
  *
- * The queue of `<name>/<other>` lies in the same range. Its keys are passed over, so that the two names are kept apart.
+ * The queue of `<name>/<other>` lies in the same range. Its keys are skipped, so that the two names are
+ * independent.
  *
  * All keys in a queue have a lease. One without was put there by mistake, and waiting for it could
  * last forever. It is reported as an error.
@@ -236,7 +237,7 @@ export function assertQueued(prefix: string, pair: KeyValue | undefined): void {
   if (pair?.lease === 0n) throw new ForeignKeyError(prefix, pair.keyText());
 }
 
-/** Whether a key below a queue's prefix is a place in the queue of a longer name. */
+/** Whether a key under a queue's prefix belongs to the queue of a longer, nested name. */
 function isNested(prefix: string, pair: KeyValue): boolean {
   return pair.lease !== 0n && pair.keyText().includes("/", prefix.length);
 }

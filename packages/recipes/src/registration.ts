@@ -62,9 +62,9 @@ export interface RegistrationEvent {
 
 /** Options of {@link Registry.register}. */
 export interface RegistrationOptions {
-  /** Time limit of the first write. @default that of the client, for each of its calls */
+  /** Time limit of the first write. @default the client's deadline, for each call */
   readonly deadlineMillis?: number;
-  /** Ends the wait for the first write. It does not end a registration that was made. @default none */
+  /** Aborts the wait for the first write. It does not affect an established registration. @default none */
   readonly signal?: AbortSignal;
   /** How long the row remains after the process dies. @default 15 */
   readonly ttlSeconds?: number;
@@ -166,7 +166,10 @@ export class Registration implements AsyncDisposable {
     return this.#session?.leaseId ?? 0n;
   }
 
-  /** Aborts when another process has taken over the row, or the registration was closed. A registration that returns has a new one. */
+  /**
+   * Aborts when another process has taken over the row, or the registration is closed. A displaced
+   * registration gets a new signal when it registers again.
+   */
   get lost(): AbortSignal {
     return this.#lost.signal;
   }
@@ -201,7 +204,10 @@ export class Registration implements AsyncDisposable {
     if (session?.isAlive() === true && this.#isHealthy) await this.#write(session, false);
   }
 
-  /** Removes the row at once and stops. If the store does not respond in time, the row is left to its TTL. Idempotent. */
+  /**
+   * Deletes the row and stops. If the store does not respond in time, the row expires with its TTL.
+   * Idempotent.
+   */
   async close(options: CallOptions = {}): Promise<void> {
     checkOptions(`deregister "${this.key}"`, options, callOptionNames);
     await (this.#closing ??= this.#close(options));
@@ -252,7 +258,7 @@ export class Registration implements AsyncDisposable {
           // The call was cancelled because the lease was lost, not by the caller.
           const isCutOff = session?.lost.aborted === true && error instanceof EtcdError;
           const isLoss = !closed.aborted && (isCutOff || error instanceof LeaseLostError);
-          // A busy store may take longer than a short TTL this time, but not the next time.
+          // A busy store may take longer than a short TTL once and be faster on the retry.
           if (isLoss && runtime.clock.monotonicMillis() < untilMillis) continue;
           const cause = session?.lost.reason ?? error;
           await this.#giveUp(session, { ...callOptionsOf(this.#options), ...limits() });
@@ -266,13 +272,13 @@ export class Registration implements AsyncDisposable {
     }
   }
 
-  /** Ends a registration whose first write has failed. A lease that cannot be revoked now is revoked later. */
+  /** Closes a registration whose first write failed. A lease that cannot be revoked now is revoked later. */
   async #giveUp(session: Session | undefined, options: CallOptions): Promise<void> {
     this.#closed.abort();
     await session?.close(options).catch(() => undefined);
   }
 
-  /** The lease is not revoked when it is lost: it keeps the row in place until a new one has taken over. */
+  /** A lost lease is not revoked, so that it keeps the row in place until a new lease has taken over. */
   async #openSession(options: CallOptions = {}): Promise<Session> {
     const lease = await this.#client.lease.hold(this.#options.ttlSeconds ?? 15, {
       ...options,
@@ -285,7 +291,7 @@ export class Registration implements AsyncDisposable {
     return session;
   }
 
-  /** Keeps the row, with a new session whenever one is lost, until closed. */
+  /** Keeps the row registered until closed, and opens a new session whenever one is lost. */
   async #keep(first: Session, firstRevision: number): Promise<void> {
     using linked = new LinkedSignal(this.#closed.signal, this.#client.closed);
     const over = linked.signal;
@@ -306,7 +312,7 @@ export class Registration implements AsyncDisposable {
         else {
           if (this.#state !== "registering" && this.#state !== "displaced") backoff.reset();
           this.#enter("registering", error);
-          // The store ended the lease before the session expired by its own clock.
+          // The store dropped the lease before the session expired by its own clock.
           if (isLeaseGone(error)) session?.detach();
           await sleep(this.#client.runtime.timers, backoff.next(), over);
         }
@@ -395,7 +401,7 @@ export class Registration implements AsyncDisposable {
     return write;
   }
 
-  /** @param limits - Gives the deadline of the next call. */
+  /** @param limits - Returns the deadline of the next call. */
   async #compareAndSet(
     session: Session,
     mayReplace: boolean,

@@ -81,9 +81,9 @@ export class Session implements AsyncDisposable {
   }
 
   /**
-   * Ends the session and deletes every key bound to it. Idempotent.
+   * Revokes the session's lease, which deletes every key bound to it. Idempotent.
    *
-   * @throws The store's error. The client then goes on trying in the background, until it is closed.
+   * @throws The store's error. The client then retries in the background until it is closed.
    */
   async close(options: CallOptions = {}): Promise<void> {
     await this.lease.revoke(options);
