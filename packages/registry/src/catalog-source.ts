@@ -22,9 +22,9 @@ export interface SourceOptions {
   readonly own: SourceRange<Row>;
   readonly registry: SourceRange<ForeignRow>;
   readonly isPartial: boolean;
-  /** Parts have been read that were not held, not even within the whole. */
+  /** Called when parts have been loaded that were not in memory, not even as part of the whole catalog. */
   readonly onLoaded: (parts: readonly string[], revision: number) => void;
-  /** A read has failed, and will be tried again. */
+  /** Called when a read has failed and will be retried. */
   readonly onError: (error: unknown) => void;
 }
 
@@ -33,26 +33,31 @@ type Feed = Pick<Mirror<unknown>, "revision" | "ageMillis" | "waitFor" | "close"
 };
 
 interface Wanted {
-  /** How many holders keep it, however long nobody asks. */
+  /** How many holders pin the part, which keeps it even without queries. */
   pins: number;
-  /** Minutes since somebody last asked for it. */
+  /** Minutes since the part was last queried. */
   idleMinutes: number;
-  /** The number of the last question about it. */
+  /** The sequence number of the last query for this part. */
   asked: number;
   isLoaded: boolean;
   loading: { readonly done: Promise<void>; readonly end: () => void } | undefined;
 }
 
-/** The time without a question after which a part is dropped, and the time that a question waits for it. */
+/** The idle time after which a part is dropped, and the time that a query waits for a part to load. */
 const limits = {
   part: { idleMinutes: 60, loadMillis: 5_000 },
   whole: { idleMinutes: 10, loadMillis: 60_000 },
 } as const;
-/** Questions may add this many parts. A member allows more, so those that the agent needs itself find room. */
+/** Queries may add this many parts. A member allows more, which leaves room for the agent's own parts. */
 const maxParts = 20_000;
-/** Anybody can ask for names that do not exist. After so many new parts, only as many empty ones are kept. */
+/**
+ * Anybody can query names that do not exist. After this many new parts, only this many empty ones are kept.
+ */
 const maxEmptyParts = 1_000;
-/** A catalog that is older than this drops no parts. If no member has been heard for so long, it waits for none. */
+/**
+ * A catalog older than this drops no parts. If all members are silent this long, queries do not wait for
+ * parts.
+ */
 const awayMillis = 8_000;
 
 /** The rows of a `Catalog`. */
@@ -61,7 +66,7 @@ export class CatalogSource {
   registryRows: ReadonlyMap<string, ForeignRow> = new Map();
   /** Whether it has all rows. */
   isWhole = false;
-  /** Why the store refuses to send the rows; undefined if it sends them, or is only away. */
+  /** Why the store refuses to send the rows; undefined if it sends them or is only unavailable. */
   problem: string | undefined;
   readonly #client: Client;
   readonly #options: SourceOptions;
@@ -107,7 +112,7 @@ export class CatalogSource {
         const isTransient = error instanceof EtcdError && error.isTransient;
         if (!isTransient)
           this.problem = `This agent cannot follow the catalog: ${messageOf(error)}`;
-        // Each member would give another reason every few seconds, and the loss of one member is no news.
+        // Log an outage only once: each member would give another reason, and losing one member is routine.
         if (!isTransient || (failures.reason === undefined && this.#isAway)) failures.failed(error);
       },
     });
@@ -154,22 +159,26 @@ export class CatalogSource {
   }
 
   /**
-   * Notes a question about a part, and reads the part if it is not there.
+   * Records a query for a part, and loads the part if it is not in memory.
    *
-   * @returns Undefined if it is there. The promise rejects with a `CatalogError` if no member sends it in time.
+   * @returns Undefined if the part is in memory. The promise rejects with a `CatalogError` if no member sends
+   *   the part in time.
    */
   // Hot: once for every query.
   acquire(part: string): Promise<void> | undefined {
     if (this.#follower === undefined) return undefined;
     let wanted = this.#wanted.get(part);
-    // A service gets its own part even so, so that it stays when the whole is dropped.
+    // A service still gets its own part, so that it stays in memory when the whole catalog is dropped.
     if (wanted === undefined && this.isWhole && !part.startsWith("service:")) return undefined;
     if (wanted === undefined && this.#makeRoom()) wanted = this.#want(part, 0);
     if (wanted !== undefined) [wanted.idleMinutes, wanted.asked] = [0, ++this.#questions];
     return this.isWhole || wanted?.isLoaded === true ? undefined : this.#load(part, wanted);
   }
 
-  /** Follows a part until the returned function is called. @param isAsked - It stays as after a question then. */
+  /**
+   * Follows a part until the returned function is called.
+   * @param isAsked - Whether the part then stays in memory as it would after a query.
+   */
   keep(part: string, isAsked: boolean): () => void {
     if (this.#follower === undefined) return () => undefined;
     const wanted = this.#wanted.get(part) ?? this.#want(part, Infinity);
@@ -228,7 +237,7 @@ export class CatalogSource {
     return { mirrors, start };
   }
 
-  /** Drops the empty parts that have not been asked for longest. @returns Whether a question may add a part. */
+  /** Drops the least recently queried empty parts. @returns Whether a query may add a part. */
   #makeRoom(): boolean {
     if (++this.#newParts >= maxEmptyParts) {
       this.#newParts = 0;

@@ -32,7 +32,7 @@ export interface CatalogOptions {
    */
   readonly protectionThreshold?: number;
   /**
-   * Holds only the parts that are kept or have been asked for. A read of another one then throws: see `acquire`.
+   * Holds only the parts that are kept or have been queried. Reading any other part throws: see `acquire`.
    * @default false
    * @internal
    */
@@ -131,7 +131,7 @@ export class Catalog implements Disposable {
   readonly #topics = new Topics();
   readonly #listeners = new Set<CatalogListener>();
   readonly #grace: Grace;
-  /** The calls of `start` that wait. */
+  /** The pending calls of `start`. */
   readonly #firstReads = new Set<FirstRead>();
   #following: Promise<void> | undefined;
   #isRead = false;
@@ -202,9 +202,10 @@ export class Catalog implements Disposable {
   }
 
   /**
-   * Begins to follow the store. Resolves when everything has been read once, or it is closed.
+   * Begins to follow the store. Resolves when everything has been read once, or the catalog is closed.
    *
-   * @throws ServerError or TransportError if the store refuses the client. The catalog goes on trying until it is closed.
+   * @throws ServerError or TransportError if the store refuses the client. The catalog keeps retrying until
+   *   it is closed.
    */
   start(): Promise<void> {
     const prefixes = [
@@ -273,9 +274,10 @@ export class Catalog implements Disposable {
   }
 
   /**
-   * Gets parts into memory, where they stay while they are asked for. Call it before reading them.
+   * Loads parts into memory, where they stay as long as they are queried. Call it before reading them.
    *
-   * @returns Undefined if all are there. The promise rejects with a `CatalogError` if no member sends them in time.
+   * @returns Undefined if all are in memory. The promise rejects with a `CatalogError` if no member sends
+   *   them in time.
    * @internal
    */
   acquire(...parts: readonly string[]): Promise<unknown> | undefined {
@@ -283,7 +285,7 @@ export class Catalog implements Disposable {
     return loads.length === 0 ? undefined : Promise.all(loads);
   }
 
-  /** Acquires parts, and then reads: at once if they are there. @internal */
+  /** Acquires parts and then reads them, synchronously if they are in memory. @internal */
   read<Result>(
     parts: readonly string[],
     read: () => Result | Promise<Result>,
@@ -292,7 +294,7 @@ export class Catalog implements Disposable {
     return loading === undefined ? read() : loading.then(read);
   }
 
-  /** No reader may take a part that is missing for an empty one. @throws CatalogError @internal */
+  /** Keeps readers from mistaking a missing part for an empty one. @throws CatalogError @internal */
   need(part: string): void {
     if (this.has(part)) return;
     const problem = `This agent has not read the part ${JSON.stringify(part)} of the catalog`;
@@ -513,7 +515,7 @@ export class Catalog implements Disposable {
     const lateMillis = this.#source.ageMillis - 2 * this.client.responseMillis;
     const shown = this.#grace.filter(update, { clusterId, lateMillis }, changes);
     this.#group(shown, topics);
-    // The grace period delays only the views of services, so nodes' topics have changed.
+    // The grace period delays only the views of services, so the topics of nodes change now.
     if (shown !== changes) for (const { name } of touched) topics.add("checks").add(`node:${name}`);
     for (const { onRows, onNode, onInstance } of this.#listeners) {
       this.#tell(() => onRows?.(update));

@@ -257,7 +257,7 @@ export class CheckReports {
   async #saveOutputs(): Promise<void> {
     const ids = [...this.#newOutputs.ids].slice(0, parallelWrites);
     if (ids.length === 0) return;
-    // After a failure, the next result of a check asks again.
+    // If the write fails, the check's next result requests it again.
     for (const id of ids) this.#newOutputs.ids.delete(id);
     await this.#writer.commit(() => {
       const rows = ids.flatMap((id) => {
@@ -301,8 +301,8 @@ export class CheckReports {
   }
 
   /**
-   * Revokes the leases of expired TTL checks. A new leader gives every lease its full TTL again, and a
-   * saturated one lets it wait. But the only agent of a node knows which have run out.
+   * Revokes the leases of expired TTL checks. A new leader resets every lease to its full TTL, and a
+   * saturated leader postpones expiry. But a node's only agent knows which checks have expired.
    */
   async #revokeExpired(): Promise<void> {
     for (const [id, report] of this.#reports) {
@@ -312,7 +312,7 @@ export class CheckReports {
         continue;
       const isAlone = this.#isSole || (await this.#isAlone?.());
       if (this.lastOf(id) !== undefined) continue;
-      // Otherwise the heartbeats may go to the other agent.
+      // If the node has another agent, the heartbeats may be going there.
       if (isAlone === true) await this.#catalog.client.lease.revoke(lease);
       else this.#reports.delete(id);
     }

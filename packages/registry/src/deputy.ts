@@ -5,25 +5,27 @@ import type { Catalog } from "./catalog.ts";
 const standInMillis = 30_000;
 
 /**
- * Whether an agent looks after what has no agent: dead nodes, external ones, and programs. The agents of the first two
- * living nodes, by name, are *deputies* and hold the whole catalog. The first *owns* that work, and the second is ready
- * to. Every agent knows the first two names, so there is no election, and nothing is written.
+ * Decides whether this agent maintains the entries that have no agent: dead nodes, external nodes and
+ * programs. The agents of the two live nodes whose names sort first are *deputies*, and hold the whole
+ * catalog. The first *owns* that work, and the second is its standby. Every agent knows the first two names,
+ * so this needs no election and no write.
  *
- * A node stays alive while its agent restarts, and that agent may end again before it has done any work. So the first
- * deputy writes its `alive` row anew after a restart, and the second then does the work too, for half a minute.
+ * A node stays alive while its agent restarts, and the agent may exit again before it has done any work. So
+ * the first deputy rewrites its `alive` row after a restart, and the second then also does the work for half
+ * a minute.
  */
 export class Deputy {
   readonly #catalog: Catalog;
   readonly #ownKey: Buffer;
   /** The known `alive` keys that come before this agent's. */
   readonly #ahead = new Set<string>();
-  /** The keys among those whose agents have just restarted, each with the timer that removes it. */
+  /** The keys in `#ahead` whose agents have just restarted, each with the timer that removes the entry. */
   readonly #restarted = new Map<string, Timer>();
   readonly #listeners: (() => void)[] = [];
   #release: (() => void) | undefined;
   #office = "";
 
-  /** Make it before the catalog is started. */
+  /** Create it before the catalog is started. */
   constructor(catalog: Catalog, name: string) {
     const ownKey = catalog.keys.alive(name);
     [this.#catalog, this.#ownKey] = [catalog, Buffer.from(ownKey)];
@@ -54,7 +56,7 @@ export class Deputy {
     return this.isReady && [...this.#ahead].every((key) => this.#restarted.has(key));
   }
 
-  /** Whether no living node comes before this agent's. */
+  /** Whether no live node sorts before this agent's node. */
   get isFirst(): boolean {
     return this.#ahead.size === 0;
   }
@@ -82,7 +84,7 @@ export class Deputy {
     const release = this.#release;
     if (this.#ahead.size >= deputyCount) this.#release = undefined;
     else if (isAlive) this.#release ??= this.#catalog.keep(catalogParts.whole);
-    // Not in the midst of an update, since it makes another.
+    // Release later, because releasing causes an update and this code runs inside one.
     if (release !== undefined && this.#release === undefined)
       this.#catalog.client.runtime.timers.setImmediate(release);
     const office = this.isOwner ? "owner" : this.isReady ? "standby" : "";

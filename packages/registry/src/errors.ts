@@ -21,7 +21,7 @@ export function isDenied(error: unknown): error is EtcdError {
   return error instanceof EtcdError && error.code === "permission-denied";
 }
 
-/** Whether the store was away or slow, so that the same call may succeed later. */
+/** Whether the store was unavailable or slow, so that a retry may succeed. */
 export function isOutage(error: unknown): boolean {
   return error instanceof EtcdError && (error.isTransient || error.isOutcomeUnknown);
 }

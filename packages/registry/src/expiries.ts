@@ -36,7 +36,7 @@ export class Expiries {
     this.#name = name;
     const noteDeath = (node: string): void =>
       void this.#unrecorded.set(catalog.keys.state(node, agentCheckId), { node, id: agentCheckId });
-    // Nobody has seen the deaths from the time without a deputy.
+    // Nodes that died while there was no deputy have not been recorded yet.
     deputy.onChange(() => {
       for (const node of deputy.isOwner ? catalog.loaded.nodes() : [])
         if (!node.isAlive) noteDeath(node.name);

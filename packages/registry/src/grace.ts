@@ -1,10 +1,10 @@
 /**
  * Keeps instances available while their agents repair what has gone wrong with the store.
  *
- * A backup lacks what was registered or became healthy after it. Each agent writes that again within
- * seconds, and until then readers would get a short or an empty list. So an instance that the restore
- * takes out of service, puts into it, or moves back to a former address, is shown as it was, until it
- * is repaired or the time is over.
+ * A backup lacks what was registered or became healthy after it. Each agent writes that again within seconds,
+ * and until then readers would get a short or an empty list. So an instance that the restore takes out of
+ * service, puts into it, or moves back to a former address, is shown as it was, until it is repaired or the
+ * grace period ends.
  *
  * The same goes for statuses that have expired while this catalog was cut off. Their agents may have been
  * cut off with it, and are about to write them again.
@@ -19,7 +19,7 @@ import { agentCheckId, hostPortOf, type Instance, isInMaintenance } from "./view
 export type Change = readonly [previous: Instance | undefined, next: Instance | undefined];
 
 const graceMillis = 10_000;
-/** A catalog is confirmed every two seconds. One that is older than this was cut off. */
+/** A quorum confirms the catalog every two seconds, so a catalog older than this was cut off. */
 const cutOffMillis = 4_000;
 /** A restore with the usual bump, which may keep the cluster id, raises the revision by more than this. */
 const restoreJump = 500_000_000;
@@ -33,7 +33,7 @@ export class Grace {
   /** The delayed changes, by node and id: the instance as it is shown, and as the store has it. */
   readonly #held = new Map<string, Change>();
   #timer: Timer | undefined;
-  /** Whether the present grace period follows a restore. */
+  /** Whether the current grace period follows a restore. */
   #isRestoring = false;
   #revision = 0;
   #clusterId = 0n;
@@ -45,8 +45,8 @@ export class Grace {
   }
 
   /**
-   * @param source - The cluster that the update comes from, of which each recovery makes a new one, and the age of
-   *   the rows before the update.
+   * @param source - The id of the cluster that sent the update, which changes with each recovery, and the age
+   *   of the rows before the update.
    * @returns The changes to show now.
    */
   filter(
@@ -113,7 +113,10 @@ function isExpiry([previous, next]: Change): boolean {
   );
 }
 
-/** Whether the lease of an instance's agent has ended. An agent whose lease has outlasted a long absence was not cut off. */
+/**
+ * Whether the lease of an instance's agent has expired or been replaced. An agent whose lease survived a long
+ * outage was not cut off.
+ */
 function hasLapsed([previous, next]: Change): boolean {
   const [before, after] = [previous, next].map(
     (each) => each?.node.checks.find(({ id }) => id === agentCheckId)?.lease,

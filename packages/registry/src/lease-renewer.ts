@@ -4,11 +4,11 @@ import { type Timer, within } from "@quorate/platform";
 
 /** The probes of a catalog's stream, which renew the leases that {@link LeaseRenewer.take} returns. */
 export interface Probes {
-  /** False if the store has no such stream, as etcd. */
+  /** False if the store has no such stream, as with etcd. */
   readonly hasProbes: boolean;
-  /** Asks for one soon. */
+  /** Requests a probe soon. */
   probe(): void;
-  /** Resolves when one is confirmed. @throws If the time is up first. */
+  /** Resolves when a probe is confirmed. @throws On a timeout. */
   sync(timeoutMillis: number): Promise<void>;
 }
 
@@ -35,11 +35,11 @@ interface Renewal {
 /**
  * Renews leases in batches. A renewal writes nothing to the store's log.
  *
- * One lease is renewed at most once in a tenth of its TTL, or in two seconds. A request that comes
- * sooner is carried out when that time is over, so a lease may end a little late, but never early.
+ * A lease is renewed at most once in a tenth of its TTL, or in two seconds. An earlier request is delayed
+ * until that time is over, so a lease may expire a little late, but never early.
  *
- * All renewals travel with the probes of the catalog's stream, so a slow store gets no further calls. Only on a store
- * without that stream are they calls of their own.
+ * All renewals are carried by the probes of the catalog's stream, so a slow store gets no extra calls. They
+ * are separate calls only on a store without that stream.
  */
 export class LeaseRenewer implements CarriedLeases {
   readonly #client: Client;
@@ -67,15 +67,15 @@ export class LeaseRenewer implements CarriedLeases {
   }
 
   /**
-   * Keeps leases alive, and must be called every second. A new lease is due at once: it may be a predecessor's, and
-   * about to end.
+   * Keeps leases alive, and must be called every second. A new lease is renewed at once, because it may come
+   * from a previous process and be about to expire.
    */
   keep(leases: readonly bigint[]): void {
     this.#kept = new Map(leases.map((lease) => [lease, this.#kept.get(lease) ?? -Infinity]));
     if (this.#isKeptDue()) this.#schedule(gatherMillis);
   }
 
-  /** The kept leases, and the next batch of the others. O(those). */
+  /** The kept leases, and the next batch of the others. O(leases returned). */
   take(): readonly bigint[] {
     const nowMillis = this.#client.runtime.clock.monotonicMillis();
     const batch = this.#due.splice(0, batchLeases);
@@ -144,7 +144,7 @@ export class LeaseRenewer implements CarriedLeases {
   }
 
   #isKeptDue(): boolean {
-    // The routine probes renew them anyway.
+    // With probes, only new leases are due: the routine probes renew the others anyway.
     const nowMillis = this.#probes.hasProbes
       ? -Infinity
       : this.#client.runtime.clock.monotonicMillis();

@@ -41,8 +41,8 @@ export interface LocalNodeOptions {
    */
   readonly directory?: NodeDirectory | undefined;
   /**
-   * Without a directory: finds out whether no other agent serves this node. Only then can this one tell that a check
-   * has had no heartbeat. @default there may be others
+   * For an agent without a data directory: checks that no other agent serves this node. Only then can this
+   * agent tell that a check has had no heartbeat. @default there may be others
    */
   readonly isAlone?: () => Promise<boolean>;
 }
@@ -54,7 +54,7 @@ export type LocalView = Pick<
 >;
 
 const tickMillis = 1_000;
-/** How often a first deputy that has restarted says that it is still not at work. */
+/** How often a restarted first deputy announces that it is not ready yet. */
 const restartingMillis = 10_000;
 
 /** An agent's own node. Make it before the catalog is started. */
@@ -156,7 +156,7 @@ export class LocalNode {
     return this.#loops.length > 0 ? this.#claim.problem : undefined;
   }
 
-  /** How many of the node's registrations the catalog does not show as this agent has accepted them. */
+  /** How many registrations this agent has accepted that the catalog does not yet reflect. */
   get unsyncedCount(): number {
     return this.#registrations.unsyncedCount;
   }
@@ -271,7 +271,7 @@ export class LocalNode {
   async close(): Promise<void> {
     if (!this.#closed.signal.aborted) {
       this.#closed.abort();
-      // A last renewal gives a restart all the time that the leases allow.
+      // A last renewal gives a restart the full TTL of the leases.
       await this.#renewer.flush(this.#keptLeases()).catch(() => undefined);
     }
     this.deputy.close();
@@ -301,7 +301,7 @@ export class LocalNode {
     } while ((await sleep(timers, tickMillis, signal)) && !this.catalog.client.closed.aborted);
   }
 
-  /** Has the second deputy stand in for the first, until this agent has the whole catalog. */
+  /** Makes the second deputy stand in for the first until this agent has loaded the whole catalog. */
   async #announceRestart(): Promise<void> {
     const { timers } = this.catalog.client.runtime;
     do if (this.deputy.isFirst) await this.#claim.touch().catch(() => undefined);

@@ -126,7 +126,7 @@ export class NodeClaim {
     await this.#catalog.waitFor(revision, 5_000);
   }
 
-  /** Writes the `alive` row anew, which tells the second deputy of a restart. @throws Errors of the store. */
+  /** Rewrites the `alive` row, which signals a restart to the second deputy. @throws Errors of the store. */
   async touch(): Promise<void> {
     const { client, keys } = this.#catalog;
     const [key, { lease }] = [keys.alive(this.#own.name), this];

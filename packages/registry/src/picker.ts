@@ -16,7 +16,7 @@ export interface PickerOptions {
   readonly clock?: Clock;
 }
 
-/** How long an instance is skipped after a failure. The time doubles while it goes on failing. */
+/** How long an instance is skipped after a failure. The time doubles with each further failure. */
 const skipBounds = { firstMillis: 1_000, lastMillis: 16_000 };
 
 /** No instance of a service can take a request. The message says why. */
@@ -49,7 +49,7 @@ export class Picker {
   /** The instances that have failed. One that registers again is a new object, and so is not among them. */
   readonly #failures = new WeakMap<Instance, { count: number; untilMillis: number }>();
   #view: Service | undefined;
-  /** When the next instance that is skipped gets another chance, on the monotonic clock. */
+  /** When the next skipped instance may be picked again, on the monotonic clock. */
   #reviewMillis = Infinity;
 
   constructor(catalog: PickerCatalog, service: string, options: PickerOptions = {}) {

@@ -63,7 +63,8 @@ export class Reaper {
       onRows: ({ isReload, changes }) => {
         // A restore may have lost these leases.
         if (isReload) this.#noteLeases.clear();
-        // A node may have lived while this agent was cut off. Only the new record of its death shows that.
+        // A node may have come back and died again while this agent was cut off. Only its new record shows
+        // that.
         for (const { row, previous } of this.#dead.size > 0 ? changes : []) {
           const each = row ?? previous;
           if (each?.kind !== "state" || each.checkId !== agentCheckId) continue;

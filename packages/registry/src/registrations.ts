@@ -18,7 +18,7 @@ export interface RegistrationOptions {
  * Changes throw `CatalogError`, and errors of the disk or the store. The id `nodeItself` means the node.
  */
 export interface Registrations {
-  /** How many rows the catalog does not show as this agent has accepted them. */
+  /** How many rows this agent has accepted that the catalog does not yet reflect. */
   readonly unsyncedCount: number;
   /** The node with its own checks; undefined if there is no data directory and the store lacks the node. */
   node(): Node | undefined;

@@ -222,7 +222,7 @@ interface Schemas {
 
 let made: Schemas | undefined;
 
-/** The schemas take 25 ms to make, which a program that reads no row should not pay at its start. */
+/** Building the schemas takes 25 ms, so it is deferred until a program reads its first row. */
 function schemas(): Schemas {
   return (made ??= makeSchemas());
 }

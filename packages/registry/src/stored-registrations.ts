@@ -19,10 +19,11 @@ import type { OwnerId } from "./states.ts";
 import type { Check, Instance, Node } from "./views.ts";
 
 /**
- * The registrations of an agent without a data directory. The store is their only record, so several
- * agents can serve one node. What the store loses, they write again from memory: see `repairs.ts`.
+ * The registrations of an agent without a data directory. The store is their only record, so several agents
+ * can serve one node. The agents rewrite from memory whatever the store loses: see `repairs.ts`.
  *
- * While the store is away or too slow, changes wait in memory. They are written like those of a data directory.
+ * While the store is unavailable or too slow, changes are queued in memory. They are then written in the same
+ * way as those of an agent with a data directory.
  */
 export class StoredRegistrations implements Registrations {
   readonly #name: string;
@@ -33,7 +34,7 @@ export class StoredRegistrations implements Registrations {
   readonly #repairs: Repairs;
   readonly #listeners: ((checkIds: readonly string[]) => void)[] = [];
   #hasRegistered = false;
-  /** The node with the changes that wait; undefined while there are none. */
+  /** The node with its queued changes; undefined while there are none. */
   #waiting: { readonly view: DesiredView; readonly reconciler: Reconciler } | undefined;
 
   constructor(
@@ -177,7 +178,7 @@ export class StoredRegistrations implements Registrations {
     this.#hasRegistered = true;
   }
 
-  /** Writes a change, or lets it wait if the store is away, or if earlier ones wait. */
+  /** Writes a change, or queues it if the store is unavailable or earlier changes are queued. */
   async #change(plan: (view: DesiredView) => Edit, write: () => Promise<void>): Promise<void> {
     const mayWait = this.#hasRegistered;
     let hasFailed = false;
@@ -195,7 +196,7 @@ export class StoredRegistrations implements Registrations {
     waiting.reconciler.outOfSync.add(edit.id);
     this.#waiting = waiting;
     for (const listener of this.#listeners) listener(ids);
-    // The next repair tries again, and logs the error.
+    // The next repair retries, and logs the error.
     if (!hasFailed && !isAway(this.#catalog)) await this.#writeWaiting().catch(() => undefined);
   }
 
@@ -257,7 +258,9 @@ export class StoredRegistrations implements Registrations {
   }
 }
 
-/** @throws The error, unless the store was away, or so slow that a new lease ended before its row was written. */
+/**
+ * @throws The error, unless the store was unavailable, or so slow that a new lease expired before the write.
+ */
 function ignoreDelay(error: unknown): void {
   const isBehind = error instanceof CatalogError && error.code === "outdated";
   if (isNoSpace(error)) throw error;

@@ -31,7 +31,7 @@ export function followHistory(
   catalog.listen({
     onRows: (update) => void (isReload = update.isReload),
     onInstance: (previous, next) => {
-      // The agent writes its instances again that a restore has lost.
+      // Skip this node's instances that a restore has lost, since the agent writes them again.
       if (!isReload || next !== undefined || previous?.node.name !== name)
         onInstance(previous, next);
     },

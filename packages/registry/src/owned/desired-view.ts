@@ -27,7 +27,10 @@ export interface Edit {
   readonly results: readonly (readonly [CheckDefinition, CheckResult])[];
 }
 
-/** Shows a node's desired state with the results of its checks, and plans changes of it. Plans throw `CatalogError`. */
+/**
+ * A node's desired state with its check results. It also plans changes to that state, which may throw
+ * `CatalogError`.
+ */
 export class DesiredView {
   readonly #name: string;
   readonly #catalog: Catalog;
@@ -108,7 +111,9 @@ export class DesiredView {
     return { id, row: { ...row, maintenance: wanted && (row.maintenance ?? wanted) }, results: [] };
   }
 
-  /** Changes the desired state. @returns The ids of the checks that may have come, gone or changed. */
+  /**
+   * Changes the desired state. @returns The ids of the checks that may have been added, removed or changed.
+   */
   apply({ id, row, results }: Edit): readonly string[] {
     const before = this.rowOf(id)?.checks ?? [];
     if (row === undefined) this.#desired.deleteInstance(id);
@@ -137,7 +142,7 @@ export class DesiredView {
     { statuses, by }: RegistrationOptions,
   ): Edit["results"] {
     return checks.flatMap((check): Edit["results"] => {
-      // A check that exists keeps its status, and its TTL begins anew.
+      // An existing check keeps its status, and its TTL restarts.
       const known = this.#desired.check(check.id)?.check;
       const { status = statuses?.get(check.id), output = "" } =
         (known && this.#withState(known)) ?? {};
@@ -151,8 +156,7 @@ export class DesiredView {
   }
 
   /**
-   * A check with this agent's last result, or else with the state that the catalog has from before its
-   * start.
+   * A check with this agent's last result, or else with the catalog's state from before the agent started.
    */
   #withState(check: Check): Check {
     const { id, name, notes, definition } = check;

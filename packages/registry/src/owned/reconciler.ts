@@ -17,7 +17,7 @@ import type { DesiredState } from "./desired-state.ts";
 /** How many rows are written at the same time: about two transactions' worth of registrations. */
 const parallelWrites = 100;
 
-/** Whether writes should be put off. A quorum confirms the catalog every two seconds. */
+/** Whether writes should be postponed. A quorum normally confirms the catalog every two seconds. */
 export function isAway({ ageMillis, client }: Catalog): boolean {
   return ageMillis > 4_000 + 2 * client.responseMillis;
 }
