@@ -33,9 +33,9 @@ export interface MatcherOptions {
   readonly onChange?: (view: RuleView) => void;
 }
 
-/** What the rules make of a metric. */
+/** The result of matching a metric against the rules. */
 export interface Match extends MatchResult {
-  /** The names of the aggregation rules that match; absent if none does. {@link Matcher.predict} says what they make. */
+  /** The names of the matching aggregation rules, if any. {@link Matcher.predict} returns their outputs. */
   readonly aggregationRules?: readonly string[];
 }
 
@@ -189,13 +189,13 @@ export class Matcher implements AsyncDisposable {
   }
 
   /**
-   * Says what M3's rules make of samples of a metric that arrive from one instant until another.
-   * Aggregation rules are only named.
+   * Matches M3's rules against the samples of a metric that arrive between two instants. For aggregation
+   * rules, only the names are returned.
    *
    * @param metric - `name{tag="value"}`, `m3+name+tag=value`, or one that was parsed before.
    * @param fromMillis - Since 1970. @default now
    * @param toMillis - Exclusive. @default fromMillis, for that instant alone
-   * @throws {@link MetricError} if the text is no metric.
+   * @throws {@link MetricError} if the text is not a metric.
    */
   match(
     metric: string | Metric,
@@ -218,10 +218,11 @@ export class Matcher implements AsyncDisposable {
   }
 
   /**
-   * Says what an aggregator sends for a series, under all kinds of rules and by its own plans.
+   * Predicts what an aggregator sends for a series under all kinds of rules, using the aggregator's own
+   * plans.
    *
    * @param series - `name{label="value"}`, or one that was parsed before.
-   * @throws {@link MetricError} if the text is no series.
+   * @throws {@link MetricError} if the text is not a series.
    */
   predict(series: string | Metric, options: PredictionOptions = {}): Prediction {
     const { atMillis = this.#client.runtime.clock.wallMillis(), type } = options;

@@ -18,7 +18,7 @@ const pageSize = 50;
 const lossWarning =
   "The store has lost its rules; the last ones stay in use until rules are stored again";
 
-/** Told of each new view of the rules, and of each read that fails. It must not throw. */
+/** Is notified of each new view of the rules and of each failed read. It must not throw. */
 export interface ViewListener {
   onView(view: RuleView): void;
   onError(error: unknown): void;
