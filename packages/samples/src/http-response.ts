@@ -75,7 +75,7 @@ export function responseToFailure(
   // Use 503, because OTLP senders retry after 503 but not after 500.
   const status = error instanceof InputError ? error.status : 503;
   const message = error instanceof Error ? error.message : String(error);
-  // A load balancer that keeps a sender on its connection can move it only to a new one.
+  // Close the connection, since a load balancer may move a sender only when it reconnects.
   const retry = status === 503 && { "retry-after": String(retryAfterSeconds), connection: "close" };
   const respond = (type: typeof text, body: HttpResponse["body"]): HttpResponse => ({
     status,
