@@ -46,7 +46,9 @@ export class HeldConnections implements Pick<RpcServer, "accept"> {
     this.#held.clear();
   }
 
-  /** Ends the connections that are served, so that their clients turn to other members. New ones wait. */
+  /**
+   * Closes the served connections, so that their clients fail over to other members. New connections wait.
+   */
   withdraw(): void {
     this.#isOpen = false;
     for (const socket of this.#served) socket.destroy();

@@ -4,7 +4,7 @@ import type { ServiceContext } from "../services/service-context.ts";
 
 const maxNamedClients = 10;
 
-/** Shows at each scrape whether the member is saturated, and which clients ask more than it can do. */
+/** Reports at each scrape whether the member is saturated, and which clients send more than it can handle. */
 export function reportOverload(
   { registry, instruments }: MemberMetrics,
   { member, slices, access }: ServiceContext,
@@ -13,7 +13,7 @@ export function reportOverload(
     try {
       return access.identityOf(call)?.user ?? call.peerCommonName ?? "";
     } catch {
-      // Its token has expired.
+      // The call's token has expired.
       return "";
     }
   };

@@ -1,11 +1,11 @@
-/** What a member without `--join` does at its start in place of a `Recovery`. */
+/** The start-up checks that a member without `--join` runs instead of a `Recovery`. */
 import type { Member } from "@quorate/member";
 import { checkAgainstBackup, type Generation, readGeneration } from "@quorate/member/internal";
 import { type FileSystem, type Runtime, within } from "@quorate/platform";
 import { findNewestBackup } from "@quorate/snapshot/internal";
 import type { ServerOptions } from "../config/options.ts";
 
-/** The disk of the backups may hang, and must not hold up a member. */
+/** The time limit for reading backups. Their disk may hang, and must not block the member's start. */
 const backupMillis = 2_000;
 
 /**

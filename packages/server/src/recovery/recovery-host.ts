@@ -138,7 +138,7 @@ export class RecoveryHost {
     ): Promise<void> => {
       const guard = { allowedHosts: hostAllowList, corsOrigins };
       const http = this.#createServer([...tables, standbyRoutes(recovery)], guard);
-      // gRPC clients take a closed connection for a member that is down, and try the next.
+      // gRPC clients treat a closed connection as a member that is down, and try the next one.
       const rpc = { accept: (socket: { destroy(): void }) => socket.destroy() };
       await openPorts(urls, { certificates }, { http, rpc }, ports);
     };

@@ -1,17 +1,18 @@
 /**
- * Keeps a connection that asks for much from delaying the others.
+ * Keeps a connection that sends many requests from delaying the others.
  *
  * A write or a long read begins at once if the member has room for it. Otherwise it waits in the queue of its
- * connection, where it costs nothing, and the queues take turns. So a client with 20,000 open requests gets the
- * same share as one with a single request:
+ * connection, where it costs nothing, and the queues take turns. So a client with 20,000 open requests gets
+ * the same share as one with a single request:
  *
  * ```
  * a: 1 2 3 4 5 6 7 8 …        the member works on:  a1 b1 a2 c1 a3 a4 a5 …
  * b: 1     c: 1
  * ```
  *
- * A request is dropped when its caller has gone, and refused when most of its time is over or its queue is full.
- * Once the oldest of a queue has used a quarter of its time, the newest goes first: otherwise all would begin too late.
+ * A request is dropped when its caller has gone, and refused when most of its deadline has passed or its
+ * queue is full. Once the oldest request in a queue has used a quarter of its deadline, the newest goes
+ * first; otherwise all would start too late.
  */
 import { wireErrors } from "@quorate/api";
 import type { RpcCall } from "@quorate/grpc";
@@ -19,17 +20,17 @@ import type { Clock, Timers } from "@quorate/platform";
 
 /** A request that may have to wait. */
 export interface QueuedRequest {
-  /** The share of the log that a write takes until it is released, from {@link weightOf}; 0 for a read. */
+  /** The weight of a write until it is released, from {@link weightOf}; 0 for a read. */
   readonly weight: number;
   /** Does the work, or its first slice. Must not throw. */
   begin(): void;
 }
 
-/** A connection whose requests have lately had to wait behind its own. */
+/** A connection whose requests have recently had to wait behind its own earlier requests. */
 export interface GreedyClient {
   /** One of its calls. */
   readonly call: RpcCall;
-  /** The most requests that it has had waiting. */
+  /** The largest number of requests that it has had queued. */
   readonly requests: number;
 }
 
@@ -41,21 +42,28 @@ interface Waiting {
   readonly quarterMillis: number;
 }
 
-/** The time in one turn for long reads that have not waited. */
+/** The time per event-loop turn for long reads that start without queueing. */
 const directMillis = 10;
 /** The time of a queue's turn. */
 const turnMillis = 1;
-/** The long reads of a connection that are in progress at a time. */
+/** The maximum number of concurrent long reads per connection. */
 const maxTasks = 4;
-/** The weight of all writes in progress. It halves while the member is busy, as a window of TCP does. */
+/**
+ * Bounds for the total weight of writes in progress. Like a TCP window, it halves while the member is busy.
+ */
 const writeWindow = { least: 1_024, most: 16_384 } as const;
-/** A connection gets at most one such part of the window. */
+/** One connection gets at most `1 / windowParts` of the window. */
 const windowParts = 16;
 /** A member whose own delay exceeds this is busy. */
 const busyMillis = 100;
-/** A queue is full when its weight and that of all queues add up to this, so a newcomer always finds room. */
+/**
+ * A queue is full when its weight plus that of all queues reaches this, so a new connection always has room.
+ */
 const maxWaitingWeight = 100_000;
-/** A connection is greedy if so many requests wait, and the oldest for so long. It is reported for `keptMillis`. */
+/**
+ * A connection is greedy once `requests` are queued and the oldest has waited `waitMillis`. It is then
+ * reported for `keptMillis`.
+ */
 const greed = { requests: 16, waitMillis: 1_000, keptMillis: 30_000 } as const;
 
 /** The weight of a write: 1, and one more for every 8 KiB. */
@@ -68,7 +76,7 @@ class ClientQueue {
   readonly heldBytes = undefined;
   readonly isCancelled = false;
   readonly runSlice: () => boolean;
-  /** The requests in order of arrival. Those before `first` have left. */
+  /** The requests in order of arrival. Those before `first` have been dequeued. */
   readonly waiting: (Waiting | undefined)[] = [];
   first = 0;
   waitingWeight = 0;
@@ -97,14 +105,14 @@ export class ClientQueues {
   #window: number = writeWindow.most;
   #spentMillis = 0;
 
-  /** @param schedule - Gives a queue turns beside the other long work. */
+  /** @param schedule - Schedules a queue's turns among the other long-running work. */
   constructor(clock: Clock, timers: Timers, schedule: (queue: ClientQueue) => void) {
     this.#clock = clock;
     this.#timers = timers;
     this.#schedule = schedule;
   }
 
-  /** Begins a request, now or later, or ends its call. */
+  /** Starts a request now, queues it, or refuses it. */
   // Hot: once for each write.
   admit(call: RpcCall, request: QueuedRequest): void {
     const queue = this.#queueOf(call.peer);
@@ -116,7 +124,7 @@ export class ClientQueues {
   }
 
   /**
-   * A write that has begun has ended.
+   * Reports that an admitted write has finished.
    *
    * @param delayMillis - How far the member is behind with its work.
    */
@@ -129,7 +137,7 @@ export class ClientQueues {
     if (queue.waitingWeight > 0) this.#schedule(queue);
   }
 
-  /** A long read of a connection has joined the rotation of slices, or has left it. */
+  /** Reports that a connection's long read has joined or left the rotation of slices. */
   countTask(peer: string, change: 1 | -1): void {
     const queue = this.#queueOf(peer);
     queue.tasks += change;
@@ -174,7 +182,7 @@ export class ClientQueues {
     this.#schedule(queue);
   }
 
-  /** Begins the requests of a queue for one turn. @returns False if it is empty, or waits for room. */
+  /** Starts a queue's requests for one turn. @returns False if the queue is empty or waits for room. */
   readonly #run = (queue: ClientQueue): boolean => {
     let nowMillis = this.#clock.monotonicMillis();
     const endMillis = nowMillis + turnMillis;
@@ -192,7 +200,7 @@ export class ClientQueues {
       else if (!call.isCancelled) this.#refuse(call);
       nowMillis = this.#clock.monotonicMillis();
     }
-    // In large steps: removing them one by one would move all others each time.
+    // Remove dequeued requests in bulk, since removing each one would shift all the others.
     if (2 * queue.first >= queue.waiting.length) {
       queue.waiting.splice(0, queue.first);
       queue.first = 0;

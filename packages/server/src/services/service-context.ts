@@ -50,7 +50,7 @@ export interface ServiceContext extends Runtime {
     | undefined;
   /** Learns of the programs that say that the store refuses them. @default nobody does */
   readonly refusedClients?: { addProgram(peer: string, program: RefusedProgram): void };
-  /** The recovery or restore that has made these data. @default they were founded */
+  /** The recovery or restore that produced these data. @default none: the cluster was bootstrapped */
   readonly generation?: () => Generation;
   /** Runs long work of all calls in slices. */
   readonly slices: SliceScheduler;

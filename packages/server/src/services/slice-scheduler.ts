@@ -20,7 +20,7 @@ export interface SlicedTask {
   readonly heldBytes: number | undefined;
   /** Whether the call has gone away, so that the task can be dropped. */
   readonly isCancelled: boolean;
-  /** The connection that it works for. Its further requests wait while it has several such tasks. */
+  /** The connection that the task serves. Further requests on it wait while it has several such tasks. */
   readonly peer?: string;
   /** Works like `UnaryCall.waitForTurn`. The task leaves the rotation meanwhile. @default it never waits */
   waitForTurn?(resume: () => void): boolean;

@@ -27,7 +27,7 @@ import { ServiceError } from "../status.ts";
 import { hashOfToken, SimpleTokens, type Identity } from "./tokens.ts";
 import { anyAuthRevision, type UserLine } from "./user-proposal.ts";
 
-/** Beyond this many users whose tokens are void, all must sign in again. */
+/** If more than this many users have invalidated tokens, all users must sign in again. */
 const maxSignedOut = 10_000;
 
 /** How users are known. */
@@ -70,9 +70,11 @@ export class Access implements AuthListener {
   readonly #options: AccessOptions;
   readonly #tokens: SimpleTokens;
   readonly #onChange: (() => void)[] = [];
-  /** The first auth revision at which a sign-in counts, for users that were deleted or have a new password. */
+  /**
+   * The first auth revision at which a sign-in is valid, for users that were deleted or have a new password.
+   */
   readonly #validFrom = new Map<string, number>();
-  /** The same for all: this member does not know what has changed before. */
+  /** The same for all other users, since this member does not know what changed before that revision. */
   #allValidFrom: number;
   /** Whether users must sign in. Hot: asked for every call. */
   isEnabled: boolean;
@@ -98,7 +100,7 @@ export class Access implements AuthListener {
 
   signedOut(user: string | undefined): void {
     this.#tokens.remove(user);
-    // The change of one user is told before the revision grows.
+    // A change to a single user is reported before the auth revision is incremented.
     const validFrom = this.#member.state.auth.revision + (user === undefined ? 0 : 1);
     if (user !== undefined && this.#validFrom.size < maxSignedOut) {
       this.#validFrom.set(user, validFrom);
@@ -108,7 +110,10 @@ export class Access implements AuthListener {
     }
   }
 
-  /** An identity as of now; undefined if its user may have been deleted or got a new password since. */
+  /**
+   * The identity at the current auth revision; undefined if its user may have been deleted or has a new
+   * password.
+   */
   renew(identity: Identity): Identity | undefined {
     const [{ user, authRevision }, { revision }] = [identity, this.#member.state.auth];
     if (authRevision >= revision) return identity;

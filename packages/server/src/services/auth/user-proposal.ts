@@ -1,9 +1,10 @@
 /**
  * Sends the requests of users through the log.
  *
- * A request carries the auth revision at which its caller was identified, and every release refuses it if
- * any user or role has changed by the time it is applied. Mostly that was somebody else. So the member
- * proposes it again, unless the caller's own password has changed; permissions are checked when it is applied.
+ * A request carries the auth revision at which its caller was identified, and every release refuses it if any
+ * user or role has changed by the time it is applied. Usually the change concerned another user. So the
+ * member proposes it again, unless the caller's own password has changed; permissions are checked when it is
+ * applied.
  */
 import type { RpcCall } from "@quorate/grpc";
 import { notQueued, type Member, type MemberProposal, type Proposal } from "@quorate/member";
@@ -75,7 +76,9 @@ export class UserLine {
     send(this.#context, proposal, proposal.call);
   }
 
-  /** Takes a request that was refused for its auth revision. @returns False if the refusal stands. */
+  /**
+   * Queues a retry of a request that was refused for its auth revision. @returns False if the refusal stands.
+   */
   retry(proposal: UserProposal): boolean {
     if (proposal.call?.isCancelled === true || !this.#context.access.renew(proposal.message))
       return false;

@@ -10,7 +10,7 @@ import { PartIndex, type RowChange } from "./part-index.ts";
 
 /** A stream, as its feed sees it. None of the methods may throw. */
 export interface Follower {
-  /** Takes the encoded change of one piece of a part. */
+  /** Receives the encoded change of one piece of a part. */
   collect(part: string, group: string, change: Uint8Array): void;
   /** Sends what it has collected. */
   flush(): void;
@@ -94,7 +94,10 @@ export class CatalogFeed {
     });
   }
 
-  /** Calls back once the index has all that was committed before this call, or with false if no quorum says so. */
+  /**
+   * Calls back once the index has everything committed before this call; with false if no quorum confirms
+   * that.
+   */
   whenCurrent(callback: (isCurrent: boolean) => void): void {
     const { member } = this.#context;
     const read = new ListenedRead((failure) => {
@@ -121,7 +124,7 @@ export class CatalogFeed {
 
   /** @returns Whether there is more to read. */
   #read(cursors: readonly RangeCursor[], revision: number): boolean {
-    // Agents wait for this, and renew no further lease meanwhile.
+    // Agents wait for this read and renew no leases meanwhile, so it counts as saturation.
     const { member, clock } = this.#context;
     if (this.followers.size > 0)
       member.saturation.note(clock.monotonicMillis() - this.#followedMillis);

@@ -14,10 +14,13 @@ import { CatalogFeed } from "./catalog-feed.ts";
 import { FollowStream } from "./follow-stream.ts";
 import type { Roots } from "./indexed-row.ts";
 
-/** The agents of further prefixes mirror their whole catalogs, as they do on etcd. */
+/**
+ * The maximum number of catalogs. Agents of any further prefix mirror their whole catalog, as they do on
+ * etcd.
+ */
 const maxFeeds = 16;
 
-/** The method. */
+/** Creates the method `Catalog.Follow`. */
 export function catalogMethod(context: ServiceContext, streams: OpenStreams): RpcMethod {
   const service = new CatalogService(context, streams);
   const { path } = services.catalog.follow;
@@ -34,7 +37,7 @@ class CatalogService {
   constructor(context: ServiceContext, streams: OpenStreams) {
     [this.#context, this.#streams] = [context, streams];
     context.access.onChange(() => {
-      // Not while the change is being applied.
+      // Defer the checks until the change has been applied.
       context.timers.setTimer(0, () => this.#checks.forEach((check) => check()));
     });
   }
@@ -92,7 +95,7 @@ class CatalogService {
         attempt(() => own.follow(request));
         if (!own.isCancelled) stream.resume();
       };
-      // This member may be behind the one that the client has come from. Or the store was restored.
+      // This member may be behind the client's previous member, or the store may have been restored.
       if (acceptsStale && state.store.currentRevision >= knownRevision)
         feed.whenAt(knownRevision, serve);
       else
@@ -124,7 +127,7 @@ class CatalogService {
     return this.#feeds.get(prefix);
   }
 
-  /** The rule of `LeaseKeepAlive`. */
+  /** Applies the same permission check as `LeaseKeepAlive`. */
   #mayRenew(user: string | undefined, lease: bigint): boolean {
     const { access, member } = this.#context;
     try {

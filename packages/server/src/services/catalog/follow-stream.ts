@@ -16,7 +16,10 @@ const maxUnreadBytes = 16 * 1024 * 1024;
 
 /** What a {@link FollowStream} asks of its service. */
 export interface FollowOwner {
-  /** Whether the client is told of probes that fail. One of an earlier release leaves a silent stream by itself. */
+  /**
+   * Whether the client is told about failed probes. A client of an earlier release leaves a silent stream
+   * itself.
+   */
   readonly acceptsStale: boolean;
   mayRenew(lease: bigint): boolean;
   fail(error: unknown): void;
@@ -49,7 +52,7 @@ export class FollowStream implements Follower, SlicedTask {
     });
   }
 
-  /** Changes the parts. The feed must have the client's revision. @throws ServiceError */
+  /** Adds and removes parts. The feed must have reached the client's revision. @throws ServiceError */
   follow({ add, remove }: FollowRequest): void {
     for (const part of remove) this.#remove(part);
     if (this.#parts.size + add.length > maxParts) throw new ServiceError("too-many-requests");
@@ -145,7 +148,7 @@ export class FollowStream implements Follower, SlicedTask {
     if (this.#parts.delete(part)) this.#feed.unfollow(part, this);
   }
 
-  /** @param fields - Of a `FollowResponse`. */
+  /** @param fields - The encoded fields of a `FollowResponse`. */
   #send(fields: readonly Uint8Array[]): void {
     if (this.isCancelled) return;
     const { headers, member } = this.#context;

@@ -19,9 +19,11 @@ export interface IndexedRow {
   readonly checksum: number;
   /** The name of its node's part. Rows that belong to no node are grouped by service. */
   readonly group: string;
-  /** The parts that have this row for its own sake. */
+  /** The parts that this row belongs to directly. */
   readonly parts: readonly string[];
-  /** The rows that those parts have for its sake, if they exist; those rows may name further ones. */
+  /**
+   * The rows that those parts include because of this row, if they exist. Those rows may name further ones.
+   */
   readonly companions: readonly Key[];
   /** The node and the id of an instance. Of two rows that share them, one hides the other. */
   readonly identity?: string;

@@ -1,4 +1,4 @@
-/** `quoratepb.History`: which history the store has, and whether an operator has meant it. */
+/** `quoratepb.History`: reports which history the store has, and whether an operator has accepted it. */
 import { services } from "@quorate/api";
 import { acceptedStoreKey } from "@quorate/api/internal";
 import type { RpcMethod } from "@quorate/grpc";
@@ -8,7 +8,7 @@ import { usersMissing } from "../auth/access.ts";
 import { unary, whenLinearizable } from "../calls.ts";
 import { headerOf, type ServiceContext } from "../service-context.ts";
 
-/** The method. */
+/** Creates the method `History.Get`. */
 export function historyMethod(context: ServiceContext): RpcMethod {
   const { access, member } = context;
   return unary(
@@ -22,7 +22,7 @@ export function historyMethod(context: ServiceContext): RpcMethod {
         const { isEnabled, revision } = member.state.auth;
         reply.ok({
           header: headerOf(context),
-          // A restore that has not looked for other clusters must not draw away their clients.
+          // A restored cluster that has not checked for other clusters must not attract their clients.
           generation: isUnstarted ? 0 : generation,
           vouchedMillis: Math.max(
             generation,

@@ -39,7 +39,7 @@ abstract class WriteCall implements Proposal<RequestOutcome>, QueuedRequest {
     this.#peer = call.peer;
   }
 
-  /** Sends it through the log when its connection has its turn. */
+  /** Proposes the write when its connection has its turn. */
   submit(this: WriteCall & MemberProposal): void {
     this.weight = weightOf(this.bytes);
     this.#context.slices.clients.admit(this.#call, this);
