@@ -52,7 +52,10 @@ export async function listBackupFiles(
     .toSorted((one, other) => one.atMillis - other.atMillis);
 }
 
-/** The member's newest backup, or else that of any other name, since it may have been renamed. @throws FileSystemError */
+/**
+ * The member's newest backup, or else the newest under any name, since the member may have been renamed.
+ * @throws FileSystemError
+ */
 export async function findNewestBackup(
   fileSystem: FileSystem,
   directory: string,

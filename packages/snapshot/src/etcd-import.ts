@@ -25,7 +25,7 @@ import { authBuckets } from "./etcd-database.ts";
 export interface ImportOptions {
   /** How far the revision jumps ahead; 0: it goes on. @default 0 */
   readonly revisionBump?: number;
-  /** Takes the place of a fixed bump, and gives a higher revision for that of the snapshot. */
+  /** Replaces a fixed bump: maps the snapshot's revision to a higher one. */
   readonly raise?: (revision: number) => number;
   readonly signal?: AbortSignal;
   /** Called now and then with the number of versions that were copied. */

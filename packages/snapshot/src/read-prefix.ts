@@ -25,7 +25,7 @@ export interface PrefixQuery {
   readonly onProgress: (bytes: number) => void;
 }
 
-/** The live keys, by their bytes as Latin-1. */
+/** The live key-value pairs, indexed by the key's bytes as Latin-1. */
 export type PrefixPairs = ReadonlyMap<string, Pick<StoredKeyValue, "key" | "value" | "lease">>;
 
 const sliceBytes = 1024 * 1024;
@@ -49,12 +49,12 @@ export async function readPrefixOfBackup(
     if (!lacksChecksum(found.sizeBytes)) await checkSum(file, found.sizeBytes, signal);
     let [bytes, sliceEnd] = [0, sliceBytes];
     for (const [rowKey, row] of new BoltReader(file, found.sizeBytes).rows("key")) {
-      // A restore with a bump leaves an empty row.
+      // A restore with a revision bump leaves an empty row.
       if (row.length === 0) continue;
       const { key, value, lease } = decodeRow(row);
       const id = keyFromBytes(key);
       if (isTombstoneKey(rowKey.toString("latin1"))) pairs.delete(id);
-      // The copies let go of the row's page.
+      // Copy the bytes, so that the row's page can be freed.
       else if (id.startsWith(wanted))
         pairs.set(id, { key: Uint8Array.from(key), value: new Uint8Array(value), lease });
       bytes += rowKey.length + row.length;

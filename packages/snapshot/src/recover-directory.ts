@@ -31,9 +31,9 @@ export interface RecoverTarget extends Directories {
 }
 
 /**
- * The first revision of a recovered cluster. A lost cluster may have reached one that nobody reports, so it is the number
- * of microseconds since 2026, which outruns any writes. A fixed jump would put it ahead of the clock, and a later
- * recovery below it. That is only for a clock that is behind.
+ * The first revision of a recovered cluster. A lost cluster may have reached a revision that nobody reports,
+ * so this is the number of microseconds since 2026, which outruns any write rate. A fixed jump would put the
+ * revision ahead of the clock, and a later recovery below it, so a jump is used only if the clock is behind.
  *
  * @param known - The highest revision that is reported.
  */
@@ -131,8 +131,8 @@ function stagingOf({ dataDirectory }: Directories): string {
 }
 
 /**
- * Saves the state with all entries of the log applied. A member learns late how far its log is committed, so entries
- * that a client was promised cannot be told from the others.
+ * Saves the state with all entries of the log applied. A member learns late how far its log is committed, so
+ * acknowledged entries cannot be told from the others.
  */
 export async function saveWholeLog(
   storage: OpenedStorage,

@@ -7,12 +7,13 @@
  * one-2026-12-21T03-00-00Z.db
  * ```
  *
- * They are files as `etcdctl snapshot save` writes them. A restart does not begin the interval anew:
- * the time in the last name counts. Files dated in the future are neither counted nor deleted,
- * because either they or the clock may be wrong.
+ * They are files as `etcdctl snapshot save` writes them. A restart does not reset the interval, which counts
+ * from the time in the last file name. Files dated in the future are neither counted nor deleted, because
+ * either they or the clock may be wrong.
  *
- * `.one.last` has the cluster, the revision and the members' URLs of the last backup. If the member's data are
- * not its continuation, as after all disks were lost, the earlier backups are moved aside and never deleted.
+ * `.one.last` has the cluster, the revision and the members' URLs of the last backup. If the member's data do
+ * not continue that backup, as after all disks were lost, the earlier backups are moved aside and never
+ * deleted.
  */
 import { stat } from "node:fs/promises";
 import { basename, join } from "node:path";
@@ -276,7 +277,7 @@ export class ScheduledBackups {
   }
 }
 
-/** Whether the present data are no continuation of a backup. */
+/** Whether the current data do not continue the history of a backup. */
 function isOfOtherData(last: Saved, present: Saved): boolean {
   return (
     last.clusterId !== present.clusterId ||
