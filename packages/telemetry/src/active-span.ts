@@ -2,7 +2,9 @@ import { type Context, context, propagation, ROOT_CONTEXT, trace } from "@opente
 import { AsyncLocalStorageContextManager } from "@opentelemetry/context-async-hooks";
 import { W3CTraceContextPropagator } from "@opentelemetry/core";
 
-/** A request may start a timer or a watch. What these do after its end is no part of its trace. */
+/**
+ * A request may start a timer or a watch. What those do after the request has ended is not part of its trace.
+ */
 class OpenSpanContexts extends AsyncLocalStorageContextManager {
   override active(): Context {
     const active = super.active();
