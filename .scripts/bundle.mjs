@@ -101,7 +101,7 @@ async function bundleServer() {
     target: "node20",
     format: "cjs",
     // The first two read files from their own folders.
-    external: ["@grpc/grpc-js", "@node-rs/bcrypt", ...tracing],
+    external: ["@grpc/grpc-js", "@node-rs/bcrypt", ...tracing, ...signing],
     // In the script, import() of these becomes require().
     supported: { "dynamic-import": false },
     // lmdb reads files, too, whose native part stays where it is installed: it is told its place.

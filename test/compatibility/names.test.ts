@@ -65,7 +65,7 @@ test("every entry point exports the names that programs import, with their membe
 });
 
 /** Entry points that promise nothing. */
-const internalEntry = /\/internal$|^@quorate\/(operations|console\/server)(\/|$)/;
+const internalEntry = /\/internal$|^@quorate\/(operations|console\/server|http\/client)(\/|$)/;
 
 test("a public entry point exports only the names that names.txt lists", () => {
   const unlisted = [...entryPoints()]

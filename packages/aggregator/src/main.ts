@@ -8,7 +8,7 @@ tuneV8(32 * 1024 * 1024);
 const onStarted = startWithSmallHeap(8 * 1024 * 1024);
 // Static imports would be loaded before these settings apply.
 const { connectToStore } = await import("@quorate/client");
-const { unusedProxyWarning } = await import("@quorate/operations/reach");
+const { unusedProxyWarning } = await import("@quorate/http/client");
 const { tracingOf } = await import("@quorate/program/internal");
 const { runService } = await import("@quorate/program/service");
 const { startActiveTracing } = await import("@quorate/telemetry/internal");

@@ -13,10 +13,11 @@
  */
 import { existsSync, realpathSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
-import { type IncomingMessage, request as send, type ServerResponse } from "node:http";
+import type { IncomingMessage, ServerResponse } from "node:http";
 import { createRequire } from "node:module";
 import { setPriority, tmpdir } from "node:os";
 import { join } from "node:path";
+import type { Writable } from "node:stream";
 import { PortServer, type RpcCall, type RpcServer } from "@quorate/grpc";
 import {
   admitRequest,
@@ -26,6 +27,7 @@ import {
   type Router,
   siteRoutes,
 } from "@quorate/http";
+import { send } from "@quorate/http/client";
 import { type Logger, messageOf, type Timer, type Timers } from "@quorate/platform";
 import type { TlsSettings } from "./tls/tls-settings.ts";
 
@@ -126,15 +128,16 @@ function pass(
   const { remoteAddress = "", remotePort } = request.socket;
   const host = remoteAddress.includes(":") ? `[${remoteAddress}]` : remoteAddress;
   const headers = { ...sent, [browserHeader]: host === "" ? "unknown" : `${host}:${remotePort}` };
-  const passed = send({ socketPath, method, path, headers, agent: false });
+  const body = (passed: Writable): void => {
+    response.on("close", () => passed.destroy());
+    request.pipe(passed);
+  };
   // The limit is on silence, since the download of a backup may take much longer.
-  passed.setTimeout(silenceMillis, () => passed.destroy(new Error("it did not respond in time")));
-  passed.on("error", fail).on("response", (result) => {
-    const { connection: _own, ...others } = result.headers;
-    result.on("error", fail).pipe(response.writeHead(result.statusCode ?? 502, others));
-  });
-  response.on("close", () => passed.destroy());
-  request.pipe(passed);
+  send({ url: new URL("http://localhost"), socketPath, method, path, headers, body, silenceMillis })
+    .then(({ status, headers: { connection: _own, ...others }, body: result }) =>
+      result.on("error", fail).pipe(response.writeHead(status, others)),
+    )
+    .catch(fail);
 }
 
 /** @throws Error if the page is not installed beside the member. Then the process has to say why. */

@@ -1,39 +1,25 @@
 import { readFile } from "node:fs/promises";
 import type * as http from "node:http";
-import * as https from "node:https";
 import { unescape } from "node:querystring";
-import { urlToHttpOptions } from "node:url";
-import { agentFor, checkForwarded, forwardingOf, signIn } from "@quorate/operations/reach";
-import { type Clock, codeOf, decodeSecret, type Timers, onAbort } from "@quorate/platform";
+import { agentFor, readText, send } from "@quorate/http/client";
+import { type Clock, decodeSecret, type Timers } from "@quorate/platform";
 import { checkServerIdentity, trustOptions } from "@quorate/platform/tls";
 import { type Receiver, tenantHeader, withoutSecrets } from "./receiver.ts";
-
-// An import of this module would load all of `fetch` too, in Node 22 and later.
-const plain = process.getBuiltinModule("node:http");
 
 export interface ReceiverResponse {
   readonly status: number;
   readonly headers: http.IncomingHttpHeaders;
-  /** The beginning of the body. */
+  /** The body, or its first 4 MiB. */
   readonly text: string;
 }
 
-/**
- * Posts requests to one receiver over keep-alive connections.
- *
- * It uses Node's HTTP client, because `fetch` needs a further package for client certificates and for a
- * limit on connections.
- */
+/** Posts requests to one receiver over keep-alive connections. */
 export class ReceiverConnection {
   readonly #receiver: Receiver;
   readonly #clock: Clock;
   readonly #timers: Timers;
   readonly #url: URL;
-  readonly #target: http.RequestOptions;
   readonly #headers: Readonly<Record<string, string>>;
-  readonly #forProxy: Readonly<Record<string, string>>;
-  /** The connections that have been given a request. */
-  readonly #used = new WeakSet<object>();
   #access: Promise<Access> | undefined;
   #readAgainMillis = 0;
 
@@ -42,10 +28,6 @@ export class ReceiverConnection {
     this.#clock = clock;
     this.#timers = timers;
     this.#url = withoutAuth(receiver.url);
-    const { protocol, hostname, port } = urlToHttpOptions(this.#url);
-    const { path, headers: forProxy } = forwardingOf(this.#url, receiver);
-    this.#forProxy = forProxy;
-    this.#target = { protocol, hostname, port, path };
     this.#headers = Object.fromEntries(
       Object.entries(receiver.headers ?? {}).map(([name, value]) => [name.toLowerCase(), value]),
     );
@@ -79,53 +61,40 @@ export class ReceiverConnection {
     signal: AbortSignal,
   ): Promise<ReceiverResponse> {
     const { agent, authorization } = await this.#currentAccess();
-    const { url, timeoutMillis = 30_000 } = this.#receiver;
+    const { timeoutMillis = 30_000 } = this.#receiver;
     const own = {
       ...headers,
       ...this.#headers,
       ...(tenant === "" ? {} : { [tenantHeader.toLowerCase()]: tenant }),
       ...(authorization === undefined ? {} : { authorization }),
     };
-    const message = { method, url: this.#url, headers: own, body };
-    const proof = await signIn(this.#receiver, message, signal, () => this.#clock.wallMillis());
-    const request = (url.startsWith("https:") ? https : plain).request({
-      ...this.#target,
-      method,
-      agent,
-      headers: { ...own, ...proof?.headers, ...this.#forProxy, "content-length": body.length },
-    });
-    // An agent leaves Nagle's algorithm on under TLS.
-    request.setNoDelay(true);
-    const stop = (reason: string): void => {
-      request.destroy(new Error(reason));
-    };
     let timer: ReturnType<Timers["setTimer"]> | undefined;
-    // `request.reusedSocket` misses a connection that goes straight to a waiting request.
-    let reused: object | undefined;
     // Many lanes share the connections, and the wait for one is not the receiver's fault.
-    request.once("socket", (socket) => {
-      if (this.#used.has(socket)) reused = socket;
-      this.#used.add(socket);
+    const onConnection = (request: http.ClientRequest): void => {
+      timer?.cancel();
       timer = this.#timers.setTimer(timeoutMillis, () => {
-        stop(`there was no response within ${timeoutMillis} ms`);
+        request.destroy(new Error(`there was no response within ${timeoutMillis} ms`));
       });
-    });
-    const stopWaiting = onAbort(signal, () => stop("it was given up"));
+    };
     try {
-      const response = await responseTo(request, body);
-      checkForwarded(this.#url, this.#receiver, response.status, response.headers);
-      proof?.onStatus(response.status);
-      if (response.text === "") return response;
-      const text = proof?.mask(response.text) ?? response.text;
-      return { ...response, text: withoutSecrets(text, this.#receiver, authorization) };
-    } catch (error) {
-      if (reused === undefined || !/^(ECONNRESET|EPIPE)$/.test(String(codeOf(error)))) throw error;
+      const response = await send({
+        url: this.#url,
+        method,
+        headers: own,
+        body,
+        reach: this.#receiver,
+        agent,
+        signal,
+        onConnection,
+        now: () => this.#clock.wallMillis(),
+      });
+      // The status counts even if the text breaks off or never ends.
+      const sent = (await readText(response.body, responseBytesMax)).text.trim();
+      const text = sent && withoutSecrets(response.mask(sent), this.#receiver, authorization);
+      return { status: response.status, headers: response.headers, text };
     } finally {
       timer?.cancel();
-      stopWaiting();
     }
-    // As in Go: a server or proxy may close a connection after any response, which is no failure.
-    return await this.#request(method, body, headers, tenant, signal);
   }
 
   close(): void {
@@ -183,34 +152,6 @@ interface Access {
   /** The agent's options as JSON. The agent and its connections are reused while these stay the same. */
   readonly identity: string;
   readonly authorization: string | undefined;
-}
-
-function responseTo(request: http.ClientRequest, body: Uint8Array): Promise<ReceiverResponse> {
-  return new Promise((resolve, reject) => {
-    let onError: (error: Error) => void = reject;
-    request.on("error", (error) => onError(error));
-    request.once("response", (response) => {
-      const chunks: Buffer[] = [];
-      let bytes = 0;
-      const finish = (): void => {
-        const { statusCode: status = 0, headers } = response;
-        resolve({ status, headers, text: Buffer.concat(chunks).toString().trim() });
-      };
-      response.on("data", (chunk: Buffer) => {
-        chunks.push(chunk);
-        bytes += chunk.length;
-        if (bytes < responseBytesMax) return;
-        finish();
-        request.destroy();
-      });
-      response.once("end", finish);
-      // The status counts even if the text breaks off or never ends.
-      onError = finish;
-      response.once("error", finish);
-      response.once("close", finish);
-    });
-    request.end(body);
-  });
 }
 
 async function authorizationOf(receiver: Receiver): Promise<string | undefined> {

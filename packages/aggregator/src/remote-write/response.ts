@@ -1,8 +1,9 @@
 /**
- * Interprets a receiver's responses. The status and the headers decide what happens to a request. The
- * text may quote any label, so it only names the cause in statistics, and suggests which experiment to
- * make first. The exception is Mimir's 429, whose id alone tells a limit on series from one on the rate.
+ * Interprets a receiver's responses. The status and the headers decide what happens to a request. The text
+ * may quote any label, so it only names the cause in statistics, and suggests which experiment to make first.
+ * The exception is Mimir's 429, where only the error id distinguishes a series limit from a rate limit.
  */
+import { retryAfterMillis } from "@quorate/http/client";
 import { redactUrl } from "@quorate/platform";
 import type { ReceiverResponse } from "./receiver-connection.ts";
 
@@ -48,9 +49,9 @@ export interface Rejected extends Problem {
    * allows, and has said how many.
    */
   readonly counts?: ReadonlyMap<RefusalCause, number> | undefined;
-  /** The sum of `counts` for the whole request, if they count its series and not its samples. */
+  /** The total for the whole request that `counts` is a share of, if `counts` are series and not samples. */
   readonly seriesCount?: number;
-  /** Whether it is worded as by Mimir, Cortex or Thanos, which store the valid samples. */
+  /** Whether the response is worded like that of Mimir, Cortex or Thanos, which store the valid samples. */
   readonly keepsRest?: boolean;
   /** The time of the receiver's clock, from the header `Date`. */
   readonly receiverMillis?: number;
@@ -92,7 +93,8 @@ export function classifyResponse(
   const described = rejectionIn(withoutLabels(text));
   if (status === 400 || status === 409 || status === 422)
     return { ...rejected, ...described, keepsRest: keepsRest(text), ...statedCounts(text) };
-  // At its limit of series, Mimir has stored the series that it knows. Thanos' 429 for that stores nothing.
+  // At its series limit, Mimir has stored the series it already knows. Thanos' 429 for that limit stores
+  // nothing.
   if (status === 429 && withoutLabels(text).includes("(err-mimir-max-active-series)"))
     return { ...rejected, cause: "limit", keepsRest: true, ...statedCounts(text) };
   if (status >= 500 || status === 429 || status === 408) {
@@ -126,8 +128,9 @@ export function writtenOf({ status, headers }: ReceiverResponse): number | undef
 }
 
 /**
- * The outcome of a remote-write 2.0 request of which the headers leave `missing` samples unconfirmed. Beside an
- * error, only Prometheus' headers are true: Mimir's count all that it received, and Cortex's are 0.
+ * The outcome of a remote-write 2.0 request whose response headers leave `missing` samples unconfirmed. In an
+ * error response, only Prometheus' headers are accurate: Mimir's count all received samples, and Cortex's are
+ * 0.
  */
 export function partialOutcome(response: ReceiverResponse, missing: number): Outcome {
   const outcome = classifyResponse(response, 0);
@@ -166,7 +169,9 @@ function keepsRest(text: string): boolean {
   return /\(err-mimir-|\buser=\S+: |\badd \d+ (samples|series|exemplars): /.test(unquoted);
 }
 
-/** The rejected samples as Thanos states them, or the rejected series as Mimir does at its limit. */
+/**
+ * Parses the number of rejected samples from Thanos, or of rejected series from Mimir at its series limit.
+ */
 function statedCounts(text: string): Pick<Rejected, "counts" | "seriesCount"> {
   const unquoted = withoutLabels(text);
   const [, series, all] =
@@ -184,7 +189,10 @@ function statedCounts(text: string): Pick<Rejected, "counts" | "seriesCount"> {
   return counts.size > 0 ? { counts } : {};
 }
 
-/** The rejected samples of a request, by cause. Each of Thanos' replicas counts them, so they may exceed the request. */
+/**
+ * The rejected samples of a request, by cause. Thanos counts them once per replica, so the counts are capped
+ * at the size of the request.
+ */
 export function rejectedSamples(
   { counts, cause, seriesCount }: Rejected,
   samples: number,
@@ -211,7 +219,9 @@ function causeIn(text: string): RefusalCause | undefined {
   return causes.find(([, pattern]) => pattern.test(text))?.[0];
 }
 
-/** The receivers' error messages. A text may match several, so losses come before what may be a repeat. */
+/**
+ * The receivers' error messages. A text may match several, so real losses come before possible duplicates.
+ */
 const causes: readonly (readonly [RefusalCause, RegExp])[] = [
   ["limit", /per-\w+ series limit/i],
   ["out-of-bounds", /out of bounds|too[ -]far[ -]in[ -](the )?future|timestamp too new/i],
@@ -224,12 +234,3 @@ const causes: readonly (readonly [RefusalCause, RegExp])[] = [
 /** Matches "request too large" as worded by nginx, Thanos, Mimir, VictoriaMetrics and gRPC backends (5xx). */
 const tooLarge =
   /(request|message|body|entity|payload) (is )?too (large|big)|message larger than max|max-write-(message|request-data-item)-size|too big (un)?packed request|maxInsertRequestSize/i;
-
-function retryAfterMillis(header: string | undefined, wallMillis: number): number {
-  if (header === undefined) return 0;
-  const millis = /^\d+$/.test(header) ? Number(header) * 1000 : Date.parse(header) - wallMillis;
-  return Math.min(Math.max(0, millis || 0), retryAfterMillisMax);
-}
-
-/** The cap on `Retry-After`, so that sending resumes soon if the receiver recovers earlier than it said. */
-const retryAfterMillisMax = 10 * 60 * 1000;

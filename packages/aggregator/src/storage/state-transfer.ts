@@ -8,15 +8,13 @@
  * The final 0 tells a complete state from a truncated one.
  */
 import type http from "node:http";
-import https from "node:https";
 import type { ConnectionOptions } from "node:tls";
 import { HttpError } from "@quorate/http";
+import { isUnverified, send } from "@quorate/http/client";
+import { messageOf } from "@quorate/platform";
 import type { Flush } from "../model/flush.ts";
 import type { TransferredState } from "./saved-state.ts";
 import { decodeState, encodeState } from "./state-format.ts";
-
-// An import of this module would load all of `fetch` too, in Node 22 and later.
-const plain = process.getBuiltinModule("node:http");
 
 /** The HTTP path at which an instance serves its state. */
 export const statePath = "/api/v1/state";
@@ -136,43 +134,25 @@ export interface RequestOptions {
 }
 
 /** Makes a request to another instance, and waits for the head of its response. @throws Error; StatusError */
-export function openRequest(
+export async function openRequest(
   url: URL,
   options: RequestOptions,
 ): Promise<{ readonly request: http.ClientRequest; readonly response: http.IncomingMessage }> {
-  const { signal, authorization, method = "GET" } = options;
-  const [tls, ...otherTls] = options.tls;
-  return new Promise((resolve, reject) => {
-    const fail = (reason: string): Error =>
-      new Error(`The request for ${url.origin}${url.pathname} failed: ${reason}`);
-    const headers = authorization === undefined ? {} : { authorization };
-    const { request: send } = url.protocol === "https:" ? https : plain;
-    const request = send(
-      url,
-      { ...tls, method, signal, headers, timeout: transferSilenceMillis },
-      (response) => {
-        if (response.statusCode === 200) resolve({ request, response });
-        else {
-          response.resume();
-          reject(new StatusError(url, response.statusCode ?? 0));
-        }
-      },
-    );
-    // Node leaves Nagle's algorithm on under TLS, which holds a small message for 40 ms.
-    request.setNoDelay(true);
-    request.on("timeout", () => request.destroy(fail("it is silent")));
-    request.on("error", (error) => {
-      if (!Reflect.get(request.socket ?? {}, "authorizationError")) reject(error);
-      // Nothing was sent to the unverified server, so the ticket is still unused.
-      else if (otherTls.length > 0) resolve(openRequest(url, { ...options, tls: otherTls }));
-      else
-        reject(
-          fail(`${error.message}; expected a certificate for that host from a CA in --cacert`),
-        );
-    });
-    if (options.isOpenEnded === true) request.flushHeaders();
-    else request.end(options.body);
+  const { authorization, isOpenEnded, ...rest } = options;
+  const { status, request, body } = await send({
+    ...rest,
+    ...(isOpenEnded === true && { body: (own) => own.flushHeaders() }),
+    url,
+    headers: authorization === undefined ? {} : { authorization },
+    silenceMillis: transferSilenceMillis,
+  }).catch((error: unknown) => {
+    if (!isUnverified(error)) throw error;
+    const problem = `${messageOf(error)}; expected a certificate for that host from a CA in --cacert`;
+    throw new Error(`The request for ${url.origin}${url.pathname} failed: ${problem}`);
   });
+  if (status === 200) return { request, response: body };
+  body.resume();
+  throw new StatusError(url, status);
 }
 
 /** The four bytes that precede a frame. */

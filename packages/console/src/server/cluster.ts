@@ -53,7 +53,7 @@ export function clusterRoutes(
       const beganMillis = now();
       const diagnosis = await diagnose(client, options);
       // One late response may be this host's fault. It is reported if it happens again, time permitting.
-      const isDoubtful = JSON.stringify(diagnosis).includes("not answered in time");
+      const isDoubtful = JSON.stringify(diagnosis).includes("not responded in time");
       return isDoubtful && now() - beganMillis < 2 * patientMillis
         ? await diagnose(client, options)
         : diagnosis;

@@ -62,7 +62,7 @@ export async function openSource(
         headers: token === "" ? {} : { "X-Consul-Token": token },
         ...(body !== undefined && { method: "PUT", body: JSON.stringify(body) }),
         // Following a redirect would send the token to another host.
-        redirect: "manual",
+        followsRedirects: false,
         signal: withTimeLimit(signal, requestMillis),
         tls: base.protocol === "https:" ? tls : undefined,
       });

@@ -1,12 +1,10 @@
-/** Reaches the route `/recovery` of a member, which speaks to its peers. */
+/** Calls the route `/recovery` of a member, which in turn contacts its peers. */
 import { createReadStream } from "node:fs";
 import { stat } from "node:fs/promises";
-import http, { type IncomingMessage } from "node:http";
-import https, { type RequestOptions } from "node:https";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { pipeline } from "node:stream/promises";
 import type { ConnectionOptions } from "node:tls";
+import { send } from "@quorate/http/client";
 import { codeOf, messageOf, parseFields } from "@quorate/platform";
 import { type Plan, recoverySocketName } from "@quorate/snapshot/internal";
 import type { Context } from "../program/context.ts";
@@ -18,19 +16,22 @@ const usualDirectories = ["/var/lib/quorate", "/var/lib/quorate/data"];
 /** A member waits five seconds for its peers. */
 export const silenceMillis = 20_000;
 
-/** A way to a member. */
-export interface Way extends RequestOptions {
+/** How to connect to a member. */
+export interface Way {
   readonly name: string;
+  readonly origin: string;
+  readonly tls?: readonly ConnectionOptions[] | undefined;
+  readonly socketPath?: string;
 }
 
-/** The ways that the flags name. */
+/** The connection settings for the members that the flags name. */
 export async function waysOf(
   { globals }: Context,
   directory: string | undefined,
 ): Promise<readonly Way[]> {
   const toSocket = (each: string): Way => {
     const socketPath = join(each, recoverySocketName);
-    return { name: socketPath, socketPath };
+    return { name: socketPath, origin: "http://localhost", socketPath };
   };
   if (directory !== undefined) return [toSocket(directory)];
   const tls = await tlsOf(globals);
@@ -56,40 +57,41 @@ export async function waysOf(
   );
 }
 
-/** The way to a URL of a member. */
+/** The connection settings for a member's URL. */
 export function wayTo(url: string, tls: ConnectionOptions | undefined): Way {
-  const { protocol, hostname, port } = new URL(url);
-  return { ...tls, name: url, protocol, host: hostname.replaceAll(/[[\]]/g, ""), port };
+  return { name: url, origin: new URL(url).origin, tls: tls && [tls] };
 }
 
 /**
  * Requests a plan, or carries out the one that `query.plan` names.
  *
- * @param more - The file to send, or the time after which to give up.
+ * @param more - The file to upload, or the timeout.
  * @throws {@link Failure}
  */
 export async function requestPlan(
-  { name, ...way }: Way,
+  { name, origin, ...way }: Way,
   query: Readonly<Record<string, string>>,
   signal: AbortSignal,
   { upload, millis }: { readonly upload?: string | undefined; readonly millis?: number } = {},
 ): Promise<Plan> {
   const method = query["plan"] === undefined ? "GET" : "POST";
-  const path = `/recovery?${new URLSearchParams(query).toString()}`;
-  const options = { ...way, method, path, signal, agent: false, timeout: silenceMillis };
-  const { status, body } = await new Promise<IncomingMessage>((resolve, reject) => {
-    const request = (way.protocol === "https:" ? https : http).request(options, resolve);
-    const giveUp = (): void => void request.destroy(new Error("no response"));
-    // During a TLS handshake the socket's own timeout lasts twice as long.
-    const timer = millis === undefined ? undefined : setTimeout(giveUp, millis);
-    request
-      .on("error", reject)
-      .on("timeout", giveUp)
-      .on("close", () => clearTimeout(timer));
-    if (upload === undefined) request.end();
-    else pipeline(createReadStream(upload), request).catch(reject);
+  const { status, body } = await send({
+    ...way,
+    url: new URL(`/recovery?${new URLSearchParams(query).toString()}`, origin),
+    method,
+    signal,
+    agent: false,
+    silenceMillis,
+    // During a TLS handshake the limit on silence lasts twice as long.
+    timeoutMillis: millis,
+    ...(upload !== undefined && {
+      body: (own) =>
+        createReadStream(upload)
+          .on("error", (error) => own.destroy(error))
+          .pipe(own),
+    }),
   })
-    .then(async (response) => ({ status: response.statusCode, body: await text(response) }))
+    .then(async (response) => ({ status: response.status, body: await text(response.body) }))
     .catch((error: unknown) => {
       signal.throwIfAborted();
       throw new Failure("badConnection", `Cannot reach ${name}: ${reasonOf(error, way)}`, error);
@@ -99,7 +101,9 @@ export async function requestPlan(
   throw new Failure("error", `${name}: ${status === 404 ? old : body.trim()}`);
 }
 
-/** Whether a failure of {@link requestPlan} shows that a process runs: it has sent an HTTP response or a TLS message. */
+/**
+ * Whether a failure of {@link requestPlan} came with an HTTP or TLS response, so that the process is running.
+ */
 export function isRefusal(error: unknown): boolean {
   if (!(error instanceof Failure)) return false;
   return error.cause === undefined || /CERT|SSL|TLS|SIGNATURE/.test(String(codeOf(error.cause)));
@@ -111,7 +115,7 @@ function toPlan(name: string, body: string): Plan {
   throw new Failure("error", `${name} does not respond as a member of Quorate`);
 }
 
-function reasonOf(error: unknown, { socketPath }: RequestOptions): string {
+function reasonOf(error: unknown, { socketPath }: Pick<Way, "socketPath">): string {
   if (socketPath === undefined) return messageOf(error);
   if (codeOf(error) === "EACCES")
     return "permission denied; run this as root, or as the member's user";

@@ -1,4 +1,4 @@
-/** Hears every member that the operator can reach, before any of them gets an order. */
+/** Queries every member that the operator can reach, before any of them gets an order. */
 import { counted } from "@quorate/operations/text";
 import { messageOf } from "@quorate/platform";
 import type { Context } from "../program/context.ts";
@@ -7,11 +7,11 @@ import { tlsOf } from "../program/tls.ts";
 import { choosePlan, type View } from "./choose-plan.ts";
 import { isRefusal, requestPlan, silenceMillis, type Way, wayTo } from "./recovery-api.ts";
 
-/** A member's plan, and the way to that member. */
+/** A member's plan, and how to connect to that member. */
 export type Offer = View & { readonly way: Way };
 
 /**
- * Requests a plan by all ways, and then from the members that the best plan has not heard.
+ * Requests a plan from all given members, and then from those that did not respond to the best plan's member.
  *
  * @throws {@link Failure} if no member sends a plan.
  */
@@ -51,8 +51,8 @@ export function survey(
   );
 }
 
-function addressOf({ socketPath, host, port }: Way): string {
-  return socketPath ?? `${host} ${port}`;
+function addressOf({ socketPath, origin }: Way): string {
+  return socketPath ?? origin;
 }
 
 function failureOf(reasons: readonly string[]): Failure {

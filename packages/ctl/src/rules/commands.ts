@@ -1,4 +1,4 @@
-import { reachSettings } from "@quorate/operations/reach";
+import { reachSettings } from "@quorate/http/client";
 import { instantForms, parseInstant } from "@quorate/operations/text";
 import {
   command,

@@ -15,7 +15,7 @@ import {
   loadReaders,
   type ReaderSource,
 } from "@quorate/operations/readers";
-import type { ReachValues } from "@quorate/operations/reach";
+import type { ReachValues } from "@quorate/http/client";
 import type { RemoteSource } from "@quorate/operations/series";
 import { counted, formatInstant } from "@quorate/operations/text";
 import { redactUrls } from "@quorate/platform";

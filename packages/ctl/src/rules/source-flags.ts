@@ -5,7 +5,7 @@ import {
   type ReachValues,
   toReachAndRest,
   unusedProxyWarning,
-} from "@quorate/operations/reach";
+} from "@quorate/http/client";
 import {
   fileSource,
   type Progress,

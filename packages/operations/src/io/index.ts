@@ -12,5 +12,5 @@ export {
   type OperationErrorCode,
   type OperationRemedy,
 } from "./operation-error.ts";
-export { withTimeLimit } from "./time-limit.ts";
+export { withTimeLimit } from "@quorate/http/client";
 export { failureReason, type RequestOptions, requestPath } from "./remote-calls.ts";

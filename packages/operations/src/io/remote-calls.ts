@@ -4,7 +4,6 @@ import type { ConnectionOptions } from "node:tls";
 import type { CallOptions, Client, MemberCallOptions } from "@quorate/client";
 import { messageOf, redactUrls } from "@quorate/platform";
 import { type HttpRequest, request } from "./http-request.ts";
-import { withTimeLimit } from "./time-limit.ts";
 
 /** TLS, time limit and cancellation for the requests to members and aggregators. */
 export interface RequestOptions {
@@ -37,8 +36,8 @@ export async function requestPath(
 ): ReturnType<typeof request> {
   const url = new URL(path, base.replace(/\/*$/, "/"));
   const tls = url.protocol === "https:" ? options.tls : undefined;
-  const signal = withTimeLimit(options.signal, timeoutOf(options));
-  return await request({ ...message, url, signal, tls });
+  const { signal } = options;
+  return await request({ ...message, url, signal, tls, timeoutMillis: timeoutOf(options) });
 }
 
 /**

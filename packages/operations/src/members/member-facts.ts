@@ -190,7 +190,7 @@ async function scrape(url: string, options: RequestOptions): Promise<Scrape> {
   } catch (error) {
     const reason = failureReason(error);
     if (!listening.isAccepted) return { url, error: reason };
-    return { url, error: reason.replace(/it has not answered in time$/, acceptsConnections) };
+    return { url, error: reason.replace(/it has not responded in time$/, acceptsConnections) };
   }
 }
 

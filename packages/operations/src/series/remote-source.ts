@@ -1,7 +1,7 @@
 import { unescape } from "node:querystring";
 import type { ConnectionOptions } from "node:tls";
-import { type HttpRequest, withTimeLimit } from "../io/index.ts";
-import type { Reach } from "../reach/reach.ts";
+import type { Reach } from "@quorate/http/client";
+import type { HttpRequest } from "../io/index.ts";
 
 /** A server that has series, and how to sign in there. */
 export interface RemoteSource {
@@ -14,11 +14,13 @@ export interface RemoteSource {
   readonly tls?: ConnectionOptions | undefined;
   readonly reach?: Reach | undefined;
   readonly signal: AbortSignal;
+  /** Gets a sentence whenever a request must wait, and at intervals during long work. */
+  readonly onProgress?: ((line: string) => void) | undefined;
 }
 
-/** A request for a path below the address of a source. */
+/** A request for a path below the address of a source. It is retried, unless it has a ticket, which works once. */
 export function requestTo(
-  { url: base, tenant, token, ticket, tls, reach, signal }: RemoteSource,
+  { url: base, tenant, token, ticket, tls, reach, signal, onProgress }: RemoteSource,
   path: string,
   parameters: readonly (readonly [string, string])[],
   timeoutMillis: number,
@@ -36,11 +38,7 @@ export function requestTo(
     ...(ticket !== undefined && { authorization: ticket }),
     ...(tenant !== undefined && { "x-scope-orgid": tenant }),
   };
-  return {
-    url,
-    headers,
-    tls,
-    reach,
-    signal: withTimeLimit(signal, timeoutMillis),
-  };
+  const onRetry = (problem: string, waitMillis: number): void =>
+    onProgress?.(`${url.origin} ${problem}. Trying again in ${waitMillis / 1_000} s.`);
+  return { url, headers, tls, reach, signal, timeoutMillis, ...(ticket ? {} : { onRetry }) };
 }

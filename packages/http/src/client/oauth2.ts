@@ -1,14 +1,13 @@
 /** Gets a token by OAuth 2's client credentials grant. */
-import type { IncomingMessage } from "node:http";
-import { decodeSecret, parseFields, redactUrl } from "@quorate/platform";
 import { readFile } from "node:fs/promises";
-import { reasonOf } from "../io/files.ts";
-import { agentFor, checkForwarded, connectionReason, forwardingOf } from "./proxy.ts";
+import { decodeSecret, parseFields, redactUrl } from "@quorate/platform";
+import { exchange, readText } from "./exchange.ts";
+import { connectionReason, reasonOf } from "./failure.ts";
 import type { Credential, OAuth2, Reach } from "./reach.ts";
 
 /** The life of a token whose issuer names none. */
 const defaultLifeSeconds = 600;
-const responseLengthMax = 1024 * 1024;
+const responseBytesMax = 1024 * 1024;
 /** The codes of RFC 6749, section 5.2. The rest of an error may echo the secret. */
 const errorCode =
   /^(invalid_(request|client|grant|scope)|unauthorized_client|unsupported_grant_type)$/;
@@ -37,11 +36,14 @@ export async function obtainToken(
   // As in Prometheus: some issuers take the secret only in the body.
   if (status >= 400 && status <= 403)
     ({ status, text } = await ask({ client_id: clientId, client_secret: secret }, {}));
-  const { access_token: token, expires_in: seconds, error } = parseFields(text);
+  // As in Go's client: some issuers respond with a form, or with 201.
+  const isJson = text.trimStart().startsWith("{");
+  const fields = isJson ? parseFields(text) : Object.fromEntries(new URLSearchParams(text.trim()));
+  const { access_token: token, expires_in: seconds, error } = fields;
   const code = typeof error === "string" && errorCode.test(error) ? ` (${error})` : "";
-  if (status !== 200) return fail(`it responds with ${status}${code}`);
+  if (status < 200 || status > 299) return fail(`it responds with ${status}${code}`);
   if (typeof token !== "string" || !/^[!-~]+$/.test(token))
-    return fail("its response has none, expected JSON with access_token");
+    return fail("its response has none, expected JSON or a form with access_token");
   return {
     lifeMillis: (Number(seconds) > 0 ? Number(seconds) : defaultLifeSeconds) * 1_000,
     secrets: [token],
@@ -64,23 +66,11 @@ async function post(
   own: object,
   signal: AbortSignal,
 ): Promise<{ readonly status: number; readonly text: string }> {
-  const { path, headers: forProxy } = forwardingOf(url, reach);
   const type = "application/x-www-form-urlencoded";
-  const headers = { accept: "application/json", "content-type": type, ...forProxy, ...own };
-  const agent = agentFor(url.protocol, reach, {});
-  const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    process
-      .getBuiltinModule(url.protocol === "https:" ? "node:https" : "node:http")
-      .request(url, { method: "POST", path, headers, agent, signal }, resolve)
-      .on("error", reject)
-      .end(new URLSearchParams(form).toString());
-  });
-  let text = "";
-  for await (const piece of response.setEncoding("utf8")) {
-    text += String(piece);
-    if (text.length > responseLengthMax) throw new Error("its response is larger than 1 MiB");
-  }
-  const { statusCode: status = 0 } = response;
-  checkForwarded(url, reach, status, response.headers);
-  return { status, text };
+  const headers = { accept: "application/json", "content-type": type, ...own };
+  const body = new URLSearchParams(form).toString();
+  const response = await exchange({ url, method: "POST", headers, body, reach, signal });
+  const { text, error } = await readText(response.body, responseBytesMax);
+  if (error !== undefined) throw error;
+  return { status: response.status, text };
 }

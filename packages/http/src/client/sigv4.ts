@@ -7,7 +7,8 @@ import {
 } from "@aws-sdk/credential-providers";
 import { codeOf, onAbort } from "@quorate/platform";
 import { SignatureV4 } from "@smithy/signature-v4";
-import { agentFor, connectionReason } from "./proxy.ts";
+import { connectionReason } from "./failure.ts";
+import { agentFor } from "./proxy.ts";
 import type { Credential, Reach, SigV4 } from "./reach.ts";
 
 /** Keys without an end are looked up again after this time, because their file may change. */
@@ -52,7 +53,9 @@ export async function obtainKeys(
         path,
         query,
         body,
-        headers: { host, ...headers },
+        headers: Object.fromEntries(
+          Object.entries({ host, ...headers }).map(([name, value]) => [name, String(value)]),
+        ),
       };
       return (await signer.sign(request, { signingDate: new Date(nowMillis) })).headers;
     },

@@ -5,7 +5,7 @@ import { BlockList, connect, isIP, type Socket } from "node:net";
 import { unescape } from "node:querystring";
 import { Duplex } from "node:stream";
 import { parseHttpUrl, parseList } from "@quorate/program";
-import { reasonOf } from "../io/files.ts";
+import { connectionReason } from "./failure.ts";
 import type { Reach } from "./reach.ts";
 
 /** The proxy for a URL; undefined if it is reached directly. @throws Error if the proxy's URL is invalid. */
@@ -71,7 +71,7 @@ function placeOf({ hostname, port, protocol }: URL): { host: string; port: numbe
 
 /**
  * An agent whose connections lead through the proxy of their host. Its options for TLS concern the
- * server, not the proxy. A request also needs what {@link forwardingOf} returns.
+ * server, not the proxy.
  */
 export function agentFor(protocol: string, reach: Reach, options: AgentOptions): Agent {
   const isSecure = protocol === "https:";
@@ -128,14 +128,6 @@ function refusalOf({ origin }: URL, status: number): Error {
   const advice =
     status === 401 || status === 407 ? ", expected the right user:password@ in its URL" : "";
   return new Error(`the proxy ${origin} responds with ${status}${advice}`);
-}
-
-/** Why a connection has failed that trusts only Node's CAs, and what to do if another CA is the cause. */
-export function connectionReason(error: unknown): string {
-  const reason = reasonOf(error);
-  return /^UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)|^(DEPTH_ZERO_)?SELF_SIGNED/.test(reason)
-    ? `${reason}, its certificate is not from a trusted CA: name the CA's file in NODE_EXTRA_CA_CERTS`
-    : reason;
 }
 
 function headersFor({ username, password }: URL): Record<string, string> {

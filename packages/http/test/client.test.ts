@@ -1,18 +1,17 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { createServer as createHttpServer } from "node:http";
+import { createServer as createHttpServer, type RequestListener } from "node:http";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { text } from "node:stream/consumers";
-import { test } from "node:test";
-import { request } from "../src/io/index.ts";
+import { test, type TestContext } from "node:test";
 import {
   proxyFor,
   type Reach,
   reachProblem,
-  signIn,
+  send,
   unusedProxyWarning,
-} from "../src/reach/index.ts";
-import { ask } from "../src/series/prometheus.ts";
+} from "../src/client/index.ts";
+import { signIn } from "../src/client/sign-in.ts";
 
 const store = new URL("https://eu.store.example/push");
 
@@ -89,38 +88,11 @@ test("a request that is given up leaves a proxy which never responds", async (co
   await once(proxy, "listening");
   const reach = { proxyUrl: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}` };
   const stop = new AbortController();
-  const failed = assert.rejects(
-    request({ url: store, reach, signal: stop.signal }),
-    /Cannot reach/,
-  );
+  const failed = assert.rejects(send({ url: store, reach, signal: stop.signal }), /was cancelled/);
   const [socket] = (await once(proxy, "connection")) as [Socket];
   await once(socket, "data");
   stop.abort();
   await Promise.all([failed, once(socket, "close")]);
-});
-
-test("an error names the target of a redirect, and says why a token is refused", async (context) => {
-  const server = createHttpServer(({ url = "" }, response) => {
-    if (url === "/token") response.end('{"access_token":"hunter22"}');
-    else if (url.startsWith("/old")) response.writeHead(307, { location: "/new?key=1" }).end();
-    else response.writeHead(403).end('{"message":"hunter22 lacks\\na scope"}');
-  }).listen(0, "127.0.0.1");
-  context.after(() => server.close());
-  await once(server, "listening");
-  const base = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const signed = { oauth2: { tokenUrl: `${base}/token`, clientId: "a", clientSecret: "b" } };
-  for (const [path, reach, expected] of [
-    ["/old", {}, ` (redirected to ${base}/new): it responds with 403, expected credentials`],
-    [
-      "/old",
-      signed,
-      ` (its redirect to ${base}/new is not followed): it responds with 307, expected the API of Prometheus`,
-    ],
-    ["/new", signed, ": it responds with 403 to the token of OAuth 2: xxxxx lacks a scope"],
-  ] as const) {
-    const asked = ask({ url: base + path, reach, signal: context.signal }, "query", []);
-    await assert.rejects(asked, { message: `Cannot read from ${base}${expected}` });
-  }
 });
 
 test("a token outlasts an outage of its issuer, until it expires", async (context) => {
@@ -150,4 +122,52 @@ test("a token outlasts an outage of its issuer, until it expires", async (contex
   assert.equal(await at(60_000), "Bearer t");
   await renewing;
   await assert.rejects(at(100_000), /: it responds with 503$/);
+});
+
+async function serve(context: TestContext, listener: RequestListener): Promise<URL> {
+  const server = createHttpServer(listener).listen(0, "127.0.0.1");
+  context.after(() => server.close().closeAllConnections());
+  await once(server, "listening");
+  return new URL(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
+}
+
+test("an issuer may respond with a form, and with 201", async (context) => {
+  const { href: tokenUrl } = await serve(context, (_, response) =>
+    response.writeHead(201).end("access_token=a%2Bb&expires_in=60\n"),
+  );
+  const url = await serve(context, ({ headers }, response) => response.end(headers.authorization));
+  const { body } = await send({ url, reach: { oauth2: { tokenUrl, clientId: "a" } } });
+  assert.equal(await text(body), "Bearer a+b");
+});
+
+test("send retries as the server asks, and only if the caller allows it", async (context) => {
+  const script = ["429:1", "429:1", "reset", "503", "200", "429:3600", "404"];
+  const url = await serve(context, ({ socket }, response) => {
+    const [status, seconds] = script.shift()?.split(":") ?? [];
+    if (status === "reset") socket.destroy();
+    else response.writeHead(Number(status), seconds ? { "retry-after": seconds } : {}).end();
+  });
+  const waits: number[] = [];
+  const request = {
+    url,
+    agent: false as const,
+    onRetry: (_: string, ms: number) => waits.push(ms),
+  };
+  assert.equal((await send({ url, agent: false })).status, 429);
+  assert.equal((await send(request)).status, 200);
+  assert.equal((await send(request)).status, 429, "an hour is too long to wait");
+  assert.equal((await send(request)).status, 404);
+  assert.deepEqual(waits, [1_000, 500, 1_000]);
+});
+
+test("a redirect to another origin does not get the credentials", async (context) => {
+  const other = await serve(context, ({ headers }, response) =>
+    response.end(headers.authorization),
+  );
+  const url = await serve(context, (_, response) =>
+    response.writeHead(302, { location: other.href }).end(),
+  );
+  const headers = { authorization: "Bearer secret" };
+  const { status, body } = await send({ url, headers, followsRedirects: true });
+  assert.deepEqual([status, await text(body)], [200, ""]);
 });

@@ -1,4 +1,4 @@
-/** The way to a server outside the cluster, and how to sign in there. The names are Prometheus'. */
+/** The proxy for a server outside the cluster, and how to sign in there. The names are Prometheus'. */
 export interface Reach {
   /** An `http` or `https` proxy. It may have `user:password@` before the host. */
   readonly proxyUrl?: string | undefined;
@@ -38,7 +38,7 @@ export interface OAuth2 {
 export interface Message {
   readonly method: string;
   readonly url: URL;
-  readonly headers: Readonly<Record<string, string>>;
+  readonly headers: Readonly<Record<string, string | string[] | undefined>>;
   readonly body: Uint8Array | string | undefined;
 }
 

@@ -1,7 +1,8 @@
 /** Keeps the credentials of SigV4 and OAuth 2, and renews them. */
 import { onAbort } from "@quorate/platform";
-import { withTimeLimit } from "../io/time-limit.ts";
+import { abortErrorOf } from "./failure.ts";
 import type { Credential, Message, Reach } from "./reach.ts";
+import { withTimeLimit } from "./time-limit.ts";
 
 /** What signs one request in. */
 export interface Proof {
@@ -19,12 +20,12 @@ const renewals = new WeakMap<object, Renewal>();
  * Signs a request in; undefined if the settings have neither SigV4 nor OAuth 2.
  *
  * @param now - Unix time in milliseconds.
- * @throws Error without secrets if there are no credentials, or the signal's reason.
+ * @throws Error without secrets if there are no credentials, or the signal aborts.
  */
 export async function signIn(
   reach: Reach,
   message: Message,
-  signal: AbortSignal,
+  signal: AbortSignal | undefined,
   now: () => number = Date.now,
 ): Promise<Proof | undefined> {
   const { sigv4, oauth2 } = reach;
@@ -94,10 +95,10 @@ class Renewal {
   }
 }
 
-function until<Value>(signal: AbortSignal, promise: Promise<Value>): Promise<Value> {
+function until<Value>(signal: AbortSignal | undefined, promise: Promise<Value>): Promise<Value> {
+  if (signal === undefined) return promise;
   return new Promise((resolve, reject) => {
-    const giveUp = (): void =>
-      reject(signal.reason instanceof Error ? signal.reason : new Error("it was given up"));
+    const giveUp = (): void => reject(abortErrorOf(signal));
     if (signal.aborted) giveUp();
     promise.finally(onAbort(signal, giveUp)).then(resolve, reject);
   });

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { withTimeLimit } from "../src/io/time-limit.ts";
+import { withTimeLimit } from "../src/client/time-limit.ts";
 
 test("withTimeLimit aborts with its source, or in time even after a garbage collection", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
