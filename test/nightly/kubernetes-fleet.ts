@@ -4,6 +4,7 @@
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { namesOf, type PlacedExpression, Readers } from "@quorate/rule-tools";
 import { parseMetric } from "@quorate/rules";
 import type { Labels } from "../support/traffic/write-request.ts";
 
@@ -169,4 +170,68 @@ function workloadOf(side: string, service: number): Labels {
   return Object.fromEntries(
     Object.entries(own).map(([label, value]) => [`${side}_${label}`, value]),
   );
+}
+
+/** Makes up series for each metric that some expressions name: those that each selector wants, in 12 pods. */
+export function fleetReadBy(expressions: readonly PlacedExpression[]): Fleet {
+  const wanted = new Map<string, { labels: Set<string>; selections: Map<string, Labels> }>();
+  for (const { use } of new Readers(expressions).all) {
+    const pairs = use.matchers.flatMap(
+      (each) =>
+        each
+          .literals()
+          ?.values.slice(0, 1)
+          .map((value) => [each.label, value]) ?? [],
+    );
+    const {
+      __name__: _name,
+      pod: _pod,
+      instance: _instance,
+      le: _le,
+      ...selection
+    } = Object.fromEntries(pairs);
+    for (const name of (namesOf(use) ?? []).filter((each) => /^[a-z]\w+$/i.test(each))) {
+      const own = wanted.get(name) ?? { labels: new Set(), selections: new Map() };
+      for (const label of use.labels.names)
+        if (/^(?!__|le$)\w+$/.test(label)) own.labels.add(label);
+      if (own.selections.size < 3) own.selections.set(JSON.stringify(selection), selection);
+      wanted.set(name, own);
+    }
+  }
+  const types = new Set<string>();
+  const series = new Map<string, FleetSeries>();
+  for (const [name, { labels, selections }] of wanted) {
+    const stem = name.replace(/_(?:bucket|sum|count)$/, "");
+    const isPart = stem !== name && !wanted.has(stem);
+    types.add(
+      isPart
+        ? `# TYPE ${stem} histogram`
+        : `# TYPE ${name} ${/_(?:total|bucket|sum|count)$/.test(name) ? "counter" : "gauge"}`,
+    );
+    const usual = Object.fromEntries([...labels, "job"].map((label) => [label, "x"]));
+    for (const selection of selections.values())
+      for (let pod = 0; pod < 12; pod++)
+        for (const [value, le] of (name.endsWith("_bucket")
+          ? ["1", "10", "+Inf"]
+          : [""]
+        ).entries()) {
+          const all = {
+            ...usual,
+            ...selection,
+            __name__: name,
+            pod: `p${pod}`,
+            instance: `i${pod}`,
+            le,
+          };
+          const own = Object.fromEntries(
+            Object.entries<string>(all).filter(([, each]) => each !== ""),
+          );
+          series.set(JSON.stringify(own), {
+            labels: own,
+            source: "made up",
+            value: (name.length + pod) * (1 + value),
+          });
+        }
+  }
+  return { series: [...series.values()], types: [...types] };
 }

@@ -5,6 +5,9 @@
  * - `expressions/`: Node Exporter Full, kube-prometheus' dashboards and PrometheusRules, Istio's dashboards.
  * - `pages/`: see `kubernetes-fleet.ts`.
  *
+ * `PUBLIC_MIXINS` names the folder `assets` of github.com/monitoring-mixins/website, which has the dashboards and
+ * rules of many authors.
+ *
  * Then Prometheus judges the rules on a small part of that cluster. One server has the raw series, another
  * what the aggregator makes of them, and both evaluate every expression.
  */
@@ -14,16 +17,18 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test, type TestContext } from "node:test";
 import { readExpressions } from "@quorate/operations/advice";
+import type { PlacedExpression } from "@quorate/rule-tools";
 import { ConflictCheck } from "@quorate/rule-tools/internal";
 import { parseMetric, parseRules } from "@quorate/rules";
 import { Harness } from "../../packages/aggregator/test/aggregate/harness.ts";
 import { quoratectl } from "../../packages/ctl/test/host.ts";
 import { type Matrix, Prometheus, prometheusBinaries, remoteWrite } from "../support/prometheus.ts";
 import { encodeSamples, type Labels, type Sample } from "../support/traffic/write-request.ts";
-import { type Fleet, fleetOf, type FleetSeries } from "./kubernetes-fleet.ts";
+import { type Fleet, fleetOf, fleetReadBy, type FleetSeries } from "./kubernetes-fleet.ts";
 
 const folder = process.env["PUBLIC_METRICS"] ?? "";
 const skip = folder === "" && "PUBLIC_METRICS names no folder";
+const mixins = process.env["PUBLIC_MIXINS"] ?? "";
 const scratch = mkdtempSync(join(tmpdir(), "quorate-public-"));
 after(() => rmSync(scratch, { recursive: true }));
 
@@ -40,6 +45,7 @@ interface Advice {
     readonly names: readonly string[];
     readonly series: number;
     readonly seriesAfter: number;
+    readonly changes?: readonly string[];
     readonly rule: { readonly interval?: string };
   }[];
 }
@@ -56,29 +62,9 @@ test(
     assert.ok(saved >= advice.series / 3, "without dropping anything");
     assert.ok(advice.seriesAfter <= advice.series / 3, "with the drops");
 
-    const options = { binary: prometheusBinaries.at(-1) ?? "prometheus" };
-    await using raw = await Prometheus.start({}, options);
-    await using aggregated = await Prometheus.start({}, options);
-    const queries = await queriesOn(advice);
+    const { expressions } = await readExpressions([join(folder, "expressions")]);
     const part = fleetOf(join(folder, "pages"), { services: 3, podsPerService: 3, nodes: 2 });
-    await fill(part, advice, queries.join(), { raw, aggregated });
-    let [withValues, worst] = [0, 0];
-    const failures: string[] = [];
-    for (const query of queries) {
-      const [expected, actual] = await Promise.all([
-        raw.evaluate(query, steps),
-        aggregated.evaluate(query, steps),
-      ]);
-      const difference = differenceOf(actual, expected);
-      if (difference > 0.02) failures.push(`${query} differs by ${difference}`);
-      withValues += Number(expected.size > 0);
-      worst = Math.max(worst, difference);
-    }
-    context.diagnostic(
-      `${queries.length} queries name a metric with a rule, ${withValues} have values, the worst is ${(100 * worst).toFixed(3)} % off`,
-    );
-    assert.deepEqual(failures, []);
-    assert.ok(withValues >= 50);
+    await compare(context, part, advice, queriesOn(advice, expressions));
   },
 );
 
@@ -107,11 +93,96 @@ test(
   },
 );
 
-async function suggest({ series, types }: Fleet): Promise<Advice> {
+test(
+  "hundreds of dashboards and an untidy log cost other metrics nothing, and change only as suggest says",
+  { skip: mixins === "" && "PUBLIC_MIXINS names no folder" },
+  async (context) => {
+    const own = ["sum by (job) (rate(orders_total[5m]))", 'sum(carts_open{job="shop"})'];
+    const untidy = [
+      '{job="mail"}',
+      'count by (__name__) ({__name__!=""})',
+      "sum(rate(ordres_total[5m])",
+    ];
+    const once = ["sum by (pod) (carts_open)", "sum(carts_open"];
+    const logOf = (name: string, queries: readonly string[]): string => {
+      writeFileSync(
+        join(scratch, name),
+        queries.map((query) => `${JSON.stringify({ params: { query } })}\n`).join(""),
+      );
+      return join(scratch, name);
+    };
+    const tidy = logOf("tidy.log", [...own, ...own]);
+    const paths = [mixins, tidy, logOf("untidy.log", [...untidy, ...untidy, ...once])];
+    const fleet = fleetReadBy((await readExpressions([mixins, tidy])).expressions);
+    const [alone, advice] = [await suggest(fleet, [tidy]), await suggest(fleet, paths)];
+    const ownRules = ({ suggestions }: Advice): unknown =>
+      suggestions
+        .filter(({ names }) => /^(orders|carts)_/.test(names.join()))
+        .map(({ rule }) => rule);
+    assert.equal(Object(ownRules(alone)).length >= 2, true);
+    assert.deepEqual(ownRules(advice), ownRules(alone));
+    context.diagnostic(
+      `${advice.expressions} expressions; ${advice.series} series become ${advice.seriesAfter}`,
+    );
+
+    const { expressions } = await readExpressions(paths);
+    const rules = parseRules(JSON.stringify({ rules: advice.suggestions.map(({ rule }) => rule) }));
+    assert.deepEqual(
+      new ConflictCheck(expressions).find(new Map([["default", rules[0]?.aggregationRules ?? []]])),
+      [],
+    );
+    const announced = advice.suggestions.flatMap(({ changes = [] }) => changes).join("\n");
+    const isAnnounced = ({ file, line }: PlacedExpression): boolean =>
+      announced.includes(`${file}:${line})`);
+    const queries = queriesOn(
+      advice,
+      expressions.filter((each) => !isAnnounced(each)),
+    );
+    assert.match(announced, /untidy\.log:7\): it was logged only once/);
+    await compare(context, fleet, advice, queries, { skipsInvalid: true });
+  },
+);
+
+/** Has Prometheus evaluate the queries over the raw series, and over what the rules make of them. */
+async function compare(
+  context: TestContext,
+  fleet: Fleet,
+  advice: Advice,
+  queries: readonly string[],
+  { skipsInvalid = false } = {},
+): Promise<void> {
+  const options = { binary: prometheusBinaries.at(-1) ?? "prometheus" };
+  await using raw = await Prometheus.start({}, options);
+  await using aggregated = await Prometheus.start({}, options);
+  await fill(fleet, advice, queries.join(), { raw, aggregated });
+  let [withValues, worst] = [0, 0];
+  const failures: string[] = [];
+  for (const query of queries) {
+    // Some queries have variables that only Grafana can fill in, or join series that are not unique.
+    const expected = await raw.evaluate(query, steps).catch((error: unknown) => {
+      if (!skipsInvalid) throw error;
+    });
+    if (expected === undefined) continue;
+    const difference = differenceOf(await aggregated.evaluate(query, steps), expected);
+    if (difference > 0.02) failures.push(`${query} differs by ${difference}`);
+    withValues += Number(expected.size > 0);
+    worst = Math.max(worst, difference);
+  }
+  context.diagnostic(
+    `${queries.length} queries name a metric with a rule, ${withValues} have values, the worst is ${(100 * worst).toFixed(3)} % off`,
+  );
+  assert.deepEqual(failures, []);
+  assert.ok(withValues >= 50);
+}
+
+async function suggest(
+  { series, types }: Fleet,
+  paths: readonly string[] = [join(folder, "expressions")],
+): Promise<Advice> {
   const file = join(scratch, "series.txt");
   writeFileSync(file, [...types, ...series.map(({ labels }) => textOf(labels))].join("\n"));
   const { code, stdout, stderr } = await quoratectl([
-    ...["rules", "suggest", `--series=${file}`, `--expressions=${join(folder, "expressions")}`],
+    ...["rules", "suggest", `--series=${file}`, ...paths.map((path) => `--expressions=${path}`)],
     ...["--unread=drop", "--ignore-stored", "--output=json"],
   ]);
   assert.equal(code, 0, stderr);
@@ -135,9 +206,11 @@ function report(context: TestContext, { series }: Fleet, advice: Advice): void {
 }
 
 /** The expressions that name a metric with a rule, with all variables set to "All", and their left sides. */
-async function queriesOn({ suggestions }: Advice): Promise<readonly string[]> {
+function queriesOn(
+  { suggestions }: Advice,
+  expressions: readonly PlacedExpression[],
+): readonly string[] {
   const names = new Set(suggestions.flatMap((each) => each.names));
-  const { expressions } = await readExpressions([join(folder, "expressions")]);
   const queries = expressions
     .map(({ text }) =>
       text

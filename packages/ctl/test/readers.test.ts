@@ -106,6 +106,15 @@ test("suggest and dry-run use the stored readers and say their age, unless --gra
   assert.equal(code, 1);
 });
 
+test("suggest finds the rules of a Prometheus, if they are the only stored readers", async () => {
+  const flags = `--prometheus http://${host}/prometheus --environment alone`;
+  await ok(`rules readers refresh ${flags}`);
+  assert.match(
+    (await run(`rules suggest ${flags}`)).stderr,
+    /^(?!.*--expressions is missing).*Cannot read from/s,
+  );
+});
+
 test("refresh names a new dashboard that needs a removed label", async () => {
   await ok("rules apply -f -", { input: "rules: [{ match: open, without: [pod] }]" });
   assert.doesNotMatch(await ok(refresh), /mend/);
@@ -130,13 +139,57 @@ test("refresh, mend and the doctor name a reader that they cannot check; refresh
   assert.match((await run(refresh)).stderr, /\/g" has 1 expression fewer than before/);
 });
 
-test("a failed or partial fetch keeps the former readers", async () => {
+test("a page of Grafana that cannot be read is named, and keeps its former expressions", async () => {
+  const textsOf = async (): Promise<string[]> =>
+    foundOf(await loadReaders(client))
+      .expressions.map(({ text }) => text)
+      .sort();
+  const before = await textsOf();
+  const cases = [
+    ["/g/api/dashboards/uid/services", 500, {}, /uid\/services: it responds with 500/],
+    ["/g/api/ruler/grafana/api/v1/rules", 403, {}, /the role Viewer/],
+    ["/g/api/library-elements", 404, {}, /"p1" is deleted, or hidden/],
+  ] as const;
+  for (const [path, status, body, message] of cases) {
+    faults.set(path, [status, body]);
+    assert.match(await ok(refresh), message);
+    faults.clear();
+    assert.deepEqual(await textsOf(), before);
+  }
+  await ok(refresh);
+});
+
+test("a dashboard in schema v2 is fetched, and a reader that is set aside counts no longer", async () => {
+  const path = "/apis/dashboard.grafana.app/v2beta1/namespaces/org-2/dashboards/two";
+  const query = { kind: "DataQuery", group: "prometheus", spec: { expr: "sum by (pod) (open)" } };
+  const logs = { datasource: { uid: "x7" }, expr: '{app="a"} |= "open"' };
+  dashboards.set("two", undefined);
+  faults.set("/g/api/dashboards/uid/two", [406, { message: `use ${path} instead` }]);
+  faults.set(`/g${path}`, [200, { spec: { title: "Two", elements: { a: { query }, logs } } }]);
+  const { stdout, stderr } = await run(refresh);
+  assert.match(stdout, /removes pod from open\.\n +- "Two"/);
+  assert.doesNotMatch(stderr, /Not checked/);
+  const setAside = `rules readers set-aside http://${host}/g/d/two`;
+  assert.match((await run(setAside)).stderr, /expected .* --reason/);
+  await ok(`${setAside} --reason unused`);
+  assert.match(await ok(refresh), /d\/two +unused +\S+ +0 minutes ago .*\n$/);
+  const input = "rules: [{ match: open, without: [pod], interval: 15s }]";
+  assert.match(
+    await ok(`rules dry-run -f - ${series} ${grafana} --exit-code`, { input }),
+    /\n0 of the/,
+  );
+  await ok(`${setAside} --undo`);
+  assert.match(await ok(refresh), /rules mend/);
+  dashboards.delete("two");
+  faults.clear();
+  await ok(refresh);
+});
+
+test("a source that cannot be read keeps the former readers", async () => {
   const before = await loadReaders(client);
   const cases = [
-    ["/g/api/dashboards/uid/shared", 500, {}, /uid\/shared: it responds with 500/],
-    ["/g/api/ruler/grafana/api/v1/rules", 403, {}, /the role Viewer/],
+    ["/g/api/search", 403, {}, /the role Viewer/],
     ["/g/api/search", 200, [{ uid: "shared" }], /pages repeat/],
-    ["/g/api/library-elements", 200, { result: { elements: [] } }, /"p1" is deleted, or hidden/],
     ["/prometheus/api/v1/rules", 200, { status: "success", warnings: ["a store"] }, /it warns/],
     ["/prometheus/api/v1/rules", 200, { status: "success", data: {} }, /no PromQL/],
   ] as const;
@@ -154,16 +207,23 @@ test("a failed or partial fetch keeps the former readers", async () => {
   assert.deepEqual(await loadReaders(client), before);
 });
 
-test("past the limit a query log keeps its most frequent queries, and another source is refused", async () => {
+test("past the size of a key a query log keeps its most frequent queries, and another source has parts", async () => {
   const expressions = Array.from({ length: 300 }, (_, line) => {
     return { file: "big", line, place: "", text: randomBytes(4_000).toString("hex") };
   });
   const source = { name: "big", readMillis: 1, expressions, problems: [] };
-  await assert.rejects(saveReaders(client, { ...source, kind: "files" }), /exceed the limit/);
+  const parts = { prefix: "_kv/default_env/quorate-rules/@reader-parts/" };
+  for (const readMillis of [1, 2]) {
+    const large = { ...source, kind: "files" as const, readMillis };
+    await saveReaders(client, large);
+    assert.deepEqual((await loadReaders(client)).sources[0], large);
+    assert.equal((await client.range(parts, { keysOnly: true })).count, 2);
+  }
   const saved = await saveReaders(client, { ...source, kind: "query-log" });
   assert.match(saved.problems.join(), /only the 2\d\d most frequent of 300 queries/);
   assert.deepEqual(saved.expressions, expressions.slice(0, saved.expressions.length));
   assert.ok(await forgetReaders(client, "big"));
+  assert.equal((await client.range(parts)).count, 0);
   await client.put("_kv/default_env/quorate-rules/@readers/files/big", "rubbish");
   assert.match(foundOf(await loadReaders(client)).problems.join(), /damaged/);
   await forgetReaders(client, "big");

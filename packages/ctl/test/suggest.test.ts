@@ -61,13 +61,14 @@ test("rules suggest says if aggregating saves little, and what drops would add",
   );
 });
 
-test("rules suggest fails for missing or unreadable expressions, unless a flag allows them", async () => {
+test("rules suggest fails without expressions, and names those that it cannot read", async () => {
   const broken = expressionsOf("broken.yaml", "sum(");
   const cases = [
     [[], 128, /--expressions is missing/],
     [["--unread=aggregate"], 0, /Warning: No dashboards were given/],
     [[`--expressions=${file("empty.yaml", "a: b")}`], 3, /PromQL/],
-    [[alerts, broken], 3, /broken\.yaml:1.*give --ignore-unreadable/s],
+    [[broken], 3, /broken\.yaml:1.*no valid PromQL/s],
+    [[alerts, broken], 0, /Warning: Not checked: .*broken\.yaml:1/],
     [[alerts, broken, "--ignore-unreadable"], 0, /Warning: Not checked: .*broken\.yaml:1/],
     [[alerts, "--interval=5s"], 128, /no shorter than/],
   ] as const;

@@ -59,3 +59,38 @@ test("the logs of query frontends are read among their other lines, the most fre
     "quiet.log: a log without queries",
   ]);
 });
+
+test("every logged request that selects series becomes a query, which counts if it recurs", async () => {
+  const line = (path: string, parameters: string, message = "query stats"): string =>
+    `ts=2026-01-31T12:00:00Z caller=handler.go:430 msg="${message}" path=/api/v1/${path} ${parameters}`;
+  const lines = [
+    line("label/pod/values", String.raw`param_match[]="a{x=\"},\",y=\"1\"},b"`),
+    line("labels", "param_match[]=c"),
+    line("series", "param_match[]=d"),
+    line("cardinality/label_values", "param_label_names[]=node,zone param_selector=e"),
+    line("read", String.raw`param_matchers_0="__name__=\"f\"" param_matchers_1="{__name__=\"g\"}"`),
+    line("query", "param_query=h"),
+    line("query", "param_query=h", "slow query detected"),
+    line("query_range", "param_query=h"),
+    line("query", String.raw`param_query="rate(i{pod=\"a\"}[1m])"`),
+    line("query", String.raw`param_query="rate(i{pod=\"b\"}[5m])"`),
+  ];
+  const { expressions } = await parseExpressions([
+    { name: "frontend.log", text: lines.join("\n") },
+  ]);
+  assert.deepEqual(
+    expressions.map(({ text, isLoggedOnce }) => (isLoggedOnce ? text : `${text} recurs`)),
+    [
+      "h",
+      'group by (pod) (a{x="},",y="1"})',
+      "group by (pod) (b)",
+      "group by () (c)",
+      "group without () (d)",
+      "group by (node, zone) (e)",
+      '{__name__="f"}',
+      '{__name__="g"}',
+      'rate(i{pod="a"}[1m]) recurs',
+      'rate(i{pod="b"}[5m]) recurs',
+    ],
+  );
+});

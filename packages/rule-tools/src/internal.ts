@@ -3,3 +3,5 @@ export { rawStream, type Stream } from "./delay/result-age.ts";
 export { type Conflict, ConflictCheck, type RulesByNamespace } from "./expressions/conflicts.ts";
 export { durationOf } from "./expressions/uses.ts";
 export { processLabel, prometheusMetric } from "./suggest/family-rule.ts";
+export { loggedPlace } from "./expressions/policy.ts";
+export { maySelect } from "./expressions/words.ts";

@@ -101,6 +101,29 @@ test("ConflictCheck lists the expressions that it cannot check", () => {
   const texts = ["sum(a) default 0", "sum by (pod) (rate($metric[5m]))", "a", 'group({job="a"})'];
   assert.deepEqual(new ConflictCheck(texts.map((text) => placed(text))).unchecked, [
     'f:1: it is no PromQL: unexpected "default 0"',
-    "f:1: it can read any metric",
+    "f:1: it names no metric",
   ]);
+});
+
+test("ConflictCheck obeys the policy for who may prevent a rule", () => {
+  const [text, nameless] = ["sum by (pod) (a)", 'sum by (pod) ({job="mail"})'];
+  const alert = { kind: "alert", name: "A" } as const;
+  const record = placed(nameless, { kind: "record", name: "r:x" });
+  const mendFor = (expressions: readonly PlacedExpression[], rules = pods): string | undefined =>
+    new ConflictCheck(expressions).find(new Map([["default", rulesOf(rules)]]))[0]?.mend.sentence;
+  assert.equal(mendFor([{ ...placed(text), isLoggedOnce: true }]), undefined);
+  assert.equal(mendFor([{ ...placed(text, alert), setAside: true }]), undefined);
+  assert.equal(mendFor([placed(nameless), record]), undefined);
+  assert.equal(mendFor([placed(nameless, alert)]), 'Let the rule "r" keep pod.');
+  assert.equal(mendFor([record, placed("r:x > 1", alert)]), 'Let the rule "r" keep pod.');
+  assert.equal(
+    mendFor([placed(nameless, alert)], drop("a")),
+    'Let the rule "d" leave out {job="mail"}.',
+  );
+  assert.equal(mendFor([placed(nameless, alert)], drop('a{job!="mail"}')), undefined);
+  const check = new ConflictCheck([placed(nameless), placed("sum(a) default 0"), placed("sum(ab")]);
+  assert.deepEqual(
+    rulesOf(pods).flatMap((rule) => check.uncheckedOf(rule)),
+    ["f:1: it mentions a, and cannot be read", "f:1: it names no metric"],
+  );
 });

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseMetric, parseRules, parseSelector, plainAggregationRule } from "@quorate/rules";
 import { fc } from "../../../test/support/property.ts";
+import type { PlacedExpression } from "../src/expressions/find-expressions.ts";
 import type { Cadence } from "../src/expressions/replacement.ts";
 import type { Timing } from "../src/expressions/uses.ts";
 import { FamilyTypes } from "../src/family-types.ts";
@@ -467,5 +468,68 @@ test("costliestMetrics counts exactly, also where series lack labels", () => {
       for (const { without, series: count } of removals)
         assert.equal(count, new Set(series.map((each) => idOf(each, without))).size);
     }),
+  );
+});
+
+/** Advice on the gauge `g` of 12 pods in each of two jobs, which the file `all` reads as a sum. */
+function adviceBeside(...others: readonly Partial<PlacedExpression>[]): Advice {
+  const table = new SeriesTable();
+  for (let pod = 0; pod < 24; pod++)
+    table.add(parseMetric(`g{job="${pod < 12 ? "mail" : "shop"}",pod="p${pod}"}`), "gauge");
+  const readers = new Readers(
+    [{ file: "all" }, ...others].map((each) => ({
+      file: "other",
+      line: 0,
+      place: "",
+      text: "sum(g)",
+      ...each,
+    })),
+  );
+  return suggestRules({ table, types: new FamilyTypes(), readers, covered: new Map() }, usual);
+}
+
+test("suggestRules lets a reader prevent a rule only for the series that it can select", () => {
+  const rule = { kind: "alert", name: "A" } as const;
+  const cases: readonly [Partial<PlacedExpression>, filter: string, changes?: string][] = [
+    [{ text: "g" }, ""],
+    [{ text: 'g{job="mail"}' }, 'g{job!="mail"}'],
+    [{ text: 'g{job=~"new.+"}' }, 'g{job!~"new.+"}'],
+    [{ text: 'g{pod="p1"}' }, ""],
+    // The receiver may add this label to all series.
+    [{ text: 'g{cluster="a"}' }, ""],
+    [{ text: '{__name__=~"${prefix}_doors"}' }, "g"],
+    [{ text: '{__name__=~"${prefix}g"}' }, ""],
+    [{ text: '{job="other"}' }, "g"],
+    [{ text: '{job="mail"}' }, "g", "other: it names no metric"],
+    [{ text: '{job="mail"} > 1', rule }, 'g{job!="mail"}'],
+    [
+      { text: 'rate({job="mail"}[15s])', rule: { kind: "record", name: "r" } },
+      "g",
+      "other: it names no metric",
+    ],
+    [{ text: "g", isLoggedOnce: true }, "g", "other: it was logged only once"],
+    [{ text: "g > 1", rule, setAside: true }, "g", "other: it is set aside"],
+    [{ text: "sum(g" }, ""],
+    [{ text: "sum(g_other" }, "g"],
+    [{ text: "title g", isFragment: true }, ""],
+  ];
+  for (const [other, filter, changes] of cases) {
+    const { suggestions } = adviceBeside(other);
+    assert.deepEqual(
+      [suggestions.map((each) => each.rule.filter).join(), suggestions[0]?.changes?.join()],
+      [filter, changes],
+      other.text,
+    );
+  }
+});
+
+test("suggestRules names the readers that cost the most, also if two need the same series", () => {
+  const { costlyReaders = [] } = adviceBeside(
+    { text: "sum by (pod) (g)" },
+    { text: "g > 1", rule: { kind: "alert", name: "High" } },
+  );
+  assert.deepEqual(
+    costlyReaders.map(({ name, series }) => `${name} ${series}`),
+    ["other 22", "High 22"],
   );
 });

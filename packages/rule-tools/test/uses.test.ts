@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { whyValueChanges, type Replacement } from "../src/expressions/replacement.ts";
 import { analyzeExpression, type Use } from "../src/expressions/uses.ts";
+import { maySelect } from "../src/expressions/words.ts";
 
 function usesOf(expression: string): readonly Use[] {
   const analysis = analyzeExpression(expression);
@@ -103,4 +104,21 @@ describe("whyValueChanges", () => {
       assert.equal(reason?.slice(0, expected?.length), expected);
     });
   }
+});
+
+test("maySelect leaves out only the expressions that name other metrics", () => {
+  const possible = [
+    "b / a",
+    '{job="x"}',
+    'b or {job="x"}',
+    "${name}_total",
+    "rate([[m]][5m])",
+    '{"a"}',
+    "b # it's\n+ a",
+  ];
+  const others = ['sum by (job) (rate(b{x="a",y=~"$y"}[$__rate_interval]))', 'ab{a="1"}'];
+  assert.deepEqual(
+    [...possible, ...others].filter((text) => maySelect(text, (name) => name === "a")),
+    possible,
+  );
 });

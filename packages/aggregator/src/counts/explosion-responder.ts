@@ -154,7 +154,8 @@ function brokenAlerts(plan: Plan, context: PlanContext, find: Finder): readonly 
     (after) => ({ kind: "aggregation", after, fields: [] }) as const,
   );
   const ruleSets = [context.ruleSet ?? [], context.otherRuleSets].flat();
-  const conflicts = find?.(ruleSets, [{ namespace: defaultNamespace, differences }]) ?? [];
+  const conflicts =
+    find?.(ruleSets, [{ namespace: defaultNamespace, differences }]).conflicts ?? [];
   return [...new Set(conflicts.flatMap(({ alerts }) => alerts))];
 }
 

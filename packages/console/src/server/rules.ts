@@ -128,7 +128,7 @@ export class RuleRoutes {
         const { describeMetric, findReaders } = await loadAdvice();
         const sources = { texts: [await this.#series(visitor)] };
         const found = await expressionsOf(visitor, dashboards);
-        const known = await findReaders(found, { ignoresUnreadable: true });
+        const known = await findReaders(found);
         return await describeMetric(sources, names, known.readers);
       }),
       post("/rules/review", reviewed, (visitor, body) => this.#review(visitor, body)),
@@ -266,9 +266,8 @@ export class RuleRoutes {
     const series = await this.#series(visitor);
     const { findReaders, suggest } = await loadAdvice();
     const found = await expressionsOf(visitor, body.dashboards);
-    const known = await findReaders(found, { ignoresUnreadable: true });
+    const known = await findReaders(found);
     const isBlind = known.readers.count === 0;
-    const isUnsure = known.warnings.some(({ kind }) => kind === "unreadable");
     const scrapeIntervalMillis = 1_000 * body.scrapeIntervalSeconds;
     const advice = await suggest({
       readers: found === undefined ? { ...known, warnings: [] } : known,
@@ -282,13 +281,10 @@ export class RuleRoutes {
         keptLabels: ["job"],
         leastSaving: 10,
         aggregatesUnread: isBlind || body.unread === "aggregate",
-        dropsUnread: body.unread === "drop" && !isUnsure,
+        dropsUnread: body.unread === "drop",
       },
     });
-    const view = adviceViewOf(advice);
-    if (!isUnsure) return view;
-    const noDrops = "Drops are not suggested while a file or an expression cannot be read.";
-    return { ...view, unreadSeries: 0, warnings: [...view.warnings, noDrops] };
+    return adviceViewOf(advice);
   }
 
   async #review(visitor: Visitor, body: z.infer<typeof reviewed>): Promise<ReviewedRules> {
@@ -374,18 +370,15 @@ async function expressionsOf(
   { client }: Visitor,
   files: z.infer<typeof readers>["dashboards"],
 ): Promise<FoundExpressions | undefined> {
-  const stored = await loadReaders(client).then(foundOf, (error: unknown) => {
+  const stored = await loadReaders(client).catch((error: unknown) => {
     // A role may be limited to the keys of its own namespaces.
     if (codeOf(error) !== "permission-denied") throw error;
-    return { expressions: [], problems: ["the stored readers, which you may not read"] };
+    return undefined;
   });
-  if (files.length + stored.expressions.length + stored.problems.length === 0) return undefined;
+  if (files.length === 0 && stored?.sources.length === 0) return undefined;
   const given = await (await loadAdvice()).parseExpressions(files);
-  return {
-    expressions: [...given.expressions, ...stored.expressions],
-    problems: [...given.problems, ...stored.problems],
-    warnings: given.warnings,
-  };
+  if (stored !== undefined) return foundOf(stored, given);
+  return { ...given, problems: [...given.problems, "the stored readers, which you may not read"] };
 }
 
 /** A refresh that finds the same expressions leaves the hash as it is. */

@@ -77,6 +77,5 @@ const operationKinds: Readonly<Record<OperationErrorCode, keyof typeof exitCodes
 /** Continues the message of an operation with the flags that would help. */
 const flagAdvice: Readonly<Record<OperationRemedy, string>> = {
   credentials: ": user:password@ in the URL, --token-file or --tenant",
-  ignoresUnreadable: " Correct it, or give --ignore-unreadable.",
   propagationDelay: ", or a shorter --propagation-delay if they are faster",
 };

@@ -68,6 +68,10 @@ const change = {
   environment,
 };
 
+const ignoreUnreadable = toggle({
+  help: "deprecated: what cannot be read never stops the command",
+});
+
 const sources = {
   series: texts({
     placeholder: "FILE",
@@ -317,7 +321,7 @@ export const rulesCommands: Group<Context> = {
         }),
         "rule-query-offset": queryOffset,
         ...aggregatorSettings,
-        "ignore-unreadable": toggle({ help: "go on if some expressions cannot be read" }),
+        "ignore-unreadable": ignoreUnreadable,
         "ignore-stored": toggle({
           help: "do not look at the stored rules and readers, and so need no store",
         }),
@@ -386,7 +390,7 @@ export const rulesCommands: Group<Context> = {
             ...grafana,
             prometheus: text({
               placeholder: "URL",
-              help: "read the rules of this Prometheus, or of this ruler of Mimir or Thanos",
+              help: "read the rules of this Prometheus, vmalert, or ruler of Mimir or Thanos",
             }),
             tenant: text({ placeholder: "NAME", help: "X-Scope-OrgID for --prometheus" }),
             "token-file": text({ placeholder: "FILE", help: "bearer token for --prometheus" }),
@@ -395,9 +399,7 @@ export const rulesCommands: Group<Context> = {
               placeholder: "PATH",
               help: "dashboards, rule files and query logs; can be repeated",
             }),
-            "ignore-unreadable": toggle({
-              help: "store a source even if some of its files or panels cannot be read",
-            }),
+            "ignore-unreadable": ignoreUnreadable,
             environment,
           },
           load: async () => (await import("./readers.ts")).refresh,
@@ -408,6 +410,32 @@ export const rulesCommands: Group<Context> = {
           examples: [["rules readers list", "all sources"]],
           flags: { environment },
           load: async () => (await import("./readers.ts")).list,
+        }),
+        command({
+          name: "set-aside",
+          summary: "stop a dashboard, alert or query from preventing rules",
+          operands: "READER",
+          examples: [
+            [
+              "rules readers set-aside http://127.0.0.1:3000/d/old --reason unused",
+              "a dashboard, by its URL or file",
+            ],
+            ["rules readers set-aside PodBusy --reason retired", "an alert, by its name"],
+            ["rules readers set-aside PodBusy --undo", "let it count again"],
+          ],
+          flags: {
+            reason: text({
+              placeholder: "TEXT",
+              help: "why the reader does not matter; list shows it",
+            }),
+            author: text({
+              placeholder: "NAME",
+              help: "who has decided it (default: your user name)",
+            }),
+            undo: toggle({ help: "let the reader count again" }),
+            environment,
+          },
+          load: async () => (await import("./readers.ts")).setAside,
         }),
         command({
           name: "forget",

@@ -103,10 +103,17 @@ function examples(sign: string, { count, ids }: SeriesList): readonly string[] {
   ];
 }
 
-function expressionText({ broken, starting, affected, unreadable }: ExpressionReport): string {
-  const lines = broken.flatMap((each) =>
-    each.reasons.map((reason) => `${expressionSource(each)}: ${each.place}: ${reason}\n`),
-  );
+function expressionText({
+  broken,
+  waived = [],
+  starting,
+  affected,
+  unreadable,
+}: ExpressionReport): string {
+  const linesOf = (all: typeof broken): readonly string[] =>
+    all.flatMap((each) =>
+      each.reasons.map((reason) => `${expressionSource(each)}: ${each.place}: ${reason}\n`),
+    );
   const skipped = unreadable.map(
     (each) => `${expressionSource(each)}: ${each.place}: not PromQL: ${each.reason}\n`,
   );
@@ -117,8 +124,10 @@ function expressionText({ broken, starting, affected, unreadable }: ExpressionRe
     affected === 0
       ? "No expression reads these series.\n"
       : `${broken.length} of the ${readers} these series would break.\n`,
-    ...lines,
+    ...linesOf(broken),
     ...skipped,
+    waived.length === 0 ? "" : "\nThese would change too, but do not count:\n",
+    ...linesOf(waived),
   ].join("");
 }
 

@@ -29,7 +29,9 @@ export async function conflictRecords(
   store: RuleStore,
   readers: StoredReaders,
 ): Promise<readonly ConflictRecord[]> {
-  const checked = checkReaders(await readStoredRules(store), foundOf(readers).expressions);
+  const checked = checkReaders(await readStoredRules(store), foundOf(readers).expressions, {
+    parsesAll: true,
+  });
   noteUnchecked(context, checked.unchecked);
   return checked.conflicts.map((each) => ({
     namespace: each.namespace,
@@ -51,7 +53,8 @@ export function conflictText(conflict: ConflictRecord, environment: string | und
   return `\n${lines.join("\n")}\n  $ quoratectl ${command}\n`;
 }
 
-function firstOf(readers: readonly string[]): readonly string[] {
+/** The first few of a list of readers, and how many more there are. */
+export function firstOf(readers: readonly string[]): readonly string[] {
   const more = readers.length - shownReaders;
   return [...readers.slice(0, shownReaders), ...(more > 0 ? [`and ${more} more`] : [])];
 }

@@ -13,7 +13,10 @@ import {
   forgetReaders,
   foundOf,
   loadReaders,
-  type ReaderSource,
+  reinstateReader,
+  setReaderAside,
+  type StoredReaders,
+  withSetAside,
 } from "@quorate/operations/readers";
 import type { ReachValues } from "@quorate/http/client";
 import type { RemoteSource } from "@quorate/operations/series";
@@ -24,8 +27,8 @@ import type { Context } from "../program/context.ts";
 import { describeError } from "../program/describe-error.ts";
 import { Failure } from "../program/failure.ts";
 import { formatTable } from "../program/table.ts";
-import { conflictRecords, conflictText } from "./reader-conflicts.ts";
-import { openRules } from "./rule-access.ts";
+import { conflictRecords, conflictText, firstOf } from "./reader-conflicts.ts";
+import { type ChangeFlags, openRules } from "./rule-access.ts";
 import {
   checkSourceUrl,
   prometheusOf,
@@ -44,22 +47,18 @@ export interface ReaderFlags
 }
 
 /** Replaces the stored readers of each given origin. One that fails does not stop the others. */
-export async function refresh(
-  context: Context,
-  flags: ReaderFlags & { readonly "ignore-unreadable": boolean },
-): Promise<void> {
+export async function refresh(context: Context, flags: ReaderFlags): Promise<void> {
   const origins = await originsOf(context, flags);
   if (origins.length === 0) {
     const expected = "expected --grafana URL, --prometheus URL or --expressions PATH";
     throw new Failure("badArguments", `There is nothing to refresh: ${expected}`);
   }
   const store = await openRules(context, flags);
-  const options = { nowMillis: context.now(), ignoresUnreadable: flags["ignore-unreadable"] };
   const failed: string[] = [];
   const before = await loadReaders(store);
   for (const origin of origins) {
     try {
-      await refreshReaders(store, origin, options);
+      await refreshReaders(store, origin, before.sources, context.now());
     } catch (error) {
       if (!(error instanceof OperationError) || context.signal.aborted) throw error;
       context.output.note(describeError(error).message);
@@ -73,7 +72,7 @@ export async function refresh(
     if (gone > 0 && kind !== "query-log")
       context.output.note(`"${name}" has ${counted(gone, "expression")} fewer than before.`);
   }
-  const { rows, table } = listingOf(context, stored.sources);
+  const { rows, table } = listingOf(context, stored);
   const conflicts = await conflictRecords(context, store, stored);
   await context.output.print(
     { sources: rows, conflicts },
@@ -88,20 +87,64 @@ export async function list(
   context: Context,
   flags: Pick<ReaderFlags, "environment">,
 ): Promise<void> {
-  const { sources } = await loadReaders(await openRules(context, flags));
-  const { rows, table } = listingOf(context, sources);
+  const { rows, table } = listingOf(context, await loadReaders(await openRules(context, flags)));
   await context.output.print(rows, () => table);
 }
 
 function listingOf(
   context: Context,
-  sources: readonly ReaderSource[],
+  { sources, setAside }: StoredReaders,
 ): { readonly rows: readonly object[]; readonly table: string } {
   const rows = sources.map((each) => ({ ...each, expressions: each.expressions.length }));
   const cells = rows.map(({ name, kind, expressions, readMillis, problems }) => {
-    return [name, kind, String(expressions), ageText(context, readMillis), problems.join("\n")];
+    return [
+      name,
+      kind,
+      String(expressions),
+      ageText(context, readMillis),
+      firstOf(problems).join("\n"),
+    ];
   });
-  return { rows, table: formatTable(["source", "kind", "expressions", "read", "problems"], cells) };
+  const aside = setAside.map(({ name, reason, author, atMillis }) => [
+    name,
+    reason,
+    author,
+    ageText(context, atMillis),
+  ]);
+  return {
+    rows: [...rows, ...setAside.map((each) => ({ kind: "set-aside", ...each }))],
+    table:
+      formatTable(["source", "kind", "expressions", "read", "problems"], cells) +
+      (aside.length === 0 ? "" : `\n${formatTable(["set aside", "reason", "by", "when"], aside)}`),
+  };
+}
+
+/** Stops a reader from preventing rules, or with `--undo` lets it count again. */
+export async function setAside(
+  context: Context,
+  flags: Pick<ChangeFlags, "environment" | "author" | "reason"> & { readonly undo: boolean },
+  [given = ""]: readonly string[],
+): Promise<void> {
+  const { reason = "", author = context.userName } = flags;
+  const name = redactUrls(given.trim());
+  if (name === "" || (!flags.undo && reason.trim() === "")) {
+    const expected =
+      "expected a reader's name and --reason, which tells others why it does not matter";
+    throw new Failure("badArguments", `Cannot set "${name}" aside: ${expected}`);
+  }
+  const store = await openRules(context, flags);
+  if (flags.undo) {
+    if (await reinstateReader(store, name)) return context.output.note(`"${name}" counts again.`);
+    throw new Failure("error", `"${name}" is not set aside. See: rules readers list`);
+  }
+  const stored = foundOf({ ...(await loadReaders(store)), setAside: [] }).expressions;
+  const count = withSetAside(stored, [name]).filter((each) => each.setAside).length;
+  await setReaderAside(store, { name, reason, author, atMillis: context.now() });
+  context.output.note(
+    count > 0
+      ? `"${name}" is set aside: rules may now break its ${counted(count, "expression")}.`
+      : `"${name}" is set aside. Warning: No stored reader has this name, so compare it with what suggest prints.`,
+  );
 }
 
 /** Deletes a stored source of readers. */
@@ -143,33 +186,27 @@ export async function readersOf(
   if (url !== undefined) checkSourceUrl("prometheus", url, 9090);
   const live = url === undefined ? undefined : { url, tenant, signal: context.signal };
   const given = new Set(originsFrom(flags, grafana, live).map(originName));
-  const stored = flags["ignore-stored"] ? [] : await storedSources(context, flags);
+  const stored = flags["ignore-stored"] ? noReaders : await storedReaders(context, flags);
   // The rules of `--prometheus` are loaded later, in place of the stored ones.
-  const sources = stored.filter(({ name }) => !given.has(name));
-  if (sources.length > 0) parts.push(foundOf({ sources }));
-  const found = {
-    expressions: parts.flatMap(({ expressions }) => expressions),
-    problems: parts.flatMap(({ problems }) => problems),
-    warnings: parts.flatMap(({ warnings }) => warnings),
-  };
+  const sources = stored.sources.filter(({ name }) => !given.has(name));
+  const found = foundOf({ ...stored, sources }, ...parts);
   const ages = sources.map(
     ({ name, expressions, readMillis }) =>
       `Stored readers: ${counted(expressions.length, "expression")} of ${name}, read ${ageText(context, readMillis)}.`,
   );
-  return { found: parts.length === 0 ? undefined : found, ages };
+  return { found: parts.length + stored.sources.length === 0 ? undefined : found, ages };
 }
 
-async function storedSources(
-  context: Context,
-  flags: ReaderFlags,
-): Promise<readonly ReaderSource[]> {
+const noReaders = { sources: [], setAside: [] };
+
+async function storedReaders(context: Context, flags: ReaderFlags): Promise<StoredReaders> {
   try {
-    return (await loadReaders(await openRules(context, flags))).sources;
+    return await loadReaders(await openRules(context, flags));
   } catch (error) {
     // A role may be limited to the keys of its own namespaces.
     if (!(error instanceof ServerError && error.code === "permission-denied")) throw error;
     context.output.note("Warning: Stored readers are not checked: you may not read them.");
-    return [];
+    return noReaders;
   }
 }
 
@@ -197,7 +234,14 @@ async function grafanaOf(context: Context, flags: ReaderFlags): Promise<RemoteSo
   if (url === undefined) throw new Failure("badArguments", "--grafana-token-file needs --grafana");
   checkSourceUrl("grafana", url, 3000);
   const token = await readToken(context, { "token-file": path });
-  return { url, token, reach: reachOf(context, flags, url), signal: context.signal };
+  const { signal, output } = context;
+  return {
+    url,
+    token,
+    reach: reachOf(context, flags, url),
+    signal,
+    onProgress: (line) => output.note(line),
+  };
 }
 
 function ageText(context: Context, readMillis: number): string {

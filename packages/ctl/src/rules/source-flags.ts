@@ -90,7 +90,15 @@ export function prometheusOf(
     );
   }
   if (url === undefined) return undefined;
-  return { url, tenant, token, reach: reachOf(context, flags, url, true), signal: context.signal };
+  const onProgress = (line: string): void => context.output.note(line);
+  return {
+    url,
+    tenant,
+    token,
+    reach: reachOf(context, flags, url, true),
+    signal: context.signal,
+    onProgress,
+  };
 }
 
 /**

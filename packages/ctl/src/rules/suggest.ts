@@ -17,7 +17,6 @@ import { type SourceFlags, sourcesOf } from "./source-flags.ts";
 
 /** Flags of `quoratectl rules suggest`; durations in milliseconds. */
 export interface SuggestFlags extends SourceFlags, ReaderFlags, Omit<SettingFlags, "aggregator"> {
-  readonly "ignore-unreadable": boolean;
   readonly "ignore-stored": boolean;
   readonly unread: "keep" | "aggregate" | "drop" | undefined;
   readonly keep: readonly string[];
@@ -34,10 +33,18 @@ export async function suggest(context: Context, flags: SuggestFlags): Promise<vo
   const sources = await sourcesOf(context, flags);
   const stored = await readStored(context, flags);
   const { found, ages } = await expressionsOf(context, flags);
-  const readers = await findReaders(found, {
-    prometheus: sources.prometheus,
-    ignoresUnreadable: flags["ignore-unreadable"],
-  });
+  const readers = await findReaders(found, sources.prometheus);
+  if (found !== undefined && readers.readers.count === 0) {
+    const places = [...flags.expressions, ...(flags.grafana === undefined ? [] : ["Grafana"])];
+    const problems = readers.warnings.flatMap(({ kind, message }) =>
+      kind === "unreadable" ? message : [],
+    );
+    const where = places.length === 0 ? "the stored readers" : `"${places.join('", "')}"`;
+    throw new Failure(
+      "invalidInput",
+      [...problems, `There is no valid PromQL in ${where}`].join("\n"),
+    );
+  }
   const settings = await settingsOf(context, flags, !flags["ignore-stored"]);
   const advice = await suggestRules({ readers, stored, settings, sources, options });
   const { series: count, seriesAfter, expressions } = advice;
@@ -101,6 +108,8 @@ function furtherSavingsText(advice: Awaited<ReturnType<typeof suggestRules>>): r
   const [blocked = 0, ids = 0] = [advice.blockers, advice.ids].map((all = []) =>
     sum<{ savedSeries: number }>(all, (each) => each.savedSeries),
   );
+  const [costliest] = advice.costlyReaders ?? [];
+  const changed = new Set(suggestions.flatMap(({ changes = [] }) => changes)).size;
   return [
     aggregated < series / 10 &&
       `Little is to be had by aggregating: it saves ${share(aggregated)}.` +
@@ -111,6 +120,10 @@ function furtherSavingsText(advice: Awaited<ReturnType<typeof suggestRules>>): r
         `${share(series - seriesAfterDrops)} in all: see --unread drop.`,
     blocked > 0 &&
       `Single expressions stand in the way of saving ${blocked} further series: see the comments after the rules.`,
+    costliest !== undefined &&
+      `The costliest reader is ${JSON.stringify(costliest.name)}, which needs ${costliest.series} series: see the comments after the rules.`,
+    changed > 0 &&
+      `The rules change ${counted(changed, "expression")} that may not prevent them: see the comment of each rule.`,
     ids > 0 && `Ids in label values cost ${ids} series: see the comments after the rules.`,
   ].filter((line) => line !== false);
 }
@@ -150,20 +163,14 @@ function optionsOf(flags: SuggestFlags): SuggestRequest["options"] {
   };
 }
 
-/** The given and stored readers. @throws If they have no PromQL, or are missing without `--unread aggregate`. */
+/** The given and stored readers. @throws If they are missing without `--unread aggregate`. */
 async function expressionsOf(context: Context, flags: SuggestFlags): ReturnType<typeof readersOf> {
   const readers = await readersOf(context, flags);
-  const { found } = readers;
-  if (found === undefined) {
-    if (flags.unread === "aggregate") return readers;
-    throw new CommandLineError([
-      "--expressions is missing: expected dashboards, rule files or a query log, --grafana, or stored " +
-        "readers, so that rules keep what those need; or --unread aggregate if nothing reads the series",
-    ]);
-  }
-  if (found.expressions.length > 0 || found.problems.length > 0) return readers;
-  const places = [...flags.expressions, ...(flags.grafana === undefined ? [] : ["Grafana"])];
-  throw new Failure("invalidInput", `There is no PromQL in "${places.join('", "')}"`);
+  if (readers.found !== undefined || flags.unread === "aggregate") return readers;
+  throw new CommandLineError([
+    "--expressions is missing: expected dashboards, rule files or a query log, --grafana, or stored " +
+      "readers, so that rules keep what those need; or --unread aggregate if nothing reads the series",
+  ]);
 }
 
 async function readStored(context: Context, flags: SuggestFlags): Promise<StoredRules> {

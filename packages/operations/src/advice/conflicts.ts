@@ -1,7 +1,12 @@
 /** Finds the dashboards, alerts and queries that need what stored rules remove or drop. */
 import type { PlacedExpression } from "@quorate/rule-tools";
-import { type Conflict, ConflictCheck, type RulesByNamespace } from "@quorate/rule-tools/internal";
-import { definitionsOf, type RuleDifference, type RuleSet } from "@quorate/rules";
+import {
+  type Conflict,
+  ConflictCheck,
+  maySelect,
+  type RulesByNamespace,
+} from "@quorate/rule-tools/internal";
+import { definitionsOf, parseSelector, type RuleDifference, type RuleSet } from "@quorate/rules";
 import type { StoredRules } from "../rules/namespaces.ts";
 
 export type { Conflict };
@@ -12,11 +17,11 @@ export interface NamespaceDifferences {
   readonly differences: readonly RuleDifference[];
 }
 
-/** Finds the conflicts that changes add to those of the rules before. */
+/** Finds the conflicts that changes add to those of the rules before, and the unchecked readers that they concern. */
 export type ConflictFinder = (
   ruleSets: readonly RuleSet[],
   changes: readonly NamespaceDifferences[],
-) => readonly Conflict[];
+) => CheckedReaders;
 
 /** What the rules take from readers, and the readers of which that is not known. */
 export interface CheckedReaders {
@@ -25,19 +30,24 @@ export interface CheckedReaders {
   readonly unchecked: readonly string[];
 }
 
-/** Finds the conflicts of the newest rules, and the expressions that cannot be checked. No series are needed. */
+/**
+ * Finds the conflicts of the newest rules, and the expressions that cannot be checked. No series are needed.
+ *
+ * @param options - With `parsesAll`, `unchecked` also has the expressions that no rule concerns.
+ */
 export function checkReaders(
   stored: StoredRules,
   expressions: readonly PlacedExpression[],
+  { parsesAll = false }: { readonly parsesAll?: boolean } = {},
 ): CheckedReaders {
-  const check = new ConflictCheck(expressions);
   const rules = rulesOf(Array.from(stored.values(), ({ ruleSet }) => ruleSet));
+  const check = new ConflictCheck(parsesAll ? expressions : concernedBy(rules, expressions));
   return { conflicts: check.find(rules), unchecked: check.unchecked };
 }
 
-/** Parses expressions once, for several changes. */
+/** Checks several changes. If all expressions are rules, they are parsed only once. */
 export function newConflictFinder(expressions: readonly PlacedExpression[]): ConflictFinder {
-  const check = new ConflictCheck(expressions);
+  const shared = expressions.every(({ rule }) => rule) ? new ConflictCheck(expressions) : undefined;
   return (ruleSets, changes) => {
     const before = rulesOf(ruleSets);
     const after = new Map(before);
@@ -47,8 +57,30 @@ export function newConflictFinder(expressions: readonly PlacedExpression[]): Con
       const kept = (after.get(namespace) ?? []).filter(({ name }) => !gone.has(name));
       after.set(namespace, [...kept, ...own.flatMap((each) => each.after ?? [])]);
     }
-    return check.find(after, before);
+    const check = shared ?? new ConflictCheck(concernedBy(after, expressions));
+    const written = changes.flatMap(({ differences }) =>
+      differences.flatMap((each) => (each.kind === "aggregation" ? (each.after ?? []) : [])),
+    );
+    const unchecked = [...new Set(written.flatMap((rule) => check.uncheckedOf(rule)))];
+    return { conflicts: check.find(after, before), unchecked };
   };
+}
+
+/** Leaves out the panels and queries that read no input of a rule. Parsing 10,000 dashboards takes most of a minute. */
+function concernedBy(
+  rules: RulesByNamespace,
+  expressions: readonly PlacedExpression[],
+): readonly PlacedExpression[] {
+  const selectors = [...rules.values()].flat().map(({ filter }) => parseSelector(filter));
+  const known = new Map<string, boolean>();
+  const isInput = (name: string): boolean => {
+    const isAdmitted = known.get(name) ?? selectors.some((each) => each.admitsName(name));
+    known.set(name, isAdmitted);
+    return isAdmitted;
+  };
+  return expressions.filter(
+    ({ rule, text, isFragment }) => rule ?? isFragment ?? maySelect(text, isInput),
+  );
 }
 
 function rulesOf(ruleSets: readonly RuleSet[]): RulesByNamespace {

@@ -19,6 +19,7 @@ import type { StoredRules } from "../rules/namespaces.ts";
 import { changedRuleSet, planFile } from "../rules/planned-change.ts";
 import type { RuleFile } from "../rules/rule-file.ts";
 import { type SeriesSources, type SeriesSummary, streamSeries } from "../series/stream-series.ts";
+import { withSetAside } from "../readers/index.ts";
 import { expressionSource } from "../text/index.ts";
 import { AggregatedInputs } from "./aggregated-inputs.ts";
 import type { AggregatorSettings } from "./aggregator-settings.ts";
@@ -105,7 +106,10 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
   const { files, settings, sources, expressions: found, scrapeIntervalMillis = 15_000 } = request;
   const { before, after, atMillis, effects } = rulesOf(request);
   const options = { ...settings, storagePolicies: [], atMillis };
-  const loaded = await loadedRules(sources.prometheus, found?.expressions);
+  const loaded = withSetAside(
+    await loadedRules(sources.prometheus, found?.expressions),
+    found?.setAside,
+  );
   const queryOffsetMillis =
     request.queryOffsetMillis ?? (await loadedQueryOffset(sources.prometheus));
   const rules = files.flatMap((file) => file.rules.aggregationRules ?? []);

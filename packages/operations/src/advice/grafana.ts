@@ -7,6 +7,7 @@ import type { FoundExpressions } from "./read-expressions.ts";
 
 const timeoutMillis = 60_000;
 const requestsAtOnce = 4;
+const progressStep = 500;
 const maxPages = 1_000;
 /** The lists, each with the name and the value of its parameter for the size of a page. */
 const lists = {
@@ -15,37 +16,72 @@ const lists = {
 } as const;
 
 /**
- * Reads all that the token may see. The `file` of an expression is the URL of its page in Grafana.
+ * Reads all that the token may see. The `file` of an expression is the URL of its page in Grafana. A page that
+ * cannot be read becomes a problem that begins with its URL.
  *
- * @throws {@link OperationError} if any request fails, because the result would be incomplete.
+ * @throws {@link OperationError} if Grafana cannot be reached, or gives no list of dashboards, or none of them.
  */
 export async function readGrafana(source: RemoteSource): Promise<FoundExpressions> {
   const base = publicUrl(source.url);
   const finder = new ExpressionFinder();
-  const read = (page: string, value: unknown): void =>
-    finder.read(`${base}/${page}`, JSON.stringify(value));
+  const failures = new Map<string, OperationError>();
+  /** Fetches the contents of one page, and returns a function that reads them. */
+  const fetchPage = async (
+    page: string,
+    fetchAll: () => Promise<readonly unknown[]>,
+  ): Promise<() => void> => {
+    const values = await fetchAll().catch((error: unknown) => {
+      if (!(error instanceof OperationError) || error.code !== "bad-response") throw error;
+      failures.set(page, error);
+      return [];
+    });
+    return () => values.forEach((value) => finder.readValue(`${base}/${page}`, value));
+  };
   const uids = [...(await list(source, lists.dashboards)).keys()].map(encodeURIComponent);
   for (let first = 0; first < uids.length; first += requestsAtOnce) {
-    const batch = uids.slice(first, first + requestsAtOnce).map(async (uid) => {
-      const path = `api/dashboards/uid/${uid}`;
-      const { dashboard } = toFields(await get(source, path));
-      if (!dashboard) throw failure(source, path, "the response has no dashboard");
-      return { uid, dashboard };
-    });
-    for (const { uid, dashboard } of await Promise.all(batch)) read(`d/${uid}`, dashboard);
+    const batch = uids
+      .slice(first, first + requestsAtOnce)
+      .map((uid) => fetchPage(`d/${uid}`, async () => [await dashboardOf(source, uid)]));
+    for (const read of await Promise.all(batch)) read();
+    if (first > 0 && first % progressStep === 0)
+      source.onProgress?.(`${first} of ${uids.length} dashboards so far`);
   }
-  for (const [uid, { model }] of await list(source, lists.panels))
-    read("library-panels", { uid, model });
-  // Unlike the provisioning API, this path is open to a Viewer. It has the rule groups by folder.
+  const [firstFailure] = failures.values();
+  if (firstFailure !== undefined && failures.size === uids.length) throw firstFailure;
+  const panels = async (): Promise<unknown[]> =>
+    Array.from(await list(source, lists.panels), ([uid, { model }]) => ({ uid, model }));
+  (await fetchPage("library-panels", panels))();
+  (await fetchPage("alerting/list", () => ruleGroupsOf(source)))();
+  const problems = [
+    ...Array.from(failures, ([page, { message }]) => `${base}/${page}: ${message}`),
+    ...finder.problems.map((problem) =>
+      problem
+        .replace(":0: ", ": ")
+        .replace(/in none of the files.*$/, "deleted, or hidden from the token"),
+    ),
+  ];
+  return { expressions: [...finder.expressions, ...finder.fragments], problems, warnings: [] };
+}
+
+/** For a dashboard in schema v2, Grafana 12 responds with 406, and names the path in its newer API. */
+async function dashboardOf(source: RemoteSource, uid: string): Promise<unknown> {
+  const path = `api/dashboards/uid/${uid}`;
+  const { dashboard, message } = toFields(await get(source, path, {}, [200, 406]));
+  if (dashboard) return dashboard;
+  const [newer] =
+    /apis\/dashboard\.grafana\.app\/\w+\/namespaces\/[\w-]+\/dashboards\//.exec(String(message)) ??
+    [];
+  const { spec } = toFields(newer && (await get(source, newer + uid)));
+  if (spec) return spec;
+  throw failure(source, path, "the response has no dashboard");
+}
+
+/** Unlike the provisioning API, this path is open to a Viewer. It has the rule groups by folder. */
+async function ruleGroupsOf(source: RemoteSource): Promise<readonly unknown[]> {
   const path = "api/ruler/grafana/api/v1/rules";
   const folders = Object.values(toFields(await get(source, path)));
-  if (!folders.every(Array.isArray)) throw failure(source, path, "the response has no rule groups");
-  for (const groups of folders) read("alerting/list", groups);
-  const expressions = finder.expressions.map((each) => ({ ...each, line: 0 }));
-  const problems = finder.problems.map((problem) =>
-    problem.replace(/in none of the files.*$/, "deleted, or hidden from the token"),
-  );
-  return { expressions, problems, warnings: [] };
+  if (folders.every(Array.isArray)) return folders;
+  throw failure(source, path, "the response has no rule groups");
 }
 
 /** A base URL without the parts that can hold credentials. */
@@ -77,12 +113,13 @@ async function get(
   source: RemoteSource,
   path: string,
   parameters: Readonly<Record<string, string>> = {},
+  statuses: readonly number[] = [200],
 ): Promise<unknown> {
   const sent = requestTo(source, path, Object.entries(parameters), timeoutMillis);
   const { status, body, redirection } = await request(sent);
   const isDenied = status === 401 || status === 403;
   const expected = isDenied ? "a token with the role Viewer" : "the API of Grafana";
-  if (status !== 200)
+  if (!statuses.includes(status))
     throw failure(source, path + redirection, `it responds with ${status}, expected ${expected}`);
   try {
     return JSON.parse(body);

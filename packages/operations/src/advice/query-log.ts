@@ -5,38 +5,63 @@
  * {"params":{"query":"sum(up)"},"ts":"…"}                                   Prometheus
  * ts=… caller=handler.go:430 msg="query stats" param_query="sum(up) > 0"    Mimir, Thanos; also as JSON
  * ```
+ *
+ * Prometheus logs only PromQL. A frontend logs every request, with each parameter as `param_NAME` and repeated
+ * ones joined by commas (`formatQueryString` in their `transport/handler.go`).
  */
+import { unescape } from "node:querystring";
 import { createInterface } from "node:readline";
 import type { Readable } from "node:stream";
 import { parseFields, toFields } from "@quorate/platform";
 import type { PlacedExpression } from "@quorate/rule-tools";
+import { loggedPlace } from "@quorate/rule-tools/internal";
 import { listingComment } from "../series/prometheus.ts";
 import { counted } from "../text/index.ts";
 
-/** The `place` of the expressions from a query log. */
-export const loggedPlace = "query log";
-/** The end of the problem which says that rare queries were left out. */
-export const tooManyQueries = "different queries; the rarest are left out";
-
 const maxQueries = 200_000;
+const maxKinds = 4;
+const quoted = /"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|`[^`]*`/.source;
 const logfmtField = /(?:^|\s)([^\s=]+)=("[^"\\]*(?:\\.[^"\\]*)*"|\S*)/g;
+
+interface Counted {
+  readonly first: PlacedExpression;
+  /** The kinds of log entry that had the query. */
+  readonly kinds: string[];
+  count: number;
+}
 
 /** Counts the different queries of several logs. */
 export class LoggedQueries {
-  #queries = new Map<string, { readonly first: PlacedExpression; count: number }>();
+  #queries = new Map<string, Counted>();
   #isComplete = true;
 
   get size(): number {
     return this.#queries.size;
   }
 
-  /** The first occurrence of each query, ordered by frequency. */
+  /**
+   * The first occurrence of each query, ordered by frequency.
+   *
+   * A query recurs if two entries of one kind have it, even with other label values or ranges, as a dashboard's
+   * variables give. One look can cause entries of two kinds, such as an instant and a range query.
+   */
   get expressions(): readonly PlacedExpression[] {
-    return this.#byFrequency().map(([, { first }]) => first);
+    const [seen, recurring] = [new Set<string>(), new Set<string>()];
+    const all = this.#byFrequency().map(([text, each]) => ({ ...each, shape: shapeOf(text) }));
+    for (const { shape, kinds, count } of all) {
+      const keys = kinds.map((kind) => `${kind} ${shape}`);
+      if (count > kinds.length || keys.some((key) => seen.has(key))) recurring.add(shape);
+      for (const key of keys) seen.add(key);
+    }
+    return all.map(({ first, shape }) =>
+      recurring.has(shape) ? first : { ...first, isLoggedOnce: true },
+    );
   }
 
   get problems(): readonly string[] {
-    return this.#isComplete ? [] : [`${loggedPlace}: more than ${maxQueries} ${tooManyQueries}`];
+    return this.#isComplete
+      ? []
+      : [`${loggedPlace}: more than ${maxQueries} different queries; the rarest are left out`];
   }
 
   /** @returns Why a part cannot be read, if so. The last line may be incomplete while it is written. */
@@ -44,12 +69,14 @@ export class LoggedQueries {
     let [line, firstWrong, lastWrong, wrongCount, queryCount] = [0, 0, 0, 0, 0];
     for await (const record of createInterface({ input, crlfDelay: Infinity })) {
       line += 1;
-      const text = queryOf(record);
-      if (text === undefined && record.trim() !== "")
+      const entry = entryOf(record);
+      if (entry === undefined && record.trim() !== "")
         [firstWrong, lastWrong, wrongCount] = [firstWrong || line, line, wrongCount + 1];
-      if (!text) continue;
-      queryCount += 1;
-      if (!text.startsWith(listingComment)) this.#add({ file, line, place: loggedPlace, text });
+      for (const text of entry?.queries ?? []) {
+        queryCount += 1;
+        if (!text.startsWith(listingComment))
+          this.#add({ file, line, place: loggedPlace, text }, entry?.kind ?? "");
+      }
     }
     if (queryCount === 0) return `${file}: a log without queries`;
     if (lastWrong === line) wrongCount -= 1;
@@ -57,36 +84,82 @@ export class LoggedQueries {
     return `${file}:${firstWrong}: no entry of a query log (${counted(wrongCount, "such line")})`;
   }
 
-  #add(first: PlacedExpression): void {
+  #add(first: PlacedExpression, kind: string): void {
     const known = this.#queries.get(first.text);
     if (known === undefined && this.size >= maxQueries) {
       this.#queries = new Map(this.#byFrequency().slice(0, maxQueries / 2));
       this.#isComplete = false;
     }
-    if (known === undefined) this.#queries.set(first.text, { first, count: 1 });
-    else known.count += 1;
+    const own = known ?? { first, kinds: [], count: 0 };
+    this.#queries.set(first.text, own);
+    own.count += 1;
+    if (!own.kinds.includes(kind) && own.kinds.length < maxKinds) own.kinds.push(kind);
   }
 
-  #byFrequency(): [string, { readonly first: PlacedExpression; count: number }][] {
+  #byFrequency(): [string, Counted][] {
     return [...this.#queries].sort(([, one], [, other]) => other.count - one.count);
   }
 }
 
 /** Whether a text begins like a query log. The first line of a rotated log may be incomplete. */
 export function isQueryLog(beginning: string): boolean {
-  return beginning.split("\n", 2).some((line) => queryOf(line) !== undefined);
+  return beginning.split("\n", 2).some((line) => entryOf(line) !== undefined);
 }
 
-/** The query of a line; empty for another line of a frontend's log, and undefined for no line of a log. */
-function queryOf(line: string): string | undefined {
+/** The queries of a line: none for another line of a frontend's log, and undefined for no line of a log. */
+function entryOf(
+  line: string,
+): { readonly kind: string; readonly queries: readonly string[] } | undefined {
   const fields = fieldsOf(line);
   const { query } = toFields(fields["params"]);
-  if (typeof query === "string") return query;
-  const { ts, caller, param_query: logged = "", status_code: status } = fields;
+  if (typeof query === "string")
+    return { kind: String(toFields(fields["httpRequest"])["path"]), queries: query ? [query] : [] };
+  const { ts, caller, msg, path, status_code: status } = fields;
   if (!/^\d{4}-/.test(String(ts)) || caller === undefined) return undefined;
+  const kind = `${String(msg)} ${String(path)}`;
   // A query that the frontend has rejected as malformed has read nothing.
-  if (Number(status) === 400) return "";
-  return typeof logged === "string" ? logged : undefined;
+  if (Number(status) === 400) return { kind, queries: [] };
+  const given = Object.entries(fields).filter(([name]) => selectingParameter.test(name));
+  if (given.some(([, value]) => typeof value !== "string")) return undefined;
+  const queries = given.flatMap(([name, value]) => queriesOf(name, String(value), fields));
+  return { kind, queries: [...new Set(queries.filter(Boolean))] };
+}
+
+/** The parameters of queries and exemplars, of series and labels, and of Mimir's cardinality API and remote read. */
+const selectingParameter = /^param_(?:query|match(?:\[\]|%5B%5D)?|selector|matchers_\d+)$/;
+
+/** Translates a parameter into PromQL that needs the same of the series as its request does. */
+function queriesOf(
+  name: string,
+  value: string,
+  fields: ReturnType<typeof toFields>,
+): readonly string[] {
+  if (name === "param_query" || value === "") return [value];
+  if (name.startsWith("param_matchers")) return [value.startsWith("{") ? value : `{${value}}`];
+  const path = String(fields["path"]);
+  const label = /\/label\/([^/]+)\/values$/.exec(path)?.[1];
+  const listed = label === undefined ? fields["param_label_names[]"] : unescape(label);
+  // A list of label names shows whatever labels there are, and so needs none of them.
+  const names =
+    typeof listed === "string"
+      ? listed.split(",")
+      : /\/label(?:s|_names)$/.test(path)
+        ? []
+        : undefined;
+  const by = names?.map((each) => (/^\w+$/.test(each) ? each : JSON.stringify(each))).join(", ");
+  const selectors = value.match(new RegExp(`(?:\\{(?:${quoted}|[^{}"'\`])*\\}|[^,{])+`, "g")) ?? [];
+  return selectors.map((each) =>
+    by === undefined ? `group without () (${each})` : `group by (${by}) (${each})`,
+  );
+}
+
+/** A query without the values of its matchers and without its numbers. Metric names stay. */
+function shapeOf(query: string): string {
+  const values = new RegExp(
+    `(__name__\\s*[=!]+~?\\s*(?:${quoted}))|([=~])\\s*(?:${quoted})|\\b\\d[\\w.]*|\\s+`,
+    "g",
+  );
+  return query.replace(values, "$1$2");
 }
 
 /** The fields of a line in JSON or logfmt, also as a container runtime stores it. A value that is cut off is null. */

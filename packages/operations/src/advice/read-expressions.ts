@@ -8,8 +8,6 @@ import { OperationError, reasonOf } from "../io/index.ts";
 import { fileSource, type TextSource } from "../series/read-series.ts";
 import { isQueryLog, LoggedQueries } from "./query-log.ts";
 
-export { loggedPlace } from "./query-log.ts";
-
 /** The PromQL expressions in a set of dashboards, rule files and query logs. */
 export interface FoundExpressions {
   readonly expressions: readonly PlacedExpression[];
@@ -17,6 +15,8 @@ export interface FoundExpressions {
   readonly problems: readonly string[];
   /** Names the files without expressions, which may have queries in an unknown form. */
   readonly warnings: readonly string[];
+  /** The names of the readers that are set aside. They also apply to rules that are fetched later. */
+  readonly setAside?: readonly string[] | undefined;
 }
 
 /** The size limit of a file that is parsed as a whole. A query log is streamed, and has no limit. */
@@ -62,7 +62,6 @@ async function findExpressions(
   for (const { name: file, open } of sources) {
     let stream: Readable | undefined;
     try {
-      if (file.endsWith(".jsonnet")) throw new Error("it is Jsonnet; give the JSON that it makes");
       stream = Readable.from(open());
       // The error of either stream comes out of the last one.
       if (file.endsWith(".gz")) stream = pipeline(stream, createGunzip(), () => {});
@@ -80,7 +79,7 @@ async function findExpressions(
   const names = empty.sort().slice(0, shownFiles).join(", ");
   return {
     warnings: empty.length === 0 ? [] : [`No expression was taken from ${names}${more}.`],
-    expressions: [...finder.expressions, ...logged.expressions],
+    expressions: [...finder.expressions, ...finder.fragments, ...logged.expressions],
     problems: [...problems, ...finder.problems, ...logged.problems],
   };
 }
@@ -108,11 +107,17 @@ async function readFile(
     };
     return await logged.read(file, Readable.from(all()));
   }
-  if (sizeBytes > maxFileBytes) return `${file}: larger than 32 MiB, and no query log`;
+  const unread = (problem: string): string => {
+    finder.addFragment(file, bytes.toString());
+    return problem;
+  };
+  if (sizeBytes > maxFileBytes) return unread(`${file}: larger than 32 MiB, and no query log`);
+  if (file.endsWith(".jsonnet"))
+    return unread(`${file}: it is Jsonnet; give the JSON that it makes`);
   if (sizeBytes > 0 && /\.log\b[^/]*$/.test(file))
     return `${file}: no query log of Prometheus, Mimir or Thanos`;
   const decoded = decodeText(bytes);
-  if ("wrongLine" in decoded) return `${file}:${decoded.wrongLine}: not text`;
+  if ("wrongLine" in decoded) return unread(`${file}:${decoded.wrongLine}: not text`);
   finder.read(file, decoded.text);
   return undefined;
 }

@@ -1,11 +1,11 @@
 import { resolve } from "node:path";
 import type { RuleStore } from "@quorate/rule-store";
+import { loggedPlace } from "@quorate/rule-tools/internal";
 import { OperationError } from "../io/index.ts";
 import { type ReaderSource, saveReaders } from "../readers/index.ts";
 import type { RemoteSource } from "../series/remote-source.ts";
 import { publicUrl, readGrafana } from "./grafana.ts";
 import { readRuler } from "./loaded-rules.ts";
-import { loggedPlace, tooManyQueries } from "./query-log.ts";
 import { type FoundExpressions, readExpressions } from "./read-expressions.ts";
 
 /** Where readers come from: Grafana, the API of Prometheus or a ruler, or a file or folder. */
@@ -23,31 +23,39 @@ export function originName(origin: ReaderOrigin): string {
 /**
  * Reads an origin and replaces its stored readers. The query logs among files become a source of their own.
  *
- * @throws {@link OperationError} if the origin has no PromQL, or a part of it cannot be read. What was
- *   stored then stays.
+ * A dashboard or file that cannot be read now keeps the expressions that were stored for it.
+ *
+ * @param before - The stored sources.
+ * @throws {@link OperationError} if the origin cannot be read or has no PromQL. What was stored then stays.
  */
 export async function refreshReaders(
   store: RuleStore,
   origin: ReaderOrigin,
-  options: { readonly nowMillis: number; readonly ignoresUnreadable: boolean },
+  before: readonly ReaderSource[],
+  nowMillis: number,
 ): Promise<readonly ReaderSource[]> {
   const name = originName(origin);
-  const { expressions, problems } = await read(origin, name);
-  const unread = problems.filter((problem) => !problem.endsWith(tooManyQueries));
-  if (unread.length > 0 && !options.ignoresUnreadable) {
-    const message = [...unread.slice(0, 20), `Cannot read all of "${name}".`].join("\n");
-    throw new OperationError("invalid-input", message).withRemedy("ignoresUnreadable");
-  }
+  const { expressions: fresh, problems } = await read(origin, name);
+  const readFiles = new Set(fresh.flatMap(({ file, isFragment }) => (isFragment ? [] : file)));
   // An empty result more often means a token without permissions than that nobody reads.
-  if (expressions.length === 0)
-    throw new OperationError("invalid-input", `There is no PromQL in "${name}"`);
+  if (readFiles.size === 0)
+    throw new OperationError(
+      "invalid-input",
+      [...problems.slice(0, 20), `There is no PromQL in "${name}"`].join("\n"),
+    );
+  const failed = new Set(problems.map((problem) => problem.replace(/(?::\d+)?: .*/s, "")));
+  const kept = before
+    .filter((source) => source.name === name)
+    .flatMap(({ expressions }) => expressions)
+    .filter(({ file, isFragment }) => !isFragment && failed.has(file) && !readFiles.has(file));
+  const expressions = [...fresh, ...kept];
   const saved: ReaderSource[] = [];
   for (const kind of [origin.kind, "query-log"] as const) {
     const own = expressions.filter(
       ({ place }) => (origin.kind === "files" && place === loggedPlace) === (kind === "query-log"),
     );
     if (own.length === 0) continue;
-    const source = { kind, name, readMillis: options.nowMillis, expressions: own };
+    const source = { kind, name, readMillis: nowMillis, expressions: own };
     saved.push(await saveReaders(store, { ...source, problems: saved[0] ? [] : problems }));
   }
   return saved;

@@ -7,21 +7,22 @@ import {
   type SuggestOptions,
   suggestRules,
 } from "@quorate/rule-tools";
-import { rawStream, type Stream } from "@quorate/rule-tools/internal";
+import { loggedPlace, rawStream, type Stream } from "@quorate/rule-tools/internal";
 import { allRules, definitionsOf, type Metric } from "@quorate/rules";
-import { OperationError } from "../io/index.ts";
+import { withSetAside } from "../readers/index.ts";
 import type { StoredRules } from "../rules/namespaces.ts";
 import type { RemoteSource } from "../series/remote-source.ts";
 import { type SeriesSources, streamSeries } from "../series/stream-series.ts";
 import type { AggregatorSettings } from "./aggregator-settings.ts";
 import { loadedQueryOffset, loadedRules } from "./loaded-rules.ts";
-import { type FoundExpressions, loggedPlace } from "./read-expressions.ts";
+import type { FoundExpressions } from "./read-expressions.ts";
 import { compileStored } from "./rule-source.ts";
 
 /** A reason to trust the suggestions less. */
 export interface SuggestWarning {
   readonly kind:
     | "unreadable"
+    | "nameless"
     | "no-expressions"
     | "missing-series"
     | "drops-inputs"
@@ -71,11 +72,10 @@ const farFuture = Date.UTC(2200, 0);
  * Analyzes the given expressions, and the rules that a Prometheus has loaded.
  *
  * @param found - Undefined if the user has given no dashboards.
- * @throws {@link OperationError} if a file or expression is unreadable, unless `ignoresUnreadable`.
  */
 export async function findReaders(
   found: FoundExpressions | undefined,
-  options: { readonly prometheus?: RemoteSource | undefined; readonly ignoresUnreadable: boolean },
+  prometheus?: RemoteSource,
 ): Promise<KnownReaders> {
   const {
     expressions = [],
@@ -83,8 +83,9 @@ export async function findReaders(
     warnings: empty = ["No dashboards were given: these rules may break any of them."],
   } = found ?? {};
   // A query log repeats the expressions of rules without their names, so it goes last.
+  const loaded = withSetAside(await loadedRules(prometheus, expressions), found?.setAside);
   const readers = new Readers(
-    [...expressions, ...(await loadedRules(options.prometheus, expressions))].sort(
+    [...expressions, ...loaded].sort(
       (one, other) => Number(one.place === loggedPlace) - Number(other.place === loggedPlace),
     ),
   );
@@ -92,14 +93,14 @@ export async function findReaders(
     ...problems,
     ...readers.unreadable.map(({ place, problem }) => `${place}: ${problem}`),
   ];
-  const more = all.length - shownProblems;
-  const shown = [...all.slice(0, shownProblems), ...(more > 0 ? [`and ${more} more`] : [])];
-  if (all.length > 0 && !options.ignoresUnreadable) {
-    const message = [...shown, "Rules could break what cannot be read."].join("\n");
-    throw new OperationError("invalid-input", message).withRemedy("ignoresUnreadable");
-  }
+  const nameless = readers.all.filter(
+    ({ waiver, use }) => waiver === "nameless" && use.merge !== "presence",
+  );
   const warnings = [
-    ...shown.map((problem) => warning("unreadable", `Not checked: ${problem}`)),
+    ...firstOf(all).map((problem) => warning("unreadable", `Not checked: ${problem}`)),
+    ...firstOf([...new Set(nameless.map(({ place, use }) => `${place}: ${use.text}`))]).map(
+      (each) => warning("nameless", `Names no metric, and so prevents no rule: ${each}`),
+    ),
     ...empty.map((message) => warning("no-expressions", message)),
   ];
   return { readers, warnings };
@@ -211,6 +212,11 @@ function noteStreams(
       latenessMillis: latenessMillis + delayMillis,
     });
   }
+}
+
+function firstOf(lines: readonly string[]): readonly string[] {
+  const more = lines.length - shownProblems;
+  return [...lines.slice(0, shownProblems), ...(more > 0 ? [`and ${more} more`] : [])];
 }
 
 function warning(kind: SuggestWarning["kind"], message: string): SuggestWarning {

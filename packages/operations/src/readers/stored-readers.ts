@@ -3,10 +3,9 @@
  *
  * Each source is one key, `<notesPrefix>@readers/<kind>/<name>`, so it is replaced atomically. The
  * keys lie beside the history of the rules, outside the range that matchers watch, and no escaped
- * namespace begins with `@`. A value is JSON compressed with Brotli; fields are only added.
+ * namespace begins with `@`. A value is JSON compressed with Brotli; fields are only added. A large source
+ * keeps its expressions in further keys: see `source-parts.ts`.
  */
-import { promisify } from "node:util";
-import { brotliCompress, brotliDecompress, constants } from "node:zlib";
 import { type CallOptions, type Client, compare, op } from "@quorate/client";
 import { redactUrls, toFields } from "@quorate/platform";
 import { m3Keys, type RuleStore } from "@quorate/rule-store";
@@ -14,6 +13,8 @@ import type { PlacedExpression } from "@quorate/rule-tools";
 import type { FoundExpressions } from "../advice/read-expressions.ts";
 import { reasonOf } from "../io/files.ts";
 import { OperationError } from "../io/operation-error.ts";
+import { type Notes, readSetAside, type SetAside, setAsideKey, withSetAside } from "./set-aside.ts";
+import { folderOf, pack, readParts, unpack, writeParts } from "./source-parts.ts";
 
 const kinds = ["grafana", "rules", "files", "query-log"] as const;
 
@@ -35,6 +36,7 @@ export interface ReaderSource {
 /** The stored readers. Without sources, none were given. */
 export interface StoredReaders {
   readonly sources: readonly ReaderSource[];
+  readonly setAside: readonly SetAside[];
 }
 
 /** The rules that the readers belong to. A client stands for the rules of the default environment. */
@@ -43,17 +45,52 @@ type Store = Client | Pick<RuleStore, "client" | "keys">;
 const uploads = { kind: "files", name: "uploads" } as const;
 const maxAttempts = 10;
 const maxSources = 32;
-const maxStoredBytes = 1024 * 1024;
-const maxPlainBytes = 32 * 1024 * 1024;
+const maxProblems = 1_000;
+/** Above this number of expressions, a source is unlikely to fit into one key. */
+const oneKeyExpressions = 50_000;
+/** The problem that release 0.3.0 shows for a source in parts, of which it sees no expression. */
+const inPartsProblem = "the stored readers are too many for this release; upgrade it";
+/** The parts that were read last, by their id. The console reads all sources every few seconds. */
+let lastParts = new Map<string, readonly unknown[]>();
 
-/** Reads all sources. One that cannot be decoded has no expressions, and a problem that says so. */
-export async function loadReaders(store: Store, call: CallOptions = {}): Promise<StoredReaders> {
-  const { client, prefix } = locate(store);
-  const { kvs } = await client.getAll({ prefix }, { ...call, pageSize: 2 });
+/**
+ * Reads all sources. One that cannot be decoded has no expressions, and a problem that says so.
+ *
+ * @param options - With `onlyRules`, the sources have only their alerts and recording rules.
+ */
+export async function loadReaders(
+  store: Store,
+  { onlyRules = false, ...call }: CallOptions & { readonly onlyRules?: boolean } = {},
+): Promise<StoredReaders> {
+  const { client, prefix, ...notes } = locate(store);
+  const { kvs, revision } = await client.getAll({ prefix }, { ...call, pageSize: 2 });
   const sources = [];
-  for (const { key, value } of kvs)
-    sources.push(await decode(Buffer.from(key).toString().slice(prefix.length), value));
-  return { sources };
+  const read = new Map<string, readonly unknown[]>();
+  for (const { key: bytes, value } of kvs) {
+    const key = Buffer.from(bytes).toString();
+    const { id, count, ruleCount } = toFields(
+      toFields(await unpack(value).catch(() => ({})))["parts"],
+    );
+    const parts = { id: String(id), count: Number(onlyRules ? ruleCount : count) };
+    const cacheKey = `${parts.id} ${parts.count}`;
+    if (id !== undefined) {
+      const unpackAll = async (): Promise<readonly unknown[]> => {
+        const values = await readParts(client, key, parts, { ...call, revision });
+        return (
+          await Promise.all(values.map(async (each) => each && (await unpack(each).catch(() => 0))))
+        ).flat();
+      };
+      read.set(cacheKey, lastParts.get(cacheKey) ?? (await unpackAll()));
+    }
+    const source = await decode(key.slice(prefix.length), value, read.get(cacheKey));
+    sources.push(
+      onlyRules
+        ? { ...source, expressions: source.expressions.filter(({ rule }) => rule) }
+        : source,
+    );
+  }
+  if (!onlyRules) lastParts = read;
+  return { sources, setAside: await readSetAside({ client, ...notes }, call) };
 }
 
 /**
@@ -64,12 +101,53 @@ export async function loadReaders(store: Store, call: CallOptions = {}): Promise
  */
 export async function saveReaders(
   store: Store,
-  source: ReaderSource,
+  given: ReaderSource,
   call: CallOptions = {},
 ): Promise<ReaderSource> {
-  const { key, fitting, bytes } = await encode(store, source, call);
-  await locate(store).client.put(key, bytes, call);
-  return fitting;
+  const { client } = locate(store);
+  const source = withoutCredentials(given);
+  const key = await keyFor(store, source, call);
+  const folder = folderOf(key);
+  const isSmall = source.kind === "query-log" || source.expressions.length <= oneKeyExpressions;
+  const whole = isSmall ? await fit(source) : undefined;
+  if (whole !== undefined) {
+    await client
+      .txn()
+      .then(op.put(key, whole.bytes), op.delete({ prefix: folder }))
+      .commit(call);
+    return whole.fitting;
+  }
+  const parts = await writeParts(client, key, source.expressions, call);
+  const problems = [...source.problems, `${source.name}: ${inPartsProblem}`];
+  const { bytes } = await pack({ ...source, expressions: [], problems, parts });
+  const own = folder + parts.id;
+  const { succeeded } = await client
+    .txn()
+    // Another refresh that has finished meanwhile has deleted the first part.
+    .if(compare.modRevision(`${own}/0`, ">", 0))
+    .then(
+      op.put(key, bytes),
+      op.delete({ begin: folder, end: own }),
+      op.delete({ begin: `${own}0`, end: `${folder}~` }),
+    )
+    .commit(call);
+  if (succeeded) return source;
+  throw new OperationError(
+    "conflict",
+    `Somebody else has refreshed "${source.name}" at the same time`,
+  );
+}
+
+/** Sets a reader aside, or replaces the reason for it. */
+export async function setReaderAside(store: Store, entry: SetAside): Promise<void> {
+  const notes = locate(store);
+  await notes.client.put(setAsideKey(notes, entry.name), JSON.stringify(entry));
+}
+
+/** Lets a reader that was set aside count again. @returns Whether it was set aside. */
+export async function reinstateReader(store: Store, name: string): Promise<boolean> {
+  const notes = locate(store);
+  return (await notes.client.delete(setAsideKey(notes, name))).deleted > 0;
 }
 
 /**
@@ -103,7 +181,13 @@ export async function replaceUploads(
         .filter((problem) => kept.some(([name]) => problem.startsWith(`${name}:`)))
         .concat(added?.problems ?? []),
     };
-    const bytes = files.length > 0 && (await encode(store, source, {})).bytes;
+    const bytes = files.length > 0 && (await fit(withoutCredentials(source)))?.bytes;
+    if (bytes === undefined) {
+      const problem =
+        "they exceed the limit of 1 MiB compressed. Use: quoratectl rules readers refresh";
+      throw new OperationError("too-large", `Cannot store the uploads: ${problem}`);
+    }
+    if (bytes) await keyFor(store, source, {});
     const { succeeded } = await client
       .txn()
       .if(compare.modRevision(prefix + path, "==", kv?.modRevision ?? 0))
@@ -114,16 +198,18 @@ export async function replaceUploads(
   throw new OperationError("conflict", "Others keep changing the uploads. Nothing was written.");
 }
 
-async function encode(store: Store, source: ReaderSource, call: CallOptions) {
+/** The key of a source. @throws {@link OperationError} if it is new, and there is no room for it. */
+async function keyFor(
+  store: Store,
+  { kind, name }: ReaderSource,
+  call: CallOptions,
+): Promise<string> {
   const { client, prefix } = locate(store);
-  const { fitting, bytes } = await fit(withoutCredentials(source));
-  const key = `${prefix}${fitting.kind}/${fitting.name}`;
+  const key = `${prefix}${kind}/${name}`;
   const { kvs } = await client.range({ prefix }, { ...call, keysOnly: true });
-  if (kvs.filter((kv) => Buffer.from(kv.key).toString() !== key).length >= maxSources) {
-    const problem = `${maxSources} sources are stored, which is the limit. Forget one first`;
-    throw new OperationError("too-large", `Cannot store "${fitting.name}": ${problem}`);
-  }
-  return { key, fitting, bytes };
+  if (kvs.filter((kv) => Buffer.from(kv.key).toString() !== key).length < maxSources) return key;
+  const problem = `${maxSources} sources are stored, which is the limit. Forget one first`;
+  throw new OperationError("too-large", `Cannot store "${name}": ${problem}`);
 }
 
 /** Deletes the sources with this name, of any kind. @returns Whether there was one. */
@@ -133,22 +219,33 @@ export async function forgetReaders(
   call: CallOptions = {},
 ): Promise<boolean> {
   const { client, prefix } = locate(store);
-  const deletions = kinds.map((kind) => client.delete(`${prefix}${kind}/${name}`, call));
-  return (await Promise.all(deletions)).some(({ deleted }) => deleted > 0);
+  const keys = kinds.map((kind) => `${prefix}${kind}/${name}`);
+  const deletions = await Promise.all(keys.map((key) => client.delete(key, call)));
+  await Promise.all(keys.map((key) => client.delete({ prefix: folderOf(key) }, call)));
+  return deletions.some(({ deleted }) => deleted > 0);
 }
 
-/** The expressions and problems of all sources together. */
-export function foundOf({ sources }: StoredReaders): FoundExpressions {
+/** The expressions and problems of the stored sources, after those of `given`. What is set aside is marked. */
+export function foundOf(
+  { sources, setAside }: StoredReaders,
+  ...given: readonly FoundExpressions[]
+): FoundExpressions {
+  const all = [...given, ...sources];
+  const names = setAside.map(({ name }) => name);
   return {
-    expressions: sources.flatMap(({ expressions }) => expressions),
-    problems: sources.flatMap(({ problems }) => problems),
-    warnings: [],
+    expressions: withSetAside(
+      all.flatMap(({ expressions }) => expressions),
+      names,
+    ),
+    problems: all.flatMap(({ problems }) => problems),
+    warnings: given.flatMap(({ warnings }) => warnings),
+    setAside: names,
   };
 }
 
-function locate(store: Store): { readonly client: Client; readonly prefix: string } {
+function locate(store: Store): Notes & { readonly prefix: string } {
   const { client, keys } = "client" in store ? store : { client: store, keys: m3Keys() };
-  return { client, prefix: `${keys.notesPrefix}@readers/` };
+  return { client, notesPrefix: keys.notesPrefix, prefix: `${keys.notesPrefix}@readers/` };
 }
 
 function withoutCredentials(source: ReaderSource): ReaderSource {
@@ -156,27 +253,19 @@ function withoutCredentials(source: ReaderSource): ReaderSource {
     ...source,
     name: redactUrls(source.name),
     expressions: source.expressions.map((each) => ({ ...each, file: redactUrls(each.file) })),
-    problems: source.problems.map(redactUrls),
+    problems: source.problems.slice(0, maxProblems).map(redactUrls),
   };
 }
 
+/** Packs a source into one value; undefined if it is too large, and no query log. */
 async function fit(
   source: ReaderSource,
-): Promise<{ readonly fitting: ReaderSource; readonly bytes: Uint8Array }> {
+): Promise<{ readonly fitting: ReaderSource; readonly bytes: Uint8Array } | undefined> {
   const { name, expressions, problems } = source;
   for (let fitting = source; ;) {
-    const plain = Buffer.from(JSON.stringify(fitting));
-    const params = { [constants.BROTLI_PARAM_QUALITY]: 5 };
-    const bytes = await promisify(brotliCompress)(plain, { params });
-    const share = Math.min(maxStoredBytes / bytes.length, maxPlainBytes / plain.length);
+    const { bytes, share } = await pack(fitting);
     if (share >= 1) return { fitting, bytes };
-    if (source.kind !== "query-log" || fitting.expressions.length === 0) {
-      throw new OperationError(
-        "too-large",
-        `Cannot store "${name}": its ${expressions.length} expressions exceed the limit of a source, ` +
-          "1 MiB compressed and 32 MiB plain. Give it in parts, such as folders of exported dashboards",
-      );
-    }
+    if (source.kind !== "query-log" || fitting.expressions.length === 0) return undefined;
     const count = Math.floor(0.95 * share * fitting.expressions.length);
     const loss = `${name}: only the ${count} most frequent of ${expressions.length} queries fit into the store`;
     fitting = {
@@ -187,17 +276,26 @@ async function fit(
   }
 }
 
-/** @param path - The key without the prefix. */
-async function decode(path: string, value: Uint8Array): Promise<ReaderSource> {
+/**
+ * @param path - The key without the prefix.
+ * @param inParts - The expressions, if they are stored in parts.
+ */
+async function decode(
+  path: string,
+  value: Uint8Array,
+  inParts?: readonly unknown[],
+): Promise<ReaderSource> {
   const kind = kinds.find((each) => path.startsWith(`${each}/`)) ?? "files";
   const name = path.slice(path.indexOf("/") + 1);
   try {
-    const plain = await promisify(brotliDecompress)(value, { maxOutputLength: maxPlainBytes });
-    const { readMillis, expressions, problems, files } = toFields(JSON.parse(plain.toString()));
+    const fields = toFields(await unpack(value));
+    const { readMillis, problems, files } = fields;
+    const expressions = inParts ?? fields["expressions"];
     if (typeof readMillis !== "number" || !Array.isArray(problems) || !Array.isArray(expressions))
       throw new Error("a field is missing");
     if (!expressions.every(isExpression)) throw new Error("an expression is incomplete");
-    const source = { kind, name, readMillis, expressions, problems: problems.map(String) };
+    const own = problems.map(String).filter((problem) => !problem.endsWith(inPartsProblem));
+    const source = { kind, name, readMillis, expressions, problems: own };
     if (!Array.isArray(files)) return source;
     return { ...source, files: files.map(([file, millis]) => [String(file), Number(millis)]) };
   } catch (error) {

@@ -17,7 +17,7 @@ const lastFinders = new WeakMap<RuleStore, { key: string; find: ConflictFinder |
 /** The expressions of the stored readers; none if the user may not read them. */
 async function knownExpressions(
   store: RuleStore,
-  call: CallOptions = {},
+  call: CallOptions & { readonly onlyRules?: boolean } = {},
 ): Promise<readonly PlacedExpression[]> {
   try {
     return foundOf(await loadReaders(store, call)).expressions;
@@ -32,7 +32,7 @@ export async function alertConflictFinder(
   store: RuleStore,
   call: CallOptions,
 ): Promise<ConflictFinder | undefined> {
-  const rules = (await knownExpressions(store, call)).filter(({ rule }) => rule);
+  const rules = await knownExpressions(store, { ...call, onlyRules: true });
   const [key, last] = [JSON.stringify(rules), lastFinders.get(store)];
   const find = last?.key === key ? last.find : await finderOf(rules);
   lastFinders.set(store, { key, find });
@@ -46,7 +46,7 @@ export async function cutOverEffectsOnAlerts(
   given?: readonly PlacedExpression[],
 ): Promise<readonly CutOverEffect[]> {
   const effects = cutOverEffects(differences);
-  const known = effects.length > 0 ? await knownExpressions(store) : [];
+  const known = effects.length > 0 ? await knownExpressions(store, { onlyRules: true }) : [];
   if (given === undefined && known.length === 0) return effects;
   const { withConcernedAlerts } = await import("../advice/concerned-alerts.ts");
   return withConcernedAlerts(effects, [...(given ?? []), ...known]);
@@ -63,12 +63,19 @@ export async function brokenReaderEffects(
   if (find === undefined) return [];
   try {
     const ruleSets = Array.from((await readStoredRules(store)).values(), ({ ruleSet }) => ruleSet);
-    return find(ruleSets, changes).map((conflict) => ({
-      kind: "breaks-readers",
+    const { conflicts, unchecked } = find(ruleSets, changes);
+    const breaks = conflicts.map((conflict) => ({
+      kind: "breaks-readers" as const,
       message: oneLine(
         `Warning: ${describeLoss(conflict)}. That breaks ${readerNames(conflict).join("; ")}.`,
       ),
     }));
+    if (unchecked.length === 0) return breaks;
+    const more = unchecked.length > 3 ? `; and ${unchecked.length - 3} more` : "";
+    const message = oneLine(
+      `The change may also affect ${unchecked.slice(0, 3).join("; ")}${more}.`,
+    );
+    return [...breaks, { kind: "unknown", message }];
   } catch (error) {
     if (!isDenied(error) && !(error instanceof RuleStoreError)) throw error;
     const message = `The effect on dashboards and alerts is not known: ${messageOf(error)}`;

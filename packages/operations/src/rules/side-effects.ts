@@ -26,7 +26,7 @@ export interface SideEffect {
    * - `overlap`: a rule of the file overlaps with a stored rule.
    * - `keeps-automatic-rule`: what an aggregator wrote against an explosion stays, although the file lacks it.
    * - `breaks-readers`: a stored dashboard, alert or query needs what the change removes or drops.
-   * - `unknown`: another namespace cannot be read, so the effect on it is not known.
+   * - `unknown`: the effect on another namespace, or on a reader that cannot be checked, is not known.
    */
   readonly kind:
     | "ignored-by-m3"

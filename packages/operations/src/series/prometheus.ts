@@ -24,6 +24,7 @@ export const listingComment = "# quoratectl lists series\n";
 /** The request timeout is longer than Prometheus' own query timeout of two minutes. */
 const timeoutMillis = 150_000;
 const queriesAtOnce = 3;
+const failuresMax = 20;
 /** How far back metric names are listed: longer than any lookback delta in use. */
 const recentSeconds = 3_600;
 const heldCharactersMax = 64 * 1024 * 1024;
@@ -55,11 +56,17 @@ export async function readPrometheus(source: RemoteSource, series: SeriesCollect
   const failed = new AbortController();
   const shared = { ...source, signal: AbortSignal.any([source.signal, failed.signal]) };
   const queue = names.values();
+  let failures = 0;
   const work = async (): Promise<void> => {
     for (const name of queue) {
       const query = queryOf(name, alternatives);
-      if (query !== "" && !series.isFull)
-        await readVector(shared, query, { seconds, external }, series);
+      if (query === "" || series.isFull) continue;
+      await readVector(shared, query, { seconds, external }, series).catch((error: unknown) => {
+        // A server refuses the query for a very large metric, for example. Many failures are the server's own.
+        const isOwn = error instanceof OperationError && error.code === "bad-response";
+        if (!isOwn || (failures += 1) > Math.min(failuresMax, names.length / 2)) throw error;
+        series.gaps.add(`The series of ${name} are missing. ${error.message}`);
+      });
     }
   };
   try {

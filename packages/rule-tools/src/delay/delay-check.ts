@@ -70,6 +70,11 @@ export class DelayCheck {
     this.rules = [...rules.values()];
   }
 
+  /** The selectors of one of the rules. */
+  usesOf({ text }: PlacedExpression): readonly Use[] {
+    return [...(this.#parsed.get(text)?.uses.values() ?? [])];
+  }
+
   /** The recording rules that write what a selector reads. */
   recordsOf(use: Use): readonly PlacedExpression[] {
     return (namesOf(use) ?? []).flatMap((name) => this.#records.get(name) ?? []);
@@ -82,8 +87,7 @@ export class DelayCheck {
       isConcerned(use) || this.recordsOf(use).some((record) => found.has(record));
     for (let size = -1; size < found.size;) {
       size = found.size;
-      for (const each of this.rules)
-        if ([...(this.#parsed.get(each.text)?.uses.values() ?? [])].some(reads)) found.add(each);
+      for (const each of this.rules) if (this.usesOf(each).some(reads)) found.add(each);
     }
     return [
       ...new Set([...found].flatMap(({ rule }) => (rule?.kind === "alert" ? rule.name : []))),

@@ -20,15 +20,16 @@ import {
   type LabelMatcher,
   type Metric,
 } from "@quorate/rules";
-import { DelayCheck, describeDelay, type ExpressionDelay } from "../delay/delay-check.ts";
+import { type DelayCheck, describeDelay, type ExpressionDelay } from "../delay/delay-check.ts";
 import { rawStream, type Stream } from "../delay/result-age.ts";
 import type { Effect, Sent, SentResult } from "../effect.ts";
 import { nameLabel } from "../labels.ts";
 import type { PlacedExpression } from "./find-expressions.ts";
+import { Policy, waiverOfWhole, waiverTexts } from "./policy.ts";
 import { counterAdvice, whyValueChanges, type Cadence, type Replacement } from "./replacement.ts";
 import { labelOf, SelectorIndex } from "./selector-index.ts";
 import { SupposedSeries } from "./supposed-series.ts";
-import { analyzeExpression, type Use } from "./uses.ts";
+import { type Analysis, analyzeExpression, type Use } from "./uses.ts";
 
 /** An expression whose result the change of rules would alter, with the reasons. */
 export interface BrokenExpression extends PlacedExpression {
@@ -38,6 +39,8 @@ export interface BrokenExpression extends PlacedExpression {
 /** The outcome of checking expressions against a change of rules. */
 export interface ExpressionReport {
   readonly broken: readonly BrokenExpression[];
+  /** The expressions that would change, but may not prevent a rule. Each reason says why not. */
+  readonly waived?: readonly BrokenExpression[];
   /**
    * Unbroken expressions with a selector that is empty now but not after the change, such as those
    * written for a new rule's output series.
@@ -87,23 +90,29 @@ export class ExpressionCheck {
   readonly #index: SelectorIndex<Selection>;
   readonly #forms = new Map<string, Form>();
   readonly #supposed: SupposedSeries;
+  readonly #policy: Policy;
   readonly #delayCheck: DelayCheck;
 
   constructor(expressions: readonly PlacedExpression[], options: CheckOptions) {
     this.#options = options;
     this.#supposed = new SupposedSeries(options.rules);
-    this.#delayCheck = new DelayCheck(expressions);
+    this.#policy = new Policy(expressions);
+    this.#delayCheck = this.#policy.delayCheck;
     const selections = new Map<string, Selection>();
-    for (const expression of expressions) {
-      const analysis = analyzeExpression(expression.text, expression.timing);
-      if ("problem" in analysis) this.#unreadable.push({ ...expression, reason: analysis.problem });
-      else {
+    // Large accounts have many copies of a dashboard.
+    const analyses = new Map<string, Analysis>();
+    for (const expression of expressions.filter(({ isFragment }) => !isFragment)) {
+      const key = JSON.stringify([expression.text, expression.timing]);
+      const analysis = analyses.get(key) ?? analyzeExpression(expression.text, expression.timing);
+      analyses.set(key, analysis);
+      if ("uses" in analysis) {
         const uses = analysis.uses.map((use): [Use, Selection] => [
           use,
           selectionOf(use, selections),
         ]);
         this.#read.push({ expression, uses });
-      }
+      } else if (waiverOfWhole(expression) === undefined)
+        this.#unreadable.push({ ...expression, reason: analysis.problem });
     }
     this.#index = new SelectorIndex(selections.values());
   }
@@ -129,20 +138,28 @@ export class ExpressionCheck {
     let affected = 0;
     const delays: ExpressionDelay[] = [];
     const bySelector = new Map<string, Selection>();
+    const waived: BrokenExpression[] = [];
     const checkedAll = this.#read.map(({ expression, uses }) => {
+      const excused: string[] = [];
       const reasons = uses.flatMap(([use, selection]) => {
         const isEmpty = selection.inputs === 0 && !selection.hasAny;
         const checked = isEmpty ? this.#suppose(selection, use, effect.predict) : selection;
         bySelector.set(selectorKeyOf(use), checked);
         const reason = this.#whyBroken(use, checked, effect);
         const text = isEmpty ? `${use.text}, once it has series,` : use.text;
-        return reason === undefined ? [] : [`${text} ${reason}`];
+        if (reason === undefined) return [];
+        const waiver = this.#policy.waiverOf(expression, use);
+        if (waiver === undefined) return [`${text} ${reason}`];
+        if (!isEmpty) excused.push(`${text} ${reason} (${waiverTexts[waiver]})`);
+        return [];
       });
+      if (excused.length > 0) waived.push({ ...expression, reasons: [...new Set(excused)] });
       return { expression, uses, reasons };
     });
     const judge = this.#judgeOf(bySelector);
     for (const { expression, uses, reasons } of checkedAll) {
-      const { delay, isNew } = (reasons.length === 0 ? judge(expression, uses) : undefined) ?? {};
+      const counts = uses.some(([use]) => this.#policy.waiverOf(expression, use) === undefined);
+      const { delay, isNew } = (counts && reasons.length === 0 && judge(expression, uses)) || {};
       if (delay !== undefined) delays.push(delay);
       if (delay !== undefined && isNew === true) reasons.push(describeDelay(delay));
       if (reasons.length > 0 || uses.some(([, { inputs, hasAny }]) => inputs > 0 || hasAny))
@@ -151,7 +168,8 @@ export class ExpressionCheck {
       else if (uses.some(([, { inputs, hasAny }]) => inputs === 0 && hasAny))
         starting.push(expression);
     }
-    return { broken, starting, affected, delays, unreadable: this.#unreadable };
+    const unreadable = this.#unreadable;
+    return { broken, ...(waived.length > 0 && { waived }), starting, affected, delays, unreadable };
   }
 
   /**

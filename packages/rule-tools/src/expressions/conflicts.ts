@@ -21,10 +21,11 @@ import { nameLabel } from "../labels.ts";
 import { type Reader, Readers } from "../suggest/readers.ts";
 import type { PlacedExpression } from "./find-expressions.ts";
 import { difference, except, intersection, isEmpty, type LabelSet, only } from "./label-set.ts";
+import { waiverOfWhole, waiverTexts } from "./policy.ts";
 import { samplesPerRange } from "./replacement.ts";
 import { labelOf } from "./selector-index.ts";
 import { seriesMatching } from "./supposed-series.ts";
-import { admitsName, namesOf, type Use } from "./uses.ts";
+import { admitsName, namesOf, narrowingMatchers, negationOf, type Use } from "./uses.ts";
 
 /** What one rule takes from the readers of one metric. */
 export interface Conflict {
@@ -80,17 +81,34 @@ export class ConflictCheck {
 
   constructor(expressions: readonly PlacedExpression[]) {
     this.#readers = new Readers(expressions);
-    this.#byText = grouped(expressions, ({ text }) => text);
+    const counting = expressions.filter((each) => waiverOfWhole(each) === undefined);
+    this.#byText = grouped(counting, ({ text }) => text);
   }
 
-  /** The expressions of which {@link find} cannot tell what they need, each as `place: reason`. */
+  /** The expressions that a rule could break although {@link find} does not list them, each as `place: reason`. */
   get unchecked(): readonly string[] {
-    const { unreadable, all } = this.#readers;
-    const vague = all.filter((each) => !isSpecific(each) && each.use.merge !== "presence");
+    const unreadable = this.#readers.unreadable.filter(({ isLoggedOnce }) => !isLoggedOnce);
     return [
       ...unreadable.map(({ place, problem }) => `${place}: it is no PromQL: ${problem}`),
-      ...new Set(vague.map(({ place }) => `${place}: it can read any metric`)),
+      ...new Set(this.#nameless().map(({ place }) => `${place}: ${waiverTexts.nameless}`)),
     ];
+  }
+
+  /** Returns those of {@link unchecked} that may read the inputs of a rule which does not pass them on. */
+  uncheckedOf({ filter, aggregate }: AggregationDefinition): readonly string[] {
+    const places = (aggregate.dropsInputs ? parseSelector(filter).alternatives : []).flatMap(
+      (matchers) => [
+        ...(namesOf({ matchers }) ?? []).flatMap((name) =>
+          this.#readers
+            .mentioning(name)
+            .map((place) => `${place}: it mentions ${name}, and cannot be read`),
+        ),
+        ...this.#nameless()
+          .filter(({ use }) => seriesMatching([...use.matchers, ...matchers], undefined))
+          .map(({ place }) => `${place}: ${waiverTexts.nameless}`),
+      ],
+    );
+    return [...new Set(places)];
   }
 
   /** @param before - Rules whose conflicts are left out, so that only those of a change remain. */
@@ -116,6 +134,13 @@ export class ConflictCheck {
         mend,
       }));
     });
+  }
+
+  /** A selector that only lists label values, as Grafana's `label_values(job)` does, needs no metric in particular. */
+  #nameless(): readonly Reader[] {
+    return this.#readers.all.filter(
+      ({ waiver, use }) => waiver === "nameless" && use.merge !== "presence",
+    );
   }
 
   #describe(misses: readonly Miss[]): Pick<Conflict, "loss" | "labels" | "readers" | "alerts"> {
@@ -171,15 +196,14 @@ export class ConflictCheck {
     const listed = namesOf({ matchers });
     if (listed !== undefined)
       return listed.flatMap((name) =>
-        this.#readers
-          .of(name)
-          .filter(isSpecific)
-          .map((reader) => [reader, name] as const),
+        this.#readers.of(name).map((reader) => [reader, name] as const),
       );
     // What rules record is no input of the aggregator, even if a wide selector matches its name.
     const recording = rules.filter(({ rule }) => rule.aggregate.record !== sameName);
     return all
-      .filter((reader) => isSpecific(reader) && delayCheck.recordsOf(reader.use).length === 0)
+      .filter(
+        (reader) => reader.waiver === undefined && delayCheck.recordsOf(reader.use).length === 0,
+      )
       .flatMap((reader) =>
         (namesOf(reader.use) ?? [undefined])
           .filter(
@@ -190,11 +214,6 @@ export class ConflictCheck {
           .map((name) => [reader, name] as const),
       );
   }
-}
-
-/** A selector of every metric, as in Grafana's `label_values(job)`, asks for no metric in particular. */
-function isSpecific({ use }: Reader): boolean {
-  return !admitsName(use, "_any_metric_");
 }
 
 function missesOfReader(
@@ -211,14 +230,18 @@ function missesOfReader(
     namespace === defaultNamespace ? [] : [new LabelMatcher("namespace", "=", namespace)];
   const series = seriesMatching([...use.matchers, ...matchers, ...scope], name);
   const pattern = use.matchers.find((each) => each.label === nameLabel && each.operator === "=~");
-  const metric = name ?? pattern?.value;
-  if (series === undefined || metric === undefined) return [];
+  const metric = name ?? pattern?.value ?? ".+";
+  if (series === undefined) return [];
   const other = seriesMatching(use.matchers, series.name) ?? series;
   const isSpared =
     !selector.matches(other) || scope.some((each) => !each.matches(labelOf(other, each.label)));
   const loss = keepsName(rule) ? "labels" : isSpared ? "series" : "metric";
   const operator = name === undefined ? "!~" : "!=";
-  const exclusion = { label: nameLabel, operator, value: metric } as const;
+  // An alert without a metric name selects by another label, so a mend leaves out that label's values.
+  const [narrowing] = pattern || namesOf(use) ? [] : narrowingMatchers(use);
+  const exclusion = narrowing
+    ? negationOf(narrowing)
+    : ({ label: nameLabel, operator, value: metric } as const);
   const miss = { reader, series, metric, loss, needed, exclusion } as const;
   return [
     ...(isEmpty(needed) ? [] : [miss]),
@@ -280,7 +303,7 @@ function mendOf({ rule, selector }: PlacedRule, misses: readonly Miss[]): Mend {
   let left = removed;
   const excluded: Miss[] = [];
   const ofSeries = misses.filter(({ loss }) => loss !== "samples");
-  for (const own of grouped(ofSeries, ({ metric }) => metric).values()) {
+  for (const own of grouped(ofSeries, (miss) => formatSelector([miss.exclusion])).values()) {
     const rest = own.reduce((labels, { needed }) => difference(labels, needed), left);
     if (isEmpty(rest)) excluded.push(...own.slice(0, 1));
     else left = rest;
@@ -289,7 +312,9 @@ function mendOf({ rule, selector }: PlacedRule, misses: readonly Miss[]): Mend {
     const own = excluded.filter(
       ({ exclusion, metric }) => exclusion.operator === "!~" || admitsName({ matchers }, metric),
     );
-    const isGone = namesOf({ matchers })?.every((name) => own.some((m) => m.metric === name));
+    const isGone = namesOf({ matchers })?.every((name) =>
+      own.some((m) => m.metric === name && m.exclusion.label === nameLabel),
+    );
     return isGone === true ? [] : formatSelector([...matchers, ...own.map((m) => m.exclusion)]);
   });
   if (alternatives.length === 0) return { sentence: `Delete ${title}.` };
@@ -298,7 +323,7 @@ function mendOf({ rule, selector }: PlacedRule, misses: readonly Miss[]): Mend {
   const labels = isBy ? [...aggregate.labels, ...kept.names] : [...left.names];
   const keep = kept.kind === "only" ? [...kept.names].join(", ") : "the other labels";
   const metrics =
-    excluded.length > 5 ? `${excluded.length} metrics` : excluded.map((m) => m.metric).join(", ");
+    excluded.length > 5 ? `${excluded.length} metrics` : excluded.map(excludedText).join(", ");
   const intervalMillis = misses
     .filter(({ loss, metric }) => loss === "samples" && !excluded.some((m) => m.metric === metric))
     .map(({ reader }) => Number(reader.use.reading.range) / samplesPerRange)
@@ -323,6 +348,10 @@ function mendOf({ rule, selector }: PlacedRule, misses: readonly Miss[]): Mend {
       },
     },
   };
+}
+
+function excludedText({ metric, exclusion }: Miss): string {
+  return exclusion.label === nameLabel ? metric : formatSelector([negationOf(exclusion)]);
 }
 
 function grouped<Item>(items: readonly Item[], keyOf: (item: Item) => string): Map<string, Item[]> {

@@ -12,10 +12,11 @@
  * response of Grafana's API. A text that holds such a file, as in a ConfigMap, is parsed in turn.
  */
 import { parseYaml } from "@quorate/rules";
-import { isAlias, isMap, isNode, isScalar, isSeq, type Scalar, type YAMLMap } from "yaml";
+import { Document, isAlias, isMap, isNode, isScalar, isSeq, type Scalar, type YAMLMap } from "yaml";
 import { withFilters } from "../suggest/rewrites.ts";
 import {
   definitionsOf,
+  isLogQuery,
   mayBePromql,
   textAt,
   variableExpression,
@@ -23,6 +24,7 @@ import {
   type Definitions,
 } from "./grafana.ts";
 import { durationOf, type Timing } from "./uses.ts";
+import { wordsOf } from "./words.ts";
 
 /** A PromQL expression with its location in a file. */
 export interface PlacedExpression {
@@ -37,6 +39,12 @@ export interface PlacedExpression {
   readonly timing?: Timing;
   /** The alert or recording rule that has the expression; absent for a panel or a logged query. */
   readonly rule?: EvaluatedRule;
+  /** Whether this is a logged query that does not recur. */
+  readonly isLoggedOnce?: boolean;
+  /** Whether an operator has set it aside, so that it prevents no rule. */
+  readonly setAside?: boolean;
+  /** Whether `text` is not an expression, but the words of a file that cannot be read. */
+  readonly isFragment?: boolean;
 }
 
 /** An alert or a recording rule. */
@@ -51,6 +59,8 @@ export interface EvaluatedRule {
 /** Collects the PromQL expressions of several files, which may refer to each other. */
 export class ExpressionFinder {
   readonly expressions: PlacedExpression[] = [];
+  /** The words of each text that could not be parsed. They protect the metrics that they name. */
+  readonly fragments: PlacedExpression[] = [];
   readonly #problems: string[] = [];
   /**
    * The library panels and ConfigMaps that the files define (`#defined`) and refer to (`#wanted`, with
@@ -84,12 +94,25 @@ export class ExpressionFinder {
     this.#readText(text, (line) => line, { ...outside, file });
   }
 
+  /** Collects the expressions of parsed JSON, which is much faster than {@link read}. They have no lines. */
+  readValue(file: string, value: unknown): void {
+    const { contents } = new Document(value, { aliasDuplicateObjects: false });
+    this.#walk("", contents, { ...outside, file, lineOf: () => 0, anchors: new Map() });
+  }
+
+  /** Keeps the words of a text that cannot be parsed. */
+  addFragment(file: string, text: string): void {
+    const words = [...wordsOf(text)].filter((word) => word.length <= maxWordLength).join(" ");
+    if (words !== "")
+      this.fragments.push({ file, line: 0, place: "", text: words, isFragment: true });
+  }
+
   #readText(text: string, lineInFile: (line: number) => number, around: Surroundings): void {
     const { documents, problems, placeAt } = parseYaml(text, { uniqueKeys: false });
     const [problem] = problems;
     if (problem !== undefined) {
       this.#problems.push(`${around.file}:${lineInFile(problem.line)}: ${problem.message}`);
-      return;
+      return this.addFragment(around.file, text);
     }
     const lineOf = (node: unknown): number =>
       lineInFile(placeAt(isNode(node) ? (node.range?.[0] ?? 0) : 0).line);
@@ -119,7 +142,8 @@ export class ExpressionFinder {
     const add = (expression = "", rule?: EvaluatedRule): void => {
       const { file, names, definitions, timing } = around;
       const where = { file, line: around.lineOf(node), place: names.join(", ") };
-      for (const variant of expression.trim() === "" ? [] : variantsOf(expression, definitions)) {
+      if (expression.trim() === "" || isLogQuery(expression)) return;
+      for (const variant of variantsOf(expression, definitions)) {
         const text = withFilters(variant, definitions.filtered);
         this.expressions.push({ ...where, text, ...(timing && { timing }), ...(rule && { rule }) });
       }
@@ -190,6 +214,7 @@ export function findExpressions(file: string, text: string): readonly PlacedExpr
 
 /** The deepest nesting of files within files, such as a dashboard in a ConfigMap in a Helm chart's values. */
 const maxEmbeddings = 3;
+const maxWordLength = 200;
 const remoteContents = ["url", "grafanaCom", "jsonnet", "jsonnetLib", "oci"];
 
 interface Surroundings {

@@ -1,6 +1,7 @@
 /** Reads the data sources and variables of Grafana dashboards, in the classic schema and in v2. */
 import { isMap, isSeq, type YAMLMap } from "yaml";
 import { hasVariable, substituteVariables } from "./variables.ts";
+import { withoutStrings } from "./words.ts";
 
 /** The variables that a dashboard defines, keyed by name. */
 export interface Definitions {
@@ -76,6 +77,11 @@ export function mayBePromql(node: YAMLMap, { sources }: Definitions): boolean | 
   if (source === undefined) return undefined;
   const type = hasVariable(source) ? sources.get(/\w+/.exec(source)?.[0] ?? "") : source;
   return !otherSources.test(type ?? "");
+}
+
+/** Whether a query has a pipeline of Loki's LogQL. A data source that has only a uid does not tell. */
+export function isLogQuery(expression: string): boolean {
+  return /\}\s*(?:\||![=~]\s*")/.test(withoutStrings(expression));
 }
 
 /** Expands an expression for each combination of its variables' values. Variables inside strings are kept. */

@@ -24,6 +24,7 @@ import {
   patternOfName,
   variableDurations,
   variableName,
+  withWildcards,
 } from "./variables.ts";
 
 /** Describes how an expression uses the series of one selector: which labels and values it depends on. */
@@ -134,6 +135,23 @@ export function admitsName({ matchers }: Pick<Use, "matchers">, name: string): b
 export function namesOf(use: Pick<Use, "matchers">): readonly string[] | undefined {
   const listed = use.matchers.find((each) => each.label === nameLabel && each.literals());
   return listed?.literals()?.values.filter((name) => admitsName(use, name));
+}
+
+/** The matchers of a selector that require a label other than the name to have certain values. */
+export function narrowingMatchers({ matchers }: Pick<Use, "matchers">): readonly LabelMatcher[] {
+  return matchers.filter(
+    (each) => each.label !== nameLabel && each.operator.startsWith("=") && !each.matches(""),
+  );
+}
+
+/** The matcher that accepts exactly the values which another one rejects. */
+export function negationOf({
+  label,
+  operator,
+  value,
+}: Pick<LabelMatcher, "label" | "operator" | "value">): LabelMatcher {
+  const opposite = { "=": "!=", "!=": "=", "=~": "!~", "!~": "=~" } as const;
+  return new LabelMatcher(label, opposite[operator], value);
 }
 
 type Demand = Omit<Use, "text" | "matchers">;
@@ -331,7 +349,9 @@ class Walk {
       else {
         const isAny = syntax.textOf(operator) === "=~" && value.slice(1, -1) === ".*";
         if (label === nameLabel ? hasVariable(value) : !isAny) named.push(label);
-        if (!isVariable(label) && !hasVariable(value))
+        if (label === nameLabel && hasVariable(value) && syntax.textOf(operator) === "=~")
+          matchers.push(...namePattern(syntax.valueOf(last)));
+        else if (!isVariable(label) && !hasVariable(value))
           matchers.push(...(parseSelector(`{${syntax.textOf(each)}}`).alternatives[0] ?? []));
       }
     }
@@ -467,4 +487,13 @@ function nameMatcher(name: string): LabelMatcher {
   return isVariable(name)
     ? new LabelMatcher(nameLabel, "=~", patternOfName(name))
     : new LabelMatcher(nameLabel, "=", name);
+}
+
+/** The matcher for a regular expression on names in which variables stand for anything; none if it is invalid. */
+function namePattern(pattern: string): readonly LabelMatcher[] {
+  try {
+    return [new LabelMatcher(nameLabel, "=~", withWildcards(pattern))];
+  } catch {
+    return [];
+  }
 }

@@ -85,6 +85,11 @@ export function patternOfName(name: string): string {
     .join(".*");
 }
 
+/** Replaces the variables in a regular expression with a wildcard. */
+export function withWildcards(pattern: string): string {
+  return pattern.replace(new RegExp(variable, "g"), "(?:.*)");
+}
+
 /** Spells Grafana's old `[[name]]` as `${name}`. */
 export function withModernVariables(expression: string): string {
   return expression.replace(/\[\[(\w+)(?::\w+)?\]\]/g, "$${$1}");

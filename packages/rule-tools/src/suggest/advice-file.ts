@@ -1,5 +1,5 @@
 import { formatRules } from "@quorate/rules";
-import type { Advice, Blocker, IdLabel, LeftAlone, Suggestion } from "./advice.ts";
+import type { Advice, Blocker, CostlyReader, IdLabel, LeftAlone, Suggestion } from "./advice.ts";
 
 const shownReaders = 3;
 
@@ -19,7 +19,7 @@ const headings: Readonly<Record<LeftAlone["cause"], string>> = {
  * @param head - The lines of the comment at the start of the output.
  */
 export function formatAdvice(advice: Advice, head: readonly string[]): string {
-  const { suggestions, leftAlone, blockers = [], ids = [] } = advice;
+  const { suggestions, leftAlone, blockers = [], ids = [], costlyReaders = [] } = advice;
   const rules =
     suggestions.length === 0 ? "rules: []\n" : `rules:\n${suggestions.map(ruleText).join("\n")}`;
   const sections = Object.entries(headings).map(([cause, heading]) => {
@@ -34,10 +34,27 @@ export function formatAdvice(advice: Advice, head: readonly string[]): string {
     comment(head),
     "\n",
     rules,
+    costText(costlyReaders),
     ...blockers.map(blockerText),
     ...ids.map(idText),
     ...sections,
   ].join("");
+}
+
+function costText(readers: readonly CostlyReader[]): string {
+  if (readers.length === 0) return "";
+  const lines = readers.flatMap(({ name, place, series, metrics }) => {
+    const more = metrics.length > shownReaders ? ` and ${metrics.length - shownReaders} more` : "";
+    return [
+      `  ${name}`,
+      `    needs ${series} series of ${metrics.slice(0, shownReaders).join(", ")}${more}, as in ${place}`,
+    ];
+  });
+  return `\n${comment([
+    "These readers cost the most saving. A series is saved only if no reader needs it.",
+    "To stop counting one: quoratectl rules readers set-aside NAME --reason TEXT",
+    ...lines,
+  ])}`;
 }
 
 function blockerText(blocker: Blocker): string {
@@ -73,7 +90,15 @@ function idText({ metric, label, example, pattern, savedSeries, neededBy }: IdLa
 }
 
 function ruleText(suggestion: Suggestion): string {
-  const { series, seriesAfter, readBy, intervalReason, caveats = [], rule } = suggestion;
+  const {
+    series,
+    seriesAfter,
+    readBy,
+    intervalReason,
+    caveats = [],
+    changes = [],
+    rule,
+  } = suggestion;
   const isDrop = seriesAfter === 0;
   const more = readBy.length - shownReaders;
   const lines = [
@@ -84,6 +109,10 @@ function ruleText(suggestion: Suggestion): string {
     ...(more > 0 ? [`and by ${more} more.`] : []),
     ...(readBy.length === 0
       ? [`NOTHING KNOWN READS IT. Make sure that nobody needs ${isDrop ? "it" : "these labels"}.`]
+      : []),
+    ...changes.slice(0, shownReaders).map((each) => `Changes ${each}`),
+    ...(changes.length > shownReaders
+      ? [`and ${changes.length - shownReaders} more such expressions.`]
       : []),
     ...(intervalReason === undefined ? [] : [`No longer interval: ${intervalReason}`]),
     ...caveats,

@@ -55,6 +55,8 @@ export interface Suggestion {
   readonly names: readonly string[];
   /** The locations of the expressions that read the metric. */
   readonly readBy: readonly string[];
+  /** The expressions that the rule changes, but that may not prevent it, each as `place: why not`. */
+  readonly changes?: readonly string[];
   /** The reason why the rule's interval is shorter than the longest allowed. */
   readonly intervalReason?: string;
   /** What the rule assumes or changes although the expressions keep their values, as sentences. */
@@ -78,12 +80,25 @@ export interface Advice {
   readonly leftAlone: readonly LeftAlone[];
   /** The expressions that each prevent a large saving, the largest first. */
   readonly blockers?: readonly Blocker[];
+  /** The dashboards, rules and logged queries that cost the most saving, the costliest first. */
+  readonly costlyReaders?: readonly CostlyReader[];
   /** The labels whose values have costly ids, the costliest first. */
   readonly ids?: readonly IdLabel[];
   /** The verdicts on the alerts and recording rules that would read results. */
   readonly delays?: readonly ExpressionDelay[];
   /** What a larger `rule_query_offset` would gain; absent if nothing. */
   readonly withOffset?: OffsetGain;
+}
+
+/** A dashboard, rule or logged query that needs series which could otherwise be saved. */
+export interface CostlyReader {
+  /** The name by which it is set aside. */
+  readonly name: string;
+  /** The location of one of its costly expressions. */
+  readonly place: string;
+  /** The series that it needs. They are saved only if no other reader needs them too. */
+  readonly series: number;
+  readonly metrics: readonly string[];
 }
 
 /** A label whose values have ids. No rule can rewrite a value, so they must go where the metric is made. */

@@ -63,6 +63,8 @@ const healthMetric = /^(?:\w+_up|probe_success)$/;
 const fewerBuckets =
   "Only the buckets that no threshold reads are dropped. A later histogram_quantile() would be coarser.";
 
+const fewerSeries = "Other series of this metric are read, and are not dropped.";
+
 const unfitRoles: Readonly<Partial<Record<NonNullable<Family["role"]>, string>>> = {
   quantile: "quantiles of a summary cannot be merged",
   info: "an info metric is there for its labels",
@@ -85,13 +87,21 @@ export function adviseOn(
   if (stored !== undefined) return { cause: "stored", reason: `${stored} covers it` };
   if (prometheusMetric.test(family.name))
     return { cause: "type", reason: "Prometheus makes it for each target or alert" };
-  const unreadable = input.readers.unreadable.find(({ text }) => text.includes(family.name));
+  const [unreadable] = names.flatMap((name) => input.readers.mentioning(name));
   if (unreadable !== undefined)
-    return { cause: "read", reason: `${unreadable.place} names it, and cannot be read` };
+    return { cause: "read", reason: `${unreadable} names it, and cannot be read` };
   if (readers.length === 0 && options.dropsUnread === true)
     return healthMetric.test(family.name)
       ? { cause: "type", reason: "it says whether a target works" }
-      : { names, isDropped: true, ...(family.matchers && { caveats: [fewerBuckets] }) };
+      : {
+          names,
+          isDropped: true,
+          ...(family.matchers && {
+            caveats: [
+              family.matchers.some(({ label }) => label === "le") ? fewerBuckets : fewerSeries,
+            ],
+          }),
+        };
   const labels = labelsOf(family);
   const type = typeOf(family, labels, readers);
   if (typeof type !== "string")
@@ -129,6 +139,11 @@ export function adviseOn(
   const caveats = caveatsOf(family, readers, cadences.length > 0, options);
   const draft = { ...found, seriesAfter: count, names, matchers: family.matchers, readBy };
   return { ...draft, ...(caveats.length > 0 && { caveats }) };
+}
+
+/** The series that a family has under a verdict. */
+export function seriesLeft(family: Family, verdict: Verdict): number {
+  return "isDropped" in verdict ? 0 : "seriesAfter" in verdict ? verdict.seriesAfter : family.count;
 }
 
 /** The timing of the jobs that a family has. */

@@ -4,7 +4,7 @@
  */
 import { LabelMatcher } from "@quorate/rules";
 import type { Cadence } from "../expressions/replacement.ts";
-import type { Use } from "../expressions/uses.ts";
+import { negationOf, type Use } from "../expressions/uses.ts";
 import type { SuggestInput } from "./advice.ts";
 import { type Family, valuesOf } from "./families.ts";
 import type { Reader } from "./readers.ts";
@@ -53,20 +53,36 @@ export function splitUnreadBuckets(family: Family, { readers }: SuggestInput): r
   ];
 }
 
-/** The selectors that can read a family's series. */
-export function readersOf(family: Family, { readers }: SuggestInput): readonly Reader[] {
-  const all = family.members.flatMap(({ name }) => readers.of(name));
-  if (family.matchers?.some(({ label, operator }) => label === "le" && operator === "=~"))
-    return [];
-  const own = all.filter(({ use }) => isReadBy(family, use));
-  // A job's part of a metric that is read never counts as unread, and so is never dropped.
-  return own.length > 0 ? own : all;
+/** Gives the series of each matcher a part of their own, unless an earlier matcher has them. */
+export function splitBy(family: Family, matchers: readonly LabelMatcher[]): readonly Family[] {
+  const parts: Family[] = [];
+  let rest = family;
+  for (const matcher of matchers) {
+    parts.push(partOf(rest, matcher));
+    rest = partOf(rest, negationOf(matcher));
+  }
+  return [...parts, rest].filter(({ count }) => count > 0);
 }
 
-/** Whether a selector can read a part, as far as its job says. */
-export function isReadBy(part: Pick<Family, "matchers">, use: Use): boolean {
-  const job = jobOf(part);
-  return job === undefined || admits(use, "job", job);
+/** The selectors that can read a family's series, and may prevent a rule. */
+export function readersOf(family: Family, { readers }: SuggestInput): readonly Reader[] {
+  if (family.matchers?.some(({ label, operator }) => label === "le" && operator === "=~"))
+    return [];
+  const all = family.members.flatMap(({ name }) => readers.of(name));
+  return all.filter(({ use }) => isReadBy(family, use));
+}
+
+/** Whether a selector can match a series of a part, now or later. */
+export function isReadBy({ matchers = [] }: Pick<Family, "matchers">, use: Use): boolean {
+  const excludes = (one: LabelMatcher, other: LabelMatcher): boolean =>
+    one.operator.startsWith("=") &&
+    (one.literals()?.values.every((value) => !other.matches(value)) ??
+      (other.operator === "!~" && other.value === one.value));
+  return matchers.every((own) =>
+    use.matchers.every(
+      (each) => each.label !== own.label || !(excludes(own, each) || excludes(each, own)),
+    ),
+  );
 }
 
 /** The one job that a part is restricted to, if any. */

@@ -1,6 +1,14 @@
-import { DelayCheck } from "../delay/delay-check.ts";
+import type { DelayCheck } from "../delay/delay-check.ts";
 import type { PlacedExpression } from "../expressions/find-expressions.ts";
-import { admitsName, analyzeExpression, namesOf, type Use } from "../expressions/uses.ts";
+import { Policy, type Waiver, waiverOfWhole } from "../expressions/policy.ts";
+import {
+  admitsName,
+  type Analysis,
+  analyzeExpression,
+  namesOf,
+  type Use,
+} from "../expressions/uses.ts";
+import { mentions, wordsOf } from "../expressions/words.ts";
 
 /** One selector in a dashboard, alert or query, which reads some metrics. */
 export interface Reader {
@@ -8,6 +16,8 @@ export interface Reader {
   /** The title, file and line of the expression, for messages. */
   readonly place: string;
   readonly expression: PlacedExpression;
+  /** Why the selector may not prevent a rule; absent if it may. */
+  readonly waiver?: Waiver | undefined;
 }
 
 /** An expression that could not be parsed as PromQL. */
@@ -15,6 +25,7 @@ export interface UnreadableExpression {
   readonly place: string;
   readonly text: string;
   readonly problem: string;
+  readonly isLoggedOnce?: boolean;
 }
 
 /** An index from metric names to the expressions that read them. */
@@ -24,34 +35,59 @@ export class Readers {
   readonly count: number;
   /** Judges the alerts and recording rules among the expressions. */
   readonly delayCheck: DelayCheck;
-  /** The selectors of all distinct expressions. */
+  /** The selectors of all distinct expressions, with and without a waiver. */
   readonly all: Reader[] = [];
   readonly #byName = new Map<string, Reader[]>();
   readonly #others: Reader[] = [];
+  /** What cannot be parsed, and may prevent a rule for the metrics among its words. */
+  readonly #unparsed: { readonly place: string; readonly words: ReadonlySet<string> }[] = [];
 
   constructor(expressions: readonly PlacedExpression[]) {
-    const texts = new Set<string>();
+    const policy = new Policy(expressions);
+    const analyses = new Map<string, Analysis>();
+    const seen = new Set<string>();
     const unreadable: UnreadableExpression[] = [];
     for (const expression of expressions) {
-      const { text, timing } = expression;
+      const { text, timing, rule, isFragment } = expression;
+      const waiver = waiverOfWhole(expression);
       const key = JSON.stringify([text, timing]);
-      if (texts.has(key)) continue;
-      texts.add(key);
+      const seenKey = `${waiver} ${rule?.kind} ${key}`;
+      if (seen.has(seenKey)) continue;
+      seen.add(seenKey);
       const place = placeOf(expression);
-      const analysis = analyzeExpression(text, timing);
-      if ("problem" in analysis) unreadable.push({ place, text, problem: analysis.problem });
-      else for (const use of analysis.uses) this.#add({ use, place, expression });
+      const known = analyses.get(key);
+      const analysis = isFragment ? undefined : (known ?? analyzeExpression(text, timing));
+      if (analysis !== undefined) analyses.set(key, analysis);
+      if (analysis === undefined || "problem" in analysis) {
+        if (waiver === undefined) this.#unparsed.push({ place, words: wordsOf(text) });
+        if (analysis && !known && waiver !== "set-aside")
+          unreadable.push({ place, text, ...analysis, ...(waiver && { isLoggedOnce: true }) });
+        continue;
+      }
+      for (const use of analysis.uses)
+        this.#add({ use, place, expression, waiver: policy.waiverOf(expression, use) });
     }
     this.unreadable = unreadable;
-    this.delayCheck = new DelayCheck(expressions);
-    this.count = texts.size - unreadable.length;
+    this.delayCheck = policy.delayCheck;
+    this.count = [...analyses.values()].filter((each) => "uses" in each).length;
   }
 
-  /**
-   * Returns the selectors that accept a metric name. Other matchers are ignored, as a matching series
-   * may appear.
-   */
+  /** Returns the selectors that accept a metric name and may prevent a rule. Their other matchers are not applied. */
   of(name: string): readonly Reader[] {
+    return this.#accepting(name).filter(({ waiver }) => waiver === undefined);
+  }
+
+  /** Returns the selectors that accept a metric name, but may not prevent a rule. */
+  waivedOf(name: string): readonly Reader[] {
+    return this.#accepting(name).filter(({ waiver }) => waiver !== undefined);
+  }
+
+  /** Returns the places of what cannot be read and mentions a metric. They protect it from every rule. */
+  mentioning(name: string): readonly string[] {
+    return this.#unparsed.flatMap(({ place, words }) => (mentions(words, name) ? place : []));
+  }
+
+  #accepting(name: string): readonly Reader[] {
     const others = this.#others.filter(({ use }) => admitsName(use, name));
     return [...(this.#byName.get(name) ?? []), ...others];
   }

@@ -38,6 +38,11 @@ export class SeriesTable {
     this.#count += 1;
   }
 
+  /** Whether any series has this label. */
+  hasLabel(name: string): boolean {
+    return this.#labels.has(name);
+  }
+
   #numberOf(name: string, value: string): number {
     let label = this.#labels.get(name);
     if (label === undefined) {

@@ -3,19 +3,25 @@
  *
  * 1. `family-rule.ts` drafts a rule for each metric, with the intervals that keep all values in hindsight.
  * 2. `intervals.ts` chooses the longest of them at which alerts and recording rules stay true live.
- * 3. A metric that gets no rule because of some jobs is split into `parts.ts`, which go through 1 and 2.
- * 4. `blockers.ts` looks for single expressions that prevent a large saving, and `ids.ts` for ids in values.
+ * 3. If some jobs, or the readers of only some series, prevent a rule, the metric is split (`parts.ts`,
+ *    `narrow-readers.ts`), and each part goes through 1 and 2.
+ * 4. `blockers.ts` and `reader-costs.ts` find who prevents a large saving, and `ids.ts` finds ids in values.
  */
 import { compareUtf8 } from "@quorate/encoding";
-import { type AggregationDefinition, formatSelector } from "@quorate/rules";
+import { type AggregationDefinition, formatSelector, type LabelMatcher } from "@quorate/rules";
 import { offsetFor } from "../delay/result-age.ts";
+import { waiverTexts } from "../expressions/policy.ts";
+import { type Replacement, whyValueChanges } from "../expressions/replacement.ts";
+import { nameLabel } from "../labels.ts";
 import type { Advice, LeftAlone, SuggestInput, Suggestion, SuggestOptions } from "./advice.ts";
 import { type Advised, candidatesOf, findBlockers } from "./blockers.ts";
 import { familiesOf, type Family, splitBuckets, valuesOf } from "./families.ts";
-import { adviseOn, cadencesOf, dropRuleOf, type Known, ruleOf } from "./family-rule.ts";
+import { cadencesOf, dropRuleOf, type Known, ruleOf } from "./family-rule.ts";
 import { findIds } from "./ids.ts";
 import { type Candidate, type Choice, chooseIntervals } from "./intervals.ts";
-import { ownJobs, readersOf, slowJobs, splitJobs, splitUnreadBuckets } from "./parts.ts";
+import { advise, splitByNarrowReaders } from "./narrow-readers.ts";
+import { ownJobs, slowJobs, splitJobs, splitUnreadBuckets } from "./parts.ts";
+import { findCostlyReaders } from "./reader-costs.ts";
 
 /**
  * Suggests an aggregation rule for each metric where one saves enough series and breaks no known
@@ -35,8 +41,11 @@ export function suggestRules(given: SuggestInput, options: SuggestOptions): Advi
     });
   const wholes = familiesToAdvise(input, options).map((family) => advise(family, input, options));
   const first = choose(wholes, queryOffsetMillis);
-  const all = wholes.flatMap((each) => splitIfNeeded(each, first.choices, input, options));
-  const { choices, delays } = all.length === wholes.length ? first : choose(all, queryOffsetMillis);
+  const all = wholes
+    .flatMap((each) => splitIfNeeded(each, first.choices, input, options))
+    .flatMap((each) => splitByNarrowReaders(each, input, options));
+  const isSplit = all.some((each, index) => each !== wholes[index]);
+  const { choices, delays } = isSplit ? choose(all, queryOffsetMillis) : first;
   const drafts = all.flatMap(({ family, verdict }) =>
     "replacement" in verdict ? [{ family, draft: verdict }] : [],
   );
@@ -51,7 +60,8 @@ export function suggestRules(given: SuggestInput, options: SuggestOptions): Advi
     const { names, caveats } = verdict;
     if ("isDropped" in verdict) {
       const rule = withFreeName(dropRuleOf(family, options), taken);
-      return { ...own, seriesAfter: 0, names, readBy: [], ...(caveats && { caveats }), rule };
+      const notes = { ...changesOf(family, undefined, input), ...(caveats && { caveats }) };
+      return { ...own, seriesAfter: 0, names, readBy: [], ...notes, rule };
     }
     const { seriesAfter, readBy, replacement } = verdict;
     const { intervalMillis, objection = verdict.intervalReason } = choices.get(verdict) ?? {};
@@ -62,6 +72,7 @@ export function suggestRules(given: SuggestInput, options: SuggestOptions): Advi
       seriesAfter,
       names,
       readBy,
+      ...changesOf(family, { ...replacement, intervalMillis }, input),
       ...(objection !== undefined && { intervalReason: objection }),
       ...(caveats && { caveats }),
       rule: withFreeName(ruleOf(family, { ...replacement, intervalMillis }, options), taken),
@@ -94,15 +105,38 @@ export function suggestRules(given: SuggestInput, options: SuggestOptions): Advi
       .sort((one, other) => saved(other) - saved(one)),
     leftAlone: decided.filter((each) => "cause" in each),
     blockers: findBlockers(all, input, options),
+    costlyReaders: findCostlyReaders(all, input, options),
     ids: ids.sort((one, other) => other.savedSeries - one.savedSeries),
     delays,
     ...(gained.length > 0 && { withOffset }),
   };
 }
 
-function advise(family: Family, input: Known, options: SuggestOptions): Advised {
-  const readers = readersOf(family, input);
-  return { family, readers, verdict: adviseOn(family, readers, input, options) };
+/** The readers with a waiver that select some of a family's series, and whose value its rule changes. */
+function changesOf(
+  family: Family,
+  replacement: Replacement | undefined,
+  { readers }: Known,
+): Pick<Suggestion, "changes"> {
+  const values = new Map<string, readonly string[]>();
+  const selects = (matcher: LabelMatcher): boolean => {
+    const { label } = matcher;
+    if (label === nameLabel) return true;
+    values.set(label, values.get(label) ?? valuesOf(family, label));
+    return values.get(label)?.some((value) => matcher.matches(value)) === true;
+  };
+  const changes = family.members
+    .flatMap(({ name }) => readers.waivedOf(name))
+    .filter(({ use }) => !replacement || whyValueChanges(use, replacement) !== undefined)
+    // A selector can also begin to match the results, if they lack one of its labels.
+    .filter(({ use }) =>
+      use.matchers.every(
+        (each) =>
+          selects(each) || (each.matches("") && replacement?.removedLabels.includes(each.label)),
+      ),
+    )
+    .map(({ place, waiver = "once" }) => `${place}: ${waiverTexts[waiver]}`);
+  return changes.length === 0 ? {} : { changes: [...new Set(changes)] };
 }
 
 /**

@@ -14,12 +14,8 @@ const findingsMax = 20;
 export function checkReaders({ readers, nowMillis }: Facts): readonly Finding[] {
   if (readers === undefined || "error" in readers) return [];
   const old = readers.sources
-    .filter(({ readMillis }) => nowMillis - readMillis > oldMillis)
-    .map(({ name, readMillis, problems }) =>
-      readMillis === 0
-        ? problems.join()
-        : `${name} was read ${roughDuration(nowMillis - readMillis)} ago`,
-    );
+    .filter(({ readMillis }) => readMillis > 0 && nowMillis - readMillis > oldMillis)
+    .map(({ name, readMillis }) => `${name} was read ${roughDuration(nowMillis - readMillis)} ago`);
   const conflicts = readers.conflicts.toSorted((a, b) => b.alerts.length - a.alerts.length);
   const rest = conflicts.slice(findingsMax);
   return [
@@ -34,7 +30,10 @@ export function checkReaders({ readers, nowMillis }: Facts): readonly Finding[] 
       code: "readers-unchecked",
       severity: "notice",
       summary: "Some stored readers cannot be checked, so rules may break them unseen.",
-      steps: [step("Correct them, or compare them with the rules by hand.")],
+      steps: [
+        step("Correct them, or compare them with the rules by hand."),
+        step("If one does not matter:", "quoratectl rules readers set-aside --help"),
+      ],
     }),
     ...findingIfAny(old, {
       code: "readers-old",
@@ -62,6 +61,7 @@ function toFinding(conflict: Conflict): Finding {
         `${mend.sentence} If you keep rules in a file, change it too.`,
         `quoratectl rules mend ${operands}`,
       ),
+      step("Or, if a reader does not matter:", "quoratectl rules readers set-aside --help"),
     ],
   };
 }

@@ -1,7 +1,7 @@
 import type { CallOptions, Client } from "@quorate/client";
 import { RuleStore } from "@quorate/rule-store";
 import type { CheckedReaders } from "../../advice/conflicts.ts";
-import { loadReaders, type ReaderSource } from "../../readers/index.ts";
+import { foundOf, loadReaders, type ReaderSource } from "../../readers/index.ts";
 import { readStoredRules } from "../../rules/namespaces.ts";
 
 /** The stored readers, and what the rules take from them. */
@@ -12,11 +12,13 @@ export interface ReaderFacts extends CheckedReaders {
 /** Compares the stored readers with the rules. @throws Errors of the store. */
 export async function readReaderFacts(client: Client, call: CallOptions): Promise<ReaderFacts> {
   const store = new RuleStore(client);
-  const { sources } = await loadReaders(store, call);
+  const readers = await loadReaders(store, call);
+  const { sources } = readers;
   if (sources.length === 0) return { sources, conflicts: [], unchecked: [] };
   const stored = await readStoredRules(store, call);
   // The PromQL parser is slow to load.
   const { checkReaders } = await import("../../advice/conflicts.ts");
-  const expressions = sources.flatMap((each) => each.expressions);
-  return { sources, ...checkReaders(stored, expressions) };
+  const { expressions, problems } = foundOf(readers);
+  const { conflicts, unchecked } = checkReaders(stored, expressions);
+  return { sources, conflicts, unchecked: [...problems, ...unchecked] };
 }
