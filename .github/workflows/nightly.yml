@@ -52,7 +52,7 @@ jobs:
         with:
           go-version-file: test/bad-day/go/go.mod
           cache-dependency-path: test/bad-day/go/go.sum
-      - run: sudo apt-get update && sudo apt-get install --yes strace iproute2 prometheus faketime
+      - run: sudo apt-get update && sudo apt-get install --yes strace iproute2 prometheus faketime victoria-metrics
       - name: Build vmagent, which judges the import of its rules
         if: matrix.command == 'npm run test:nightly'
         env:
@@ -94,12 +94,17 @@ jobs:
           curl --fail --silent --show-error --location --output "$RUNNER_TEMP/public.tar.gz" "$ARCHIVE_URL"
           tar --extract --file "$RUNNER_TEMP/public.tar.gz" --directory "$RUNNER_TEMP/public"
           echo "PUBLIC_METRICS=$RUNNER_TEMP/public" >> "$GITHUB_ENV"
+      - name: Fetch the dashboards and rules of monitoring-mixins
+        if: matrix.command == 'npm run test:nightly'
+        run: |
+          git clone --depth 1 https://github.com/monitoring-mixins/website "$RUNNER_TEMP/mixins"
+          echo "PUBLIC_MIXINS=$RUNNER_TEMP/mixins/assets" >> "$GITHUB_ENV"
       - name: Install Consul, whose lock command is a witness
         if: contains(matrix.command, 'bad-day')
         run: |
           "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/consul" --override-channels --channel conda-forge consul=1.7.3
           echo "CONSUL_BINARY=$RUNNER_TEMP/consul/bin/consul" >> "$GITHUB_ENV"
-      - run: sudo --preserve-env=PATH,VMAGENT_BINARY,KUBERNETES_BINARIES,CONSUL_BINARY,PUBLIC_METRICS ${{ matrix.command }}
+      - run: sudo --preserve-env=PATH,VMAGENT_BINARY,KUBERNETES_BINARIES,CONSUL_BINARY,PUBLIC_METRICS,PUBLIC_MIXINS ${{ matrix.command }}
       - name: Keep the timeline and the logs of a bad day
         if: failure() && contains(matrix.command, 'bad-day')
         uses: actions/upload-artifact@v7

@@ -4,6 +4,8 @@ image:
   repository: quorate
   # By default the chart's appVersion.
   tag: ""
+  # By default Kubernetes chooses.
+  pullPolicy: ""
   pullSecrets: []
 
 # The remote-write URL of the store that dashboards and alerts read, not of the Prometheus that
@@ -55,8 +57,11 @@ storageClass: ""
 # Each program takes:
 #   settings: its flags, as in `log-level: debug`; "" removes one that the chart sets
 #   secrets: names of secrets of yours, each mounted at /etc/secrets/NAME
-#   resources, podLabels, podAnnotations, nodeSelector, tolerations, affinity,
-#   topologySpreadConstraints, priorityClassName: as in a pod
+#   resources, env, envFrom, volumeMounts: as in a container
+#   extraContainers: further containers of the pod
+#   podLabels, podAnnotations, serviceAccountName, automountServiceAccountToken, volumes, initContainers,
+#   nodeSelector, tolerations, affinity, topologySpreadConstraints, priorityClassName, runtimeClassName,
+#   schedulerName, hostAliases, dnsPolicy, dnsConfig: as in a pod
 member:
   replicas: 3
   # The quota of 2 GiB, a copy for defragmentation or a received snapshot, and the log.

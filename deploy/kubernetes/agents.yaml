@@ -1,4 +1,4 @@
-# The output of deploy/helm (1751044e1b4f); test/README.md says how to renew it.
+# The output of deploy/helm (4fff45d57aaf); test/README.md says how to renew it.
 ---
 # Source: quorate/templates/agents.yaml
 apiVersion: v1

@@ -111,6 +111,37 @@ describe("the chart", { skip }, () => {
     assert.doesNotMatch(rendered, /--backup-dir/);
   });
 
+  test("passes the usual fields of a pod through", async () => {
+    const container = {
+      envFrom: [{ secretRef: { name: "proxy" } }],
+      env: [{ name: "NODE_EXTRA_CA_CERTS", value: "/ca/ca.crt" }],
+      volumeMounts: [{ name: "ca", mountPath: "/ca" }],
+    };
+    const lists = {
+      volumes: [{ name: "ca", configMap: { name: "ca" } }],
+      initContainers: [{ name: "first" }],
+    };
+    const values = {
+      ...container,
+      ...lists,
+      serviceAccountName: "writer",
+      extraContainers: [{ name: "side" }],
+    };
+    const rendered = await render(
+      "--set=receiver=none",
+      `--set-json=aggregator=${JSON.stringify(values)}`,
+      "-s=templates/aggregators.yaml",
+    );
+    const { spec } = Object(resourcesIn(rendered, "StatefulSet")[0]).spec.template;
+    assert.deepEqual([spec.serviceAccountName, spec.containers[1]], ["writer", { name: "side" }]);
+    for (const [holder, fields] of [
+      [spec.containers[0], container],
+      [spec, lists],
+    ])
+      for (const [name, list] of Object.entries(fields))
+        assert.deepEqual(holder[name].slice(-1), list, name);
+  });
+
   test("renders the same text twice, with a certificate for everybody and the shipped alerts", async () => {
     const words = [
       `--set=${everything},security.createSecrets=true`,

@@ -21,7 +21,7 @@ metadata:
   annotations: {{- toYaml . | nindent 4 }}
   {{- end }}
 spec:
-  automountServiceAccountToken: false
+  automountServiceAccountToken: {{ .values.automountServiceAccountToken | default false }}
   # The variables of the services, such as QUORATE_PORT, would look like settings.
   enableServiceLinks: false
   terminationGracePeriodSeconds: {{ if .probe }}60{{ else }}1{{ end }}
@@ -30,6 +30,8 @@ spec:
   {{- end }}
   {{- if eq .role "setup" }}
   serviceAccountName: {{ .name }}
+  {{- else if .values.serviceAccountName }}
+  serviceAccountName: {{ quote .values.serviceAccountName }}
   {{- end }}
   securityContext:
     runAsNonRoot: true
@@ -46,7 +48,7 @@ spec:
     - name: {{ quote . }}
     {{- end }}
   {{- end }}
-  {{- with pick .values "nodeSelector" "tolerations" "affinity" "topologySpreadConstraints" "priorityClassName" }}
+  {{- with pick .values "nodeSelector" "tolerations" "affinity" "topologySpreadConstraints" "priorityClassName" "runtimeClassName" "schedulerName" "hostAliases" "dnsPolicy" "dnsConfig" "initContainers" }}
   {{- toYaml . | nindent 2 }}
   {{- end }}
   {{- if and .values.replicas (not (hasKey .values "affinity")) }}
@@ -70,6 +72,9 @@ spec:
   containers:
     - name: {{ .role }}
       image: {{ printf "%s:%s" $.Values.image.repository ($.Values.image.tag | default $.Chart.AppVersion) | quote }}
+      {{- with $.Values.image.pullPolicy }}
+      imagePullPolicy: {{ . }}
+      {{- end }}
       command: {{ toJson .command }}
       {{- if .settings }}
       args: {{- include "quorate.flags" . | trim | nindent 8 }}
@@ -92,6 +97,12 @@ spec:
         {{- if has "admin" .folders }}
         - { name: QUORATECTL_PROFILE, value: /etc/quorate/admin/profile.yaml }
         {{- end }}
+        {{- with .values.env }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+      {{- with .values.envFrom }}
+      envFrom: {{- toYaml . | nindent 8 }}
+      {{- end }}
       {{- with .ports }}
       ports: {{- toYaml . | nindent 8 }}
       {{- end }}
@@ -126,6 +137,13 @@ spec:
         {{- range $index, $secret := .values.secrets }}
         - { name: secret-{{ $index }}, mountPath: /etc/secrets/{{ $secret }}, readOnly: true }
         {{- end }}
+        {{- with .values.volumeMounts }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+    {{- /* A job ends only when all of its containers do. */}}
+    {{- if and .values.extraContainers (not .isJob) }}
+    {{- toYaml .values.extraContainers | nindent 4 }}
+    {{- end }}
   volumes:
     - { name: tmp, emptyDir: {} }
     {{- range .folders }}
@@ -135,6 +153,9 @@ spec:
     {{- end }}
     {{- range $index, $secret := .values.secrets }}
     - { name: secret-{{ $index }}, secret: { secretName: {{ quote $secret }} } }
+    {{- end }}
+    {{- with .values.volumes }}
+    {{- toYaml . | nindent 4 }}
     {{- end }}
 {{- end }}
 

@@ -29,7 +29,7 @@ export async function loadedRules(
 }
 
 /**
- * The expressions of all rules of a Prometheus, or of the ruler of Mimir or Thanos.
+ * The expressions of all rules of a Prometheus, of vmalert, or of the ruler of Mimir or Thanos.
  *
  * @throws {@link OperationError} if the server has no such API, or warns of a partial response.
  */
@@ -56,7 +56,11 @@ function expressionsOf(
   );
   return listOf(groups).flatMap((group) => {
     const { name: groupName, rules } = toFields(group);
-    return listOf(rules).map((rule) => {
+    // vmalert also has rules in the languages of Graphite and VictoriaLogs.
+    const own = listOf(rules).filter(
+      (rule) => (toFields(rule)["datasourceType"] || "prometheus") === "prometheus",
+    );
+    return own.map((rule) => {
       const { name, type, query, duration } = toFields(rule);
       const place = `${String(groupName)}, ${String(name)}`;
       const own = Number(duration) > 0 && { timing: { pendingMillis: 1_000 * Number(duration) } };
