@@ -21,7 +21,7 @@ export function launchBrowser(): Promise<Browser> {
   return chromium.launch({ executablePath, args });
 }
 
-/** Checks that the present view is accessible: by day on a wide screen, and by night on a narrow one. */
+/** Checks that the present view is accessible and that nothing is cut off: by day on a wide screen, and by night on a narrow one. */
 export async function checkView(page: Page): Promise<void> {
   await page.evaluate(`globalThis.axe ?? eval(${JSON.stringify(axe.source)}); 0`);
   for (const [colorScheme, width] of [
@@ -37,8 +37,18 @@ export async function checkView(page: Page): Promise<void> {
       (await page.evaluate<number>("document.documentElement.scrollWidth")) <= width,
       page.url(),
     );
+    assert.deepEqual(await page.evaluate(cutOff), [], `${page.url()}, ${width} px`);
   }
 }
+
+/** Lists the elements whose content is wider than they are. A text may end in an ellipsis if a tooltip has all of it. */
+export const cutOff = `[...document.querySelectorAll("body *:not(input, textarea, select)")]
+  .filter((node) => node.checkVisibility() && node.scrollWidth > node.clientWidth + 1)
+  .filter((node) => {
+    const { overflowX, textOverflow } = getComputedStyle(node);
+    return overflowX !== "visible" && !(textOverflow === "ellipsis" && node.closest("[title]")) && !node.matches(".bar");
+  })
+  .map((node) => node.className + ": " + (node.ariaLabel ?? node.textContent.slice(0, 60)))`;
 
 /**
  * Replaces the text of the rule editor, as a user does. `fill` selects the text by script, and the editor can
