@@ -6,9 +6,26 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { describe, test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { freePorts, startMembers } from "./members.ts";
 import { Program } from "./programs.ts";
+
+/** The console offers a plain "Apply" for a rule whose readers and type are known. */
+async function checkAdvice(url: string): Promise<void> {
+  const request = {
+    method: "POST",
+    headers: { "content-type": "application/json" },
+    body: '{"dashboards":[]}',
+  };
+  for (;;) {
+    const response = await fetch(`${url}api/rules/suggest`, request);
+    const text = await response.text();
+    if (response.status !== 409)
+      return assert.match(text, /"warnings":\[\].*"readerCount":1,"caveats":\[\]/);
+    await sleep(500);
+  }
+}
 
 describe("examples", () => {
   test(
@@ -29,6 +46,7 @@ describe("examples", () => {
           if (url === undefined) continue;
           assert.match(await (await fetch(`${url}api/services`)).text(), /cannot reach the bank/);
           assert.match(await (await fetch(`${url}api/queues`)).text(), /scheduler-2.*aggregator-/);
+          await checkAdvice(url);
           // The whole group, as Ctrl-C does.
           process.kill(-Number(demo.pid), "SIGINT");
         }

@@ -1,7 +1,9 @@
-/** A small shop that fills the console: services with checks, settings, a lock, and metrics under a rule. */
+/** A small shop that fills the console: services with checks, settings, a lock, and metrics with a dashboard and rules. */
 import { once } from "node:events";
+import { writeFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import type { Client } from "@quorate/client";
 import { Election, Mutex, openSession } from "@quorate/recipes";
@@ -42,16 +44,43 @@ const rules = `rules:
     dropInputs: true
 `;
 
+/** What the shop's people look at. Nobody needs the pods of the cache, so the console suggests a rule for it. */
+const dashboard = {
+  title: "Shop",
+  panels: Object.entries({
+    Requests: "sum by (service, route) (rate(http_requests_total[5m]))",
+    "Cache hits": "sum by (service, result) (rate(cache_lookups_total[5m]))",
+    Queues: "sum by (service) (queue_length)",
+    Pods: "up",
+  }).map(([title, expr]) => ({ title, targets: [{ expr }] })),
+};
+
 /** Starts all of it. It lives as long as this process, or until the result is called. */
 export async function startShop(client: Client, directory: string): Promise<() => Promise<void>> {
-  const ports = await freePorts(4);
-  const [agent, dns, ...aggregators] = ports.map((port) => `127.0.0.1:${port}`);
+  const ports = await freePorts(5);
+  const [agent, dns, receiver, ...aggregators] = ports.map((port) => `127.0.0.1:${port}`);
   const start = (name: string, ...flags: readonly string[]): Program => {
     const path = new URL(`../packages/${name}/bin/quorate-${name}.js`, import.meta.url);
     const store = `--endpoints=${client.endpoints.join(",")}`;
     return new Program(name, [fileURLToPath(path), store, ...flags], {});
   };
   await storeRules(client);
+  // It stands in for the store that dashboards read, and discards what it gets.
+  const sink = createServer((request, response) =>
+    request.resume().on("end", () => response.writeHead(204).end()),
+  );
+  await once(sink.listen(ports[2], "127.0.0.1").unref(), "listening");
+  const file = join(directory, "shop.json");
+  await writeFile(file, JSON.stringify(dashboard));
+  const ctl = fileURLToPath(new URL("../packages/ctl/bin/quoratectl.js", import.meta.url));
+  const refresh = [
+    "rules",
+    "readers",
+    "refresh",
+    `--expressions=${file}`,
+    `--endpoints=${client.endpoints.join(",")}`,
+  ];
+  await new Program("quoratectl", [ctl, ...refresh], {}).output();
   const programs = [
     start(
       "agent",
@@ -64,7 +93,10 @@ export async function startShop(client: Client, directory: string): Promise<() =
       start(
         "aggregator",
         ...[`--id=aggregator-${index + 1}`, `--listen-url=http://${address}`, "--originals=send"],
-        ...["--remote-write-url=none", `--data-dir=${join(directory, `aggregator-${index + 1}`)}`],
+        ...[
+          `--remote-write-url=http://${receiver}/api/v1/write`,
+          `--data-dir=${join(directory, `aggregator-${index + 1}`)}`,
+        ],
       ),
     ),
   ];
@@ -76,9 +108,10 @@ export async function startShop(client: Client, directory: string): Promise<() =
   await contend(client);
   await Promise.all(programs.map((program) => program.line(/"msg":"(Ready|[Ss]erving.*)"/)));
   await register(`http://${agent}/v1/agent`);
-  const timer = setInterval(() => void send(aggregators).catch(() => undefined), 5_000);
+  const stop = new AbortController();
+  void keepSending(aggregators, stop.signal).catch(() => undefined);
   return async () => {
-    clearInterval(timer);
+    stop.abort();
     await Promise.all(programs.map((program) => program.kill()));
   };
 }
@@ -138,28 +171,53 @@ async function register(agent: string): Promise<void> {
   await put("/service/maintenance/redis-2?enable=true&reason=moving+to+a+larger+host");
 }
 
-/** As Prometheus would, each aggregator gets all samples. */
-async function send(aggregators: readonly string[]): Promise<void> {
-  const timestamp = String(Date.now() / 1_000);
-  const samples = Object.entries(services).flatMap(([service, [count]]) =>
-    Array.from({ length: count }, (_, index) => ({
-      service,
-      pod: `${service}-${index + 1}`,
-    })).flatMap((pod) => [
-      ...["/", "/cart", "/orders", "/search"].map((route) => ({
-        __name__: "http_requests_total",
-        ...pod,
-        route,
-      })),
-      ...["hit", "miss"].map((result) => ({ __name__: "cache_lookups_total", ...pod, result })),
-      { __name__: "queue_length", ...pod },
-      { __name__: "up", ...pod },
-    ]),
-  );
-  for (const tags of samples) {
-    const value = tags.__name__.endsWith("_total") ? Math.floor(20 * process.uptime()) : 1;
-    const body = JSON.stringify({ tags, timestamp, value });
-    for (const address of aggregators)
-      await (await fetch(`http://${address}/api/v1/json/write`, { method: "POST", body })).text();
+/** As Prometheus would, it sends each aggregator all samples, and the next ones only after the responses. */
+async function keepSending(aggregators: readonly string[], signal: AbortSignal): Promise<void> {
+  const headers = { "content-type": "application/json" };
+  for (;;) {
+    const body = JSON.stringify({
+      resourceMetrics: [{ scopeMetrics: [{ metrics: metricsNow() }] }],
+    });
+    const sent = aggregators.map(async (address) => {
+      const response = await fetch(`http://${address}/v1/metrics`, {
+        method: "POST",
+        headers,
+        body,
+        signal,
+      });
+      await response.text();
+    });
+    await Promise.all([Promise.allSettled(sent), sleep(5_000, undefined, { signal })]);
   }
+}
+
+/** The shop's metrics in OTLP's JSON, which also says which of them are counters. */
+function metricsNow(): readonly object[] {
+  const timeUnixNano = `${Date.now()}000000`;
+  const pods = Object.entries(services).flatMap(([service, [count]]) =>
+    Array.from({ length: count }, (_, index) => ({ service, pod: `${service}-${index + 1}` })),
+  );
+  const pointsOf = (asDouble: number, variants: readonly object[] = [{}]): object => ({
+    dataPoints: pods
+      .flatMap((pod) => variants.map((labels) => Object.entries({ ...pod, ...labels })))
+      .map((labels) => labels.map(([key, stringValue]) => ({ key, value: { stringValue } })))
+      .map((attributes) => ({ attributes, timeUnixNano, asDouble })),
+  });
+  const counter = (name: string, variants: readonly object[]): object => ({
+    name,
+    sum: {
+      ...pointsOf(Math.floor(20 * process.uptime()), variants),
+      isMonotonic: true,
+      aggregationTemporality: 2,
+    },
+  });
+  return [
+    counter(
+      "http_requests_total",
+      ["/", "/cart", "/orders", "/search"].map((route) => ({ route })),
+    ),
+    counter("cache_lookups_total", [{ result: "hit" }, { result: "miss" }]),
+    { name: "queue_length", gauge: pointsOf(1) },
+    { name: "up", gauge: pointsOf(1) },
+  ];
 }

@@ -216,6 +216,9 @@ describe("the page Savings", () => {
   test("the aggregators are listed, and the link to the former tab shows what the rule saves", async () => {
     await open("rules?view=aggregators");
     await see("leader", row("a-1"));
+    await see(/^[1-9][\d,.]* samples a second$/, page.locator(".step", { hasText: "Senders" }));
+    await see(/Newest sample: \d+ s old/);
+    await see("routing", row("r-1"));
     await checkView(page);
     await open("rules?view=savings");
     await see('the stored rule "requests_total" covers it');
@@ -256,8 +259,7 @@ describe("the page Savings", () => {
     await page.getByLabel("Add dashboards").setInputFiles(file);
     await see(/Nothing was stored\.\s+one\.json:1: /);
     await see(/Not checked against the rules: .*typo\.json.*no PromQL/);
-    await see("Drops are not suggested");
-    assert.equal(await button("Suggest dropping them").count(), 0);
+    await button("Suggest dropping them").waitFor();
     for (const name of ["late.json", "one.json", "typo.json"]) {
       await see(
         /^1$/,
@@ -300,6 +302,19 @@ describe("the page Savings", () => {
     await see("instance, pod", page.getByLabel("Changes"));
     await checkView(page);
     await button("Cancel").click();
+  });
+
+  test("the costliest reader is named, and can be set aside with a reason", async () => {
+    await button("Set aside PodFull").click();
+    await page.getByLabel("Why does it not matter?").fill(markup);
+    await button("Set aside").click();
+    await see(markup, page.getByLabel("Readers that are set aside"));
+    await button("Review queue_length").waitFor();
+    await checkView(page);
+    assert.equal(await statusOf(viewer, "rules/set-aside", { name: "Full", reason: "x" }), 403);
+    await button("Count again PodFull").click();
+    await button("Count again").click();
+    await button("Set aside PodFull").waitFor();
   });
 
   test("a metric without metadata or a suggestion opens to its labels and a rule", async () => {

@@ -241,7 +241,7 @@ describe("the console", () => {
     await see(new RegExp(`^${leadership.token}$`), row("first"));
     await see(/^\d\d s of 100 s$/, row("first"));
     await see("waits", row("second"));
-    await see("holds");
+    await see("holds", row(`first ${markup}`));
     const put = (path: string, body: string): Promise<Response> =>
       fetch(`${agent.url}/v1/${path}`, { method: "PUT", body });
     const { ID } = (await (await put("session/create", '{"TTL":"40s"}')).json()) as { ID: string };

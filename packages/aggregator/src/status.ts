@@ -68,6 +68,7 @@ export class Status {
       lostStateMillis: shardSet?.lostStateMillis,
       windowsWaitFor: leadership?.waitsFor,
       lateSenders: this.lateSenders(),
+      newestSampleAgeSeconds: leadership && senders.deliveries.newestAgeSeconds,
       settings: {
         originals: this.#options.passesOriginals ? "send" : "drop",
         latenessSeconds: this.#options.latenessMillis / 1_000,

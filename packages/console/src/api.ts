@@ -6,6 +6,7 @@
  */
 import type { RouterSummary } from "@quorate/operations/aggregators";
 import type { DryRunResult, suggest } from "@quorate/operations/advice";
+import type { SetAside } from "@quorate/operations/readers";
 import type { AppliedFile } from "@quorate/operations/rules";
 import type { AggregatorStatus } from "@quorate/placement/internal";
 
@@ -161,6 +162,8 @@ export interface Queue {
 export interface QueueEntry {
   /** `may hold`: the entry holds if the queue is a semaphore, which the keys alone do not reveal. */
   readonly role: "holds" | "may hold" | "waits";
+  /** Who is behind the entry, as far as its value or the other keys of its lease tell. */
+  readonly holder?: string | undefined;
   readonly value: string;
   /** The name of a Consul session, the start of its id, and its node. */
   readonly session?: string;
@@ -318,6 +321,7 @@ export interface ReadersView {
   }[];
   /** The readers that cannot be compared with the rules, each as `place: reason`. */
   readonly unchecked: readonly string[];
+  readonly setAside: readonly SetAside[];
   readonly price: Price | undefined;
   /** Whether the user may change rules, readers and the price. */
   readonly mayChange: boolean;
@@ -337,6 +341,8 @@ export interface AdviceView {
   readonly neededSeries: number;
   /** The labels whose values have costly ids. */
   readonly ids: NonNullable<Awaited<ReturnType<typeof suggest>>["ids"]>;
+  /** The readers that cost the most saving. */
+  readonly costlyReaders: NonNullable<Awaited<ReturnType<typeof suggest>>["costlyReaders"]>;
   /** What a larger `rule_query_offset` would gain. */
   readonly withOffset?:
     | { readonly queryOffsetSeconds: number; readonly rules: number; readonly savedSeries: number }

@@ -27,6 +27,8 @@ export interface AggregatorStatus {
   readonly lateSenders?:
     | readonly { readonly sender: string; readonly behindSeconds: number }[]
     | undefined;
+  /** The age of the newest sample that has arrived. Only the leader has it. */
+  readonly newestSampleAgeSeconds?: number | undefined;
   /** Why the instance cannot use the store, and therefore accepts no samples. */
   readonly storeProblem?: string | undefined;
   /** How long the store has been silent, while the instance accepts samples with the rules from before. */

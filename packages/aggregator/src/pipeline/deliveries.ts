@@ -64,6 +64,12 @@ export class Deliveries {
     return this.#front.newestMillis;
   }
 
+  /** The age of the newest sample that any sender has delivered; undefined before the first. */
+  get newestAgeSeconds(): number | undefined {
+    const millis = this.#clock.wallMillis() - this.#front.newestMillis;
+    return Number.isFinite(millis) ? millis / 1_000 : undefined;
+  }
+
   /** Whether some sender is late, or about to be. */
   get hasSlowSenders(): boolean {
     return this.#clock.monotonicMillis() - this.#slowMillis <= goneMillis;

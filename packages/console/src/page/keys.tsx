@@ -105,7 +105,9 @@ function Entry({
         <svg viewBox="0 0 24 24" aria-hidden="true">
           <path d={isFolder ? "M3 6h6l2 2h10v11H3z" : "M6 3h8l4 4v14H6zM14 3v4h4"} />
         </svg>
-        <code class="cut">{key.slice(place.get("prefix").length) || key}</code>
+        <code class="cut" title={key}>
+          {key.slice(place.get("prefix").length) || key}
+        </code>
         <span class="quiet">{isFolder ? counted(count, "key") : `revision ${modRevision}`}</span>
       </a>
     </li>

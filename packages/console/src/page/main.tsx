@@ -2,6 +2,7 @@
 import { render, type VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { AccessPage } from "./access.tsx";
+import { AggregatorsPage } from "./aggregators.tsx";
 import { ClusterPage } from "./cluster.tsx";
 import { reloadWithoutDrafts } from "./drafts.ts";
 import { keepFocus } from "./focus.ts";
@@ -30,6 +31,12 @@ const pages = [
   ["nodes", "Nodes", NodesPage, "M4 4h16v6H4zM4 14h16v6H4zM8 7h.01M8 17h.01"],
   ["locks", "Leaders and locks", QueuesPage, "M5 11h14v10H5zM8 11V7a4 4 0 0 1 8 0v4"],
   ["rules", "Rules", RulesPage, "M3 5h18l-7 8v6l-4 2v-8z"],
+  [
+    "aggregators",
+    "Aggregators",
+    AggregatorsPage,
+    "M3 5c7 0 5 7 11 7M3 19c7 0 5-7 11-7M3 12h18M17 8l4 4-4 4",
+  ],
   ["keys", "Keys", KeysPage, "M3 6h6l2 2h10v11H3z"],
   [
     "cluster",
@@ -44,6 +51,7 @@ const pages = [
 const formerTabs: Readonly<Record<string, string>> = {
   "cluster/doctor": "overview",
   "cluster/users": "access",
+  "rules/aggregators": "aggregators",
   "rules/savings": "savings",
 };
 

@@ -29,7 +29,7 @@ export function OverviewPage(): VNode {
   const services = useLive<CatalogPage<ServiceSummary>>("services", { pauseMillis: 3_000 });
   const nodes = useLive<CatalogPage<NodeSummary>>("nodes", { pauseMillis: 3_000 });
   const doctor = useLive<Diagnosis>("doctor", { pauseMillis: 15_000, isScan: true });
-  const series = useLive<SeriesCounts | null>("counts", { pauseMillis: 15_000 });
+  const series = useLive<SeriesCounts | null>("counts", { pauseMillis: 5_000 });
   const costs = fresh(useLive<Costs | null>(costsUrl, { pauseMillis: 3_000, isScan: true }));
   const readers = fresh(
     useLive<ReadersView>("rules/readers", { pauseMillis: 5_000, isScan: true }),
@@ -178,6 +178,12 @@ function Finding({ severity, summary, details, steps }: Diagnosis["findings"][nu
     <details>
       <summary>
         <Badge tone={severities[severity]}>{severity}</Badge> {summary}
+        {details[0] !== undefined && (
+          <span class="quiet subject">
+            {details[0]}
+            {details.length > 1 && ` (and ${details.length - 1} more)`}
+          </span>
+        )}
       </summary>
       <div class="stack">
         {details.map((detail) => (

@@ -51,6 +51,10 @@ export function QueuesPage({ place }: { place: Place }): VNode {
   );
 }
 
+function holderOf({ holder, session, lease }: QueueEntry): string {
+  return holder ?? session ?? `the client with the lease ${lease?.id}`;
+}
+
 function QueueCard({
   queue: { name, kind, keys, entries, total },
   atMillis,
@@ -70,7 +74,7 @@ function QueueCard({
       <Table
         label={`Queue of ${name}`}
         stacks
-        columns={["Role", "Value", ">Fencing token", "Lease", "Time left"]}
+        columns={["Role", "Holder", ">Fencing token", "Lease", "Time left"]}
       >
         {entries.map((entry) => (
           <tr key={entry.session ?? entry.fencingToken}>
@@ -78,9 +82,12 @@ function QueueCard({
               <Badge tone={entry.role === "waits" ? "plain" : "good"}>{wordOf(entry)}</Badge>
             </td>
             <td class="wide">
-              {entry.value !== "" && <code class="cut">{entry.value}</code>}
-              {entry.value === "" && !entry.session && <span class="quiet">none</span>}
-              {entry.session && <span class="quiet">{entry.session}</span>}
+              <strong>{holderOf(entry)}</strong>
+              {entry.value !== "" && entry.value !== entry.holder && (
+                <code class="cut quiet" title={entry.value}>
+                  {entry.value}
+                </code>
+              )}
             </td>
             <td class="number">{entry.fencingToken}</td>
             <td>

@@ -100,7 +100,7 @@ export function ReadersForm({
                   <td class="number">{numberText(expressions)}</td>
                   <td>{readMillis === 0 ? "damaged" : <Ago millis={readMillis} />}</td>
                   {mayChange && (
-                    <td>
+                    <td class="bare last">
                       <DialogButton
                         title="Forget these readers?"
                         verb="Forget"

@@ -3,6 +3,7 @@ import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type { AdviceView, Price, SuggestionView } from "../api.ts";
 import type { Proposal } from "./advice-review.tsx";
+import { type Changing, CostlyReaders } from "./costly-readers.tsx";
 import { counted, numberText, savingText } from "./format.ts";
 import { useAction } from "./live.ts";
 import { Metric } from "./metric-details.tsx";
@@ -18,6 +19,7 @@ interface AdviceProps {
   readonly basis: string;
   readonly readers: Readers;
   readonly price: Price | undefined;
+  readonly changing: Changing;
   onReaders(readers: Readers): void;
   onReview(proposal: Proposal): void;
 }
@@ -64,6 +66,7 @@ export function Advice(props: AdviceProps): VNode {
               {numberText(withOffset.savedSeries)} series.
             </Notice>
           )}
+          <CostlyReaders costlyReaders={advice.costlyReaders} price={price} {...props.changing} />
           <Blockers blockers={advice.blockers} onReview={onReview} />
           <Ids ids={advice.ids} />
           <LeftAlone {...props} metrics={advice.leftAlone} />
@@ -132,6 +135,7 @@ function Suggestions({
     <Card title={title} aside={aside}>
       <Table
         label="Suggested rules"
+        stacks
         columns={["Metric, rule and readers", "Share saved", ">Series", ">Saves", "Action"]}
       >
         {suggestions.slice(0, showsAll ? undefined : shownSuggestions).map((each) => (
@@ -169,7 +173,7 @@ function Suggestions({
             <td class="number">
               <strong>{numberText(savedBy([each]))}</strong>
             </td>
-            <td>
+            <td class="bare last">
               <button
                 disabled={isStale}
                 aria-label={`Review ${each.name}`}

@@ -209,7 +209,7 @@ function Trial({ namespace, text }: Edited): VNode {
     <Card title="Try these rules">
       <div class="padded stack">
         <label>
-          Series, one a line; without any, a dry run takes those that arrive at an aggregator
+          Series, one a line. If empty, a dry run uses the series that arrive at the aggregators
           <textarea
             rows={3}
             wrap="off"

@@ -23,7 +23,7 @@ export function Changes({
   const text = (value: unknown): string => (value === undefined ? "none" : JSON.stringify(value));
   return (
     <>
-      <Table label={label} columns={["Change", "Rule", "Details"]}>
+      <Table stacks label={label} columns={["Change", "Rule", "Details"]}>
         {changes.slice(0, shownRows).map(({ op, kind, name, filter, description, fields }) => (
           <tr>
             <td>
@@ -122,6 +122,7 @@ export function Explanation({ explanation }: { explanation: SeriesExplanation })
     aggregator?.outputs ?? m3.rollups.map((each) => ({ id: each.id, meaning: each.pipeline }));
   return (
     <Table
+      stacks
       label={`Explanation of ${id}`}
       columns={["Outcome", `Series in namespace "${namespace}"`]}
     >
@@ -195,7 +196,11 @@ export function DryRun({ result }: { result: DryRunResult }): VNode {
       <Delays delays={expressions?.delays ?? []} />
       <SeriesChanges result={result} />
       {rules.length > 0 && (
-        <Table label="Series of each rule" columns={["Rule", ">Input series", ">Output series"]}>
+        <Table
+          stacks
+          label="Series of each rule"
+          columns={["Rule", ">Input series", ">Output series"]}
+        >
           {rules.slice(0, shownRows).map(({ namespace, kind, name, matches, matched, makes }) => (
             <tr>
               <td class="wide">
@@ -276,7 +281,7 @@ function Delays({
   ];
   return (
     <>
-      <Table label="Delay of results" columns={columns}>
+      <Table stacks label="Delay of results" columns={columns}>
         {delays.slice(0, shownRows).map((delay) => (
           <tr>
             <td class="wide">
@@ -309,11 +314,11 @@ function Expressions({
     ...each,
     reasons: ["would begin to select series"],
   }));
-  const rows = [...report.broken, ...starting];
+  const rows = [...report.broken, ...starting, ...(report.waived ?? [])];
   if (rows.length === 0) return null;
   return (
     <>
-      <Table label="Affected expressions" columns={["Expression", "Effect"]}>
+      <Table stacks label="Affected expressions" columns={["Expression", "Effect"]}>
         {rows.slice(0, shownRows).map(({ file, line, place, reasons }) => (
           <tr>
             <td class="wide">
@@ -343,7 +348,7 @@ function SeriesChanges({ result }: { result: DryRunResult }): VNode | null {
   ).filter(([, , { count }]) => count > 0);
   if (lists.length === 0) return null;
   return (
-    <Table label="Changed series" columns={["Effect", "Series"]}>
+    <Table stacks label="Changed series" columns={["Effect", "Series"]}>
       {lists.map(([tone, verb, { count, ids }]) => (
         <tr>
           <td>

@@ -1,17 +1,16 @@
 /** The page "Rules": a namespace with its views. */
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import type { AggregatorView, ChangedRule, NamespaceSummary, RuleChange } from "../api.ts";
+import type { ChangedRule, NamespaceSummary, RuleChange } from "../api.ts";
 import { numberText } from "./format.ts";
 import { useAction, useLive } from "./live.ts";
-import { Ago, ConfirmDialog, Badge, Card, Empty, Heading, Loaded, Table, Tabs } from "./parts.tsx";
+import { Ago, ConfirmDialog, Card, Empty, Heading, Loaded, Table, Tabs } from "./parts.tsx";
 import type { Place } from "./place.ts";
 import { post, withQuery } from "./requests.ts";
-import { Routers } from "./routers.tsx";
 import { RuleEditor } from "./rule-editor.tsx";
 import { Changes, CutOverEffects } from "./rule-results.tsx";
 
-const views = { "": "Editor", history: "History", aggregators: "Aggregators" };
+const views = { "": "Editor", history: "History" };
 const signs = { add: "+", change: "~", delete: "−" } as const;
 
 export function RulesPage({ place }: { place: Place }): VNode {
@@ -38,31 +37,27 @@ export function RulesPage({ place }: { place: Place }): VNode {
         </label>
       </Heading>
       <Tabs place={place} views={views} />
-      {view === "aggregators" && <Aggregators />}
-      {view === "aggregators" && <Routers />}
-      <div class="stack" hidden={view === "aggregators"}>
-        <Loaded live={live}>
-          {(namespaces) => {
-            const version = namespaces.find((each) => each.namespace === namespace)?.version ?? 0;
-            const shared = { key: namespace, namespace, version, onChange: live.refresh };
-            // The editor stays while other views are looked at, and so does what was typed.
-            return (
-              <>
-                <div class="stack" hidden={view !== ""}>
-                  <RuleEditor {...shared} />
-                </div>
-                {view === "history" && version === 0 && (
-                  <Empty
-                    title="These rules have no history yet"
-                    command="quoratectl rules apply -f rules.yaml"
-                  />
-                )}
-                {view === "history" && version > 0 && <History {...shared} place={place} />}
-              </>
-            );
-          }}
-        </Loaded>
-      </div>
+      <Loaded live={live}>
+        {(namespaces) => {
+          const version = namespaces.find((each) => each.namespace === namespace)?.version ?? 0;
+          const shared = { key: namespace, namespace, version, onChange: live.refresh };
+          // The editor stays while other views are looked at, and so does what was typed.
+          return (
+            <>
+              <div class="stack" hidden={view !== ""}>
+                <RuleEditor {...shared} />
+              </div>
+              {view === "history" && version === 0 && (
+                <Empty
+                  title="These rules have no history yet"
+                  command="quoratectl rules apply -f rules.yaml"
+                />
+              )}
+              {view === "history" && version > 0 && <History {...shared} place={place} />}
+            </>
+          );
+        }}
+      </Loaded>
     </>
   );
 }
@@ -178,122 +173,4 @@ function RollbackEffects(versions: { namespace: string; from: number; to: number
     },
   );
   return <Loaded live={live}>{(effects) => <CutOverEffects effects={effects} />}</Loaded>;
-}
-
-function Aggregators(): VNode {
-  const live = useLive<readonly AggregatorView[]>("aggregators", { pauseMillis: 2_000 });
-  return (
-    <Loaded live={live}>
-      {(instances) =>
-        instances.length === 0 ? (
-          <Empty
-            title="No aggregator runs"
-            command="quorate-aggregator --remote-write-url http://127.0.0.1:9090/api/v1/write"
-          >
-            Aggregators apply the rules to the samples that Prometheus sends them.
-          </Empty>
-        ) : (
-          <Card>
-            <Table
-              label="Aggregators"
-              stacks
-              columns={[
-                "Aggregator",
-                "State",
-                ">Shard set",
-                "In sync",
-                "Lag",
-                ">Series",
-                ">Queued samples",
-                "Receivers",
-              ]}
-            >
-              {instances.map((instance) => (
-                <AggregatorRow key={instance.url} instance={instance} />
-              ))}
-            </Table>
-          </Card>
-        )
-      }
-    </Loaded>
-  );
-}
-
-function AggregatorRow({ instance }: { instance: AggregatorView }): VNode {
-  const {
-    url,
-    id,
-    shardSet,
-    error,
-    state = "no response",
-    series,
-    queue,
-    windows = [],
-    receivers = [],
-    inSync,
-    startProblem,
-    windowsWaitFor,
-    lateSenders = [],
-    oldRulesSeconds,
-  } = instance;
-  return (
-    <tr>
-      <td>
-        <strong>{id}</strong>
-        <div class="quiet">{url}</div>
-      </td>
-      <td>
-        <Badge tone={error === undefined ? (state === "leader" ? "good" : "plain") : "bad"}>
-          {state}
-        </Badge>
-        {startProblem && <div class="quiet">{startProblem}</div>}
-        {oldRulesSeconds !== undefined && (
-          <div class="quiet">Without the store for {oldRulesSeconds} s</div>
-        )}
-      </td>
-      <td class="number">{shardSet ?? "–"}</td>
-      <td>{inSync?.join(", ") ?? "–"}</td>
-      <td>
-        {windows.map(({ window, lagSeconds }) => (
-          <div>
-            {Math.round(lagSeconds)} s <span class="quiet">in {window} windows</span>
-          </div>
-        ))}
-        {windowsWaitFor && <div class="quiet">Windows wait: {windowsWaitFor}</div>}
-        {lateSenders.map(({ sender, behindSeconds }) => (
-          <div class="quiet">
-            {sender} is {Math.round(behindSeconds)} s behind
-          </div>
-        ))}
-      </td>
-      <td class="number">{numberText(series)}</td>
-      <td class="number">{numberText(queue?.samples)}</td>
-      <td class="wide">
-        {error ?? (receivers.length === 0 && <span class="quiet">none</span>)}
-        {receivers.map((receiver) => (
-          <ReceiverLines receiver={receiver} />
-        ))}
-      </td>
-    </tr>
-  );
-}
-
-function ReceiverLines({
-  receiver,
-}: {
-  receiver: NonNullable<AggregatorView["receivers"]>[number];
-}): VNode {
-  const { url, isFailing, lastError, freshness = [] } = receiver;
-  return (
-    <div>
-      {isFailing && <Badge tone="bad">failing</Badge>} {url}{" "}
-      {isFailing && <span class="quiet">{lastError?.reason}</span>}
-      {freshness.map(({ kind, ageSeconds, overdueSeconds, cause }) => (
-        <div class="quiet">
-          {kind}: {ageSeconds === undefined ? "none yet" : `${Math.round(ageSeconds)} s old`}
-          {overdueSeconds >= 5 && `, ${Math.round(overdueSeconds)} s overdue: ${cause}`}
-        </div>
-      ))}
-    </div>
-  );
 }

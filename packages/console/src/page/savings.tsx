@@ -1,8 +1,10 @@
 /** The page "Savings": what the rules save of the series that arrive, and which rules would save more. */
+import type { SeriesCounts } from "@quorate/placement/internal";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import type { Costs, NamespaceSummary, Price, ReadersView } from "../api.ts";
 import { AdviceReview, type Proposal } from "./advice-review.tsx";
+import { SetAsideReaders } from "./costly-readers.tsx";
 import { counted, durationText, moneyText, numberText } from "./format.ts";
 import { type Live, useAction, useLive, useNow } from "./live.ts";
 import {
@@ -29,6 +31,8 @@ export const costsUrl = "rules/costs?metrics=none";
 
 export function SavingsPage(): VNode {
   const live = useLive<Costs | null>(costsUrl);
+  const counts = useLive<SeriesCounts | null>("counts", { pauseMillis: 5_000 });
+  const active = counts.error ? undefined : counts.data?.series;
   const namespaces = useLive<readonly NamespaceSummary[]>("rules");
   const known = useLive<ReadersView>("rules/readers", { pauseMillis: 3_000, isScan: true });
   const [readers, setReaders] = useReaders();
@@ -42,7 +46,8 @@ export function SavingsPage(): VNode {
     scrollTo(0, 0);
   };
   const { data: costs } = live;
-  const { sources, conflicts = [], price, mayChange = false } = known.data ?? {};
+  const { sources, conflicts = [], setAside = [], price, mayChange = false } = known.data ?? {};
+  const changing = { mayChange, onChange: known.refresh };
   const partial = conflicts.filter(({ isPartial }) => isPartial);
   const mending = { mayChange, price, rules: costs?.rules ?? [], onDone: finish };
   return (
@@ -52,7 +57,7 @@ export function SavingsPage(): VNode {
           <span class="quiet">
             {costs.isListening
               ? "Listening for series; that ends"
-              : "The series that arrived until"}{" "}
+              : `The advice is for the ${numberText(costs.series)} series that arrived until`}{" "}
             <Ago millis={costs.untilMillis} />.
           </span>
         )}
@@ -65,7 +70,7 @@ export function SavingsPage(): VNode {
       </Heading>
       <Failure of={listening} />
       {applied && <Applied applied={applied} />}
-      {costs && costs.series > 0 && <Totals costs={costs} price={price} />}
+      {costs && costs.series > 0 && <Totals costs={costs} active={active} price={price} />}
       <Conflicts conflicts={conflicts.filter(({ isPartial }) => !isPartial)} {...mending} />
       {partial.length > 0 && (
         <details>
@@ -80,7 +85,15 @@ export function SavingsPage(): VNode {
           // Advice waits for the other responses, or it would be computed once more for each.
           [known, namespaces].every(({ data, error }) => data ?? error) && (
             <Advice
-              basis={JSON.stringify([fromMillis, series, isListening, namespaces.data, sources])}
+              basis={JSON.stringify([
+                fromMillis,
+                series,
+                isListening,
+                namespaces.data,
+                sources,
+                setAside,
+              ])}
+              changing={changing}
               readers={readers}
               price={price}
               onReaders={setReaders}
@@ -95,6 +108,7 @@ export function SavingsPage(): VNode {
         hasAdvice={Boolean(costs?.series)}
         onChange={setReaders}
       />
+      <SetAsideReaders setAside={setAside} {...changing} />
       <SeriesHistory onReview={setProposal} />
       <StoredRules rules={costs?.rules ?? []} />
       {proposal && (
@@ -130,11 +144,11 @@ export function SavingsFigure(props: {
         {numberText(active)}
       </Figure>
     );
-  const { series, stored, isListening, untilMillis } = costs;
+  const { series, stored } = totalsOf(costs, active);
   return (
     <a class={`figure double ${stored < series ? "good" : "plain"}`} href={link}>
       <span>
-        series in and out ({isListening ? "still counting" : <Ago millis={untilMillis} />}){start}
+        series in and out{start}
         {price && stored < series && `; saves ${moneyText(series - stored, price)} a month`}
       </span>
       <strong>
@@ -142,6 +156,16 @@ export function SavingsFigure(props: {
       </strong>
     </a>
   );
+}
+
+/**
+ * The series that arrive, by the aggregators' live count if the user may read it, and those that remain. Only
+ * the series of the sample are known to be saved.
+ */
+function totalsOf(costs: Costs, active: number | undefined): Pick<Costs, "series" | "stored"> {
+  const series = active || costs.series;
+  const saved = (costs.series - costs.stored) * Math.min(1, series / costs.series);
+  return { series, stored: Math.round(series - saved) };
 }
 
 function PriceButton({
@@ -227,14 +251,17 @@ function Sampled({
 }
 
 function Totals({
-  costs: { series, stored, cutoverMillis },
+  costs,
+  active,
   price,
 }: {
   costs: Costs;
+  active: number | undefined;
   price: Price | undefined;
 }): VNode {
+  const { series, stored } = totalsOf(costs, active);
   const tone = stored > series ? "warn" : stored < series ? "good" : "plain";
-  const start = useStart(cutoverMillis);
+  const start = useStart(costs.cutoverMillis);
   const difference = Math.abs(series - stored);
   return (
     <div class="figures">

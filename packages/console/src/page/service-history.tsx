@@ -49,7 +49,7 @@ export function ServiceHistory({ page }: { page: ServicePage }): VNode {
               <td class="bare">
                 <Badge tone={tones[change.status]}>{change.status}</Badge>
               </td>
-              <td class="bare">
+              <td class="label bare">
                 <Owner {...change} />
               </td>
               <td class="label optional">{change.check}</td>

@@ -12,6 +12,7 @@ import { keyText } from "@quorate/platform/internal";
 import { defaultHistoryRoot } from "@quorate/registry/internal";
 import type { LeaseView, Page, Queue, QueueEntry } from "../api.ts";
 import { type Endpoints, pageOf, type Query, searchOf } from "./endpoint.ts";
+import { nameIn, ownerOf } from "./holders.ts";
 import {
   mayRead,
   rangeOf,
@@ -168,6 +169,8 @@ async function describe(client: Client, name: string, all: readonly KeyValue[]):
   };
   const entries = kvs.map(async ({ createRevision, lease }, place) => ({
     role: roleAt(place),
+    holder:
+      kind === "election" && values[place] ? nameIn(values[place]) : await ownerOf(client, lease),
     value: values[place] ?? "",
     fencingToken: createRevision,
     lease: await leaseView(client, lease),

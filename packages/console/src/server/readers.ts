@@ -5,7 +5,9 @@ import {
   foundOf,
   loadReaders,
   type ReaderSource,
+  reinstateReader,
   replaceUploads,
+  setReaderAside,
   type StoredReaders,
 } from "@quorate/operations/readers";
 import {
@@ -33,6 +35,8 @@ const upload = z.object({
     .max(200),
 });
 const forget = z.object({ name: z.string(), kind: z.string().optional() });
+/** Without a reason, the reader counts again. */
+const setAside = z.object({ name: z.string().min(1), reason: z.string().trim().min(1).nullable() });
 const mend = z.object({ namespace: z.string(), version: z.int(), rule: z.string() });
 
 /** The PromQL parser would delay the first page, so it loads on first use. */
@@ -49,29 +53,36 @@ export function readerRoutes({ get, post }: Endpoints, now: () => number): reado
       const sources = readers.sources.flatMap(rowsOf);
       const key = JSON.stringify([
         sources,
+        readers.setAside,
         Array.from(stored, ([name, { version }]) => [name, version]),
       ]);
       if (last?.key !== key) last = { key, found: await compare(stored, readers) };
       const { found } = last;
       const mayChange = await mayWrite(visitor, store.keys.notesPrefix);
-      return { sources, ...found, price: await readPrice(store), mayChange };
+      return {
+        sources,
+        setAside: readers.setAside,
+        ...found,
+        price: await readPrice(store),
+        mayChange,
+      };
     }),
     post("/rules/readers", upload, async ({ client }, { dashboards }) => {
       const found = await (await loadAdvice()).parseExpressions(dashboards);
       const names = [...new Set(found.expressions.map(({ file }) => file))];
-      const unread = found.problems.filter(
-        (each) => !names.some((name) => each.startsWith(`${name}:`)),
-      );
-      if (unread.length > 0 || names.length === 0)
-        throw new HttpError(
-          400,
-          ["Nothing was stored.", ...unread.slice(0, 20), ...found.warnings].join("\n"),
-        );
+      const notes = [...found.problems.slice(0, 20), ...found.warnings];
+      if (found.expressions.every(({ isFragment }) => isFragment))
+        throw new HttpError(400, ["Nothing was stored.", ...notes].join("\n"));
       await replaceUploads(client, names, { ...found, readMillis: now() });
-      return found.warnings;
+      return notes;
     }),
     post("/rules/forget", forget, async ({ client }, { name, kind }) => {
       await (kind === "upload" ? replaceUploads(client, [name]) : forgetReaders(client, name));
+    }),
+    post("/rules/set-aside", setAside, async (visitor, { name, reason }) => {
+      if (reason === null) return void (await reinstateReader(visitor.client, name));
+      const author = (await userOf(visitor))?.name ?? "console";
+      await setReaderAside(visitor.client, { name, reason, author, atMillis: now() });
     }),
     post("/rules/mend", mend, async (visitor, { namespace, version, rule }) => {
       const { planMend } = await loadAdvice();

@@ -22,8 +22,9 @@ export function adviceViewOf(advice: Awaited<ReturnType<typeof suggest>>): Advic
     unreadSeries: Math.max(0, seriesAfter - seriesAfterDrops),
     neededSeries: needed.reduce((sum, each) => sum + each.series, 0),
     ids: ids.slice(0, shownLeftAlone),
+    costlyReaders: advice.costlyReaders ?? [],
     withOffset,
-    suggestions: suggestions.map(({ readBy, caveats = [], rule, ...each }) => ({
+    suggestions: suggestions.map(({ readBy, caveats = [], changes = [], rule, ...each }) => ({
       ...each,
       name: rule.name,
       output: rule.aggregate.outputs[0]?.type,
@@ -31,7 +32,10 @@ export function adviceViewOf(advice: Awaited<ReturnType<typeof suggest>>): Advic
       intervalSeconds: rule.aggregate.intervalMillis / 1_000,
       readers: readBy.slice(0, shownReaders),
       readerCount: readBy.length,
-      caveats,
+      caveats: [
+        ...caveats,
+        ...changes.slice(0, shownReaders).map((text) => `This changes ${text}.`),
+      ],
       rules: textOf(rule),
     })),
     blockers: blockers.map(({ rewrite, ...blocker }) => ({

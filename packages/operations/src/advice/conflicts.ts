@@ -11,6 +11,8 @@ import type { StoredRules } from "../rules/namespaces.ts";
 
 export type { Conflict };
 
+const quicklyParsed = 10_000;
+
 /** How the rules of a namespace are about to change. */
 export interface NamespaceDifferences {
   readonly namespace: string;
@@ -33,12 +35,13 @@ export interface CheckedReaders {
 /**
  * Finds the conflicts of the newest rules, and the expressions that cannot be checked. No series are needed.
  *
- * @param options - With `parsesAll`, `unchecked` also has the expressions that no rule concerns.
+ * @param options - With `parsesAll`, `unchecked` also has the expressions that no rule concerns. That is the
+ *   default, unless there are so many that it would take more than some seconds.
  */
 export function checkReaders(
   stored: StoredRules,
   expressions: readonly PlacedExpression[],
-  { parsesAll = false }: { readonly parsesAll?: boolean } = {},
+  { parsesAll = expressions.length <= quicklyParsed }: { readonly parsesAll?: boolean } = {},
 ): CheckedReaders {
   const rules = rulesOf(Array.from(stored.values(), ({ ruleSet }) => ruleSet));
   const check = new ConflictCheck(parsesAll ? expressions : concernedBy(rules, expressions));
