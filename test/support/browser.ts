@@ -42,7 +42,7 @@ export async function checkView(page: Page): Promise<void> {
 }
 
 /** Lists the elements whose content is wider than they are. A text may end in an ellipsis if a tooltip has all of it. */
-export const cutOff = `[...document.querySelectorAll("body *:not(input, textarea, select)")]
+const cutOff = `[...document.querySelectorAll("body *:not(input, textarea, select)")]
   .filter((node) => node.checkVisibility() && node.scrollWidth > node.clientWidth + 1)
   .filter((node) => {
     const { overflowX, textOverflow } = getComputedStyle(node);
