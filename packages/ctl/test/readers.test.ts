@@ -56,7 +56,8 @@ const server = createServer((request, response) => {
   const isDenied =
     url.pathname.startsWith("/g/") && request.headers.authorization !== "Bearer s3cret";
   const [status, body] = isDenied ? [401, {}] : (faults.get(url.pathname) ?? [200, respond(url)]);
-  response.writeHead(status).end(JSON.stringify(body));
+  if (status === 0) request.socket.destroy();
+  else response.writeHead(status).end(JSON.stringify(body));
 }).listen(0, "127.0.0.1");
 await once(server, "listening");
 const host = `127.0.0.1:${Reflect.get(Object(server.address()), "port")}`;
@@ -147,6 +148,7 @@ test("a page of Grafana that cannot be read is named, and keeps its former expre
   const before = await textsOf();
   const cases = [
     ["/g/api/dashboards/uid/services", 500, {}, /uid\/services: it responds with 500/],
+    ["/g/api/dashboards/uid/services", 0, {}, /d\/services: .*ECONNRESET/],
     ["/g/api/ruler/grafana/api/v1/rules", 403, {}, /the role Viewer/],
     ["/g/api/library-elements", 404, {}, /"p1" is deleted, or hidden/],
   ] as const;
@@ -169,10 +171,10 @@ test("a dashboard in schema v2 is fetched, and a reader that is set aside counts
   const { stdout, stderr } = await run(refresh);
   assert.match(stdout, /removes pod from open\.\n +- "Two"/);
   assert.doesNotMatch(stderr, /Not checked/);
-  const setAside = `rules readers set-aside http://${host}/g/d/two`;
+  const setAside = `rules readers set-aside http://${host}/g/d/two/title?orgId=1`;
   assert.match((await run(setAside)).stderr, /expected .* --reason/);
   await ok(`${setAside} --reason unused`);
-  assert.match(await ok(refresh), /d\/two +unused +\S+ +0 minutes ago .*\n$/);
+  assert.match(await ok(refresh), /d\/two\S+ +unused +\S+ +0 minutes ago .*\n$/);
   const input = "rules: [{ match: open, without: [pod], interval: 15s }]";
   assert.match(
     await ok(`rules dry-run -f - ${series} ${grafana} --exit-code`, { input }),

@@ -66,7 +66,7 @@ test("every logged request that selects series becomes a query, which counts if 
   const lines = [
     line("label/pod/values", String.raw`param_match[]="a{x=\"},\",y=\"1\"},b"`),
     line("labels", "param_match[]=c"),
-    line("series", "param_match[]=d"),
+    'msg="slow query detected" path=/api/v1/series param_match[]=d',
     line("cardinality/label_values", "param_label_names[]=node,zone param_selector=e"),
     line("read", String.raw`param_matchers_0="__name__=\"f\"" param_matchers_1="{__name__=\"g\"}"`),
     line("query", "param_query=h"),

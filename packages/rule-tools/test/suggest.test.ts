@@ -511,6 +511,7 @@ test("suggestRules lets a reader prevent a rule only for the series that it can 
     [{ text: "g > 1", rule, setAside: true }, "g", "other: it is set aside"],
     [{ text: "sum(g" }, ""],
     [{ text: "sum(g_other" }, "g"],
+    [{ text: "sum by (job $more) (other) / scalar(sum(g))" }, "g"],
     [{ text: "title g", isFragment: true }, ""],
   ];
   for (const [other, filter, changes] of cases) {

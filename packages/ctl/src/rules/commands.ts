@@ -377,8 +377,9 @@ export const rulesCommands: Group<Context> = {
           name: "refresh",
           summary: "read sources of readers, store them, and show which rules break them",
           details:
-            "Made for a timer. A source that cannot be read in full keeps its former readers, and the\n" +
-            "exit code is 1. Sources that are not named stay as they are. Credentials are not stored.",
+            "Made for a timer. A dashboard or file that cannot be read keeps its former readers, and doctor\n" +
+            "names it. The exit code is 1 if a whole source cannot be read. Sources that are not named stay\n" +
+            "as they are. Credentials are not stored.",
           examples: [
             [
               "rules readers refresh --grafana http://127.0.0.1:3000 --grafana-token-file token",

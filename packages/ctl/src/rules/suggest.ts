@@ -123,7 +123,7 @@ function furtherSavingsText(advice: Awaited<ReturnType<typeof suggestRules>>): r
     costliest !== undefined &&
       `The costliest reader is ${JSON.stringify(costliest.name)}, which needs ${costliest.series} series: see the comments after the rules.`,
     changed > 0 &&
-      `The rules change ${counted(changed, "expression")} that may not prevent them: see the comment of each rule.`,
+      `The rules change ${counted(changed, "expression")} (set aside, logged once, or without a metric name): see the comment of each rule.`,
     ids > 0 && `Ids in label values cost ${ids} series: see the comments after the rules.`,
   ].filter((line) => line !== false);
 }

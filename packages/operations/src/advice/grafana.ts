@@ -8,6 +8,7 @@ import type { FoundExpressions } from "./read-expressions.ts";
 const timeoutMillis = 60_000;
 const requestsAtOnce = 4;
 const progressStep = 500;
+const unreachedMax = 8;
 const maxPages = 1_000;
 /** The lists, each with the name and the value of its parameter for the size of a page. */
 const lists = {
@@ -24,6 +25,7 @@ const lists = {
 export async function readGrafana(source: RemoteSource): Promise<FoundExpressions> {
   const base = publicUrl(source.url);
   const finder = new ExpressionFinder();
+  let unreached = 0;
   const failures = new Map<string, OperationError>();
   /** Fetches the contents of one page, and returns a function that reads them. */
   const fetchPage = async (
@@ -31,7 +33,9 @@ export async function readGrafana(source: RemoteSource): Promise<FoundExpression
     fetchAll: () => Promise<readonly unknown[]>,
   ): Promise<() => void> => {
     const values = await fetchAll().catch((error: unknown) => {
-      if (!(error instanceof OperationError) || error.code !== "bad-response") throw error;
+      if (!(error instanceof OperationError) || source.signal.aborted) throw error;
+      // One dashboard can break a connection. If many do, Grafana itself is away.
+      if (error.code === "unreachable" && (unreached += 1) > unreachedMax) throw error;
       failures.set(page, error);
       return [];
     });
@@ -120,7 +124,11 @@ async function get(
   const isDenied = status === 401 || status === 403;
   const expected = isDenied ? "a token with the role Viewer" : "the API of Grafana";
   if (!statuses.includes(status))
-    throw failure(source, path + redirection, `it responds with ${status}, expected ${expected}`);
+    throw failure(
+      source,
+      path + redirection,
+      `it responds with ${status}${status >= 429 ? "" : `, expected ${expected}`}`,
+    );
   try {
     return JSON.parse(body);
   } catch {

@@ -35,9 +35,8 @@ export class LoggedQueries {
   #queries = new Map<string, Counted>();
   #isComplete = true;
 
-  get size(): number {
-    return this.#queries.size;
-  }
+  /** The number of queries that were read, including repeated ones. */
+  count = 0;
 
   /**
    * The first occurrence of each query, ordered by frequency.
@@ -86,13 +85,14 @@ export class LoggedQueries {
 
   #add(first: PlacedExpression, kind: string): void {
     const known = this.#queries.get(first.text);
-    if (known === undefined && this.size >= maxQueries) {
+    if (known === undefined && this.#queries.size >= maxQueries) {
       this.#queries = new Map(this.#byFrequency().slice(0, maxQueries / 2));
       this.#isComplete = false;
     }
     const own = known ?? { first, kinds: [], count: 0 };
     this.#queries.set(first.text, own);
     own.count += 1;
+    this.count += 1;
     if (!own.kinds.includes(kind) && own.kinds.length < maxKinds) own.kinds.push(kind);
   }
 
@@ -115,11 +115,13 @@ function entryOf(
   if (typeof query === "string")
     return { kind: String(toFields(fields["httpRequest"])["path"]), queries: query ? [query] : [] };
   const { ts, caller, msg, path, status_code: status } = fields;
-  if (!/^\d{4}-/.test(String(ts)) || caller === undefined) return undefined;
+  const given = Object.entries(fields).filter(([name]) => selectingParameter.test(name));
+  // A log store may have taken the time and the caller out of a line.
+  const isOfFrontend = given.length > 0 && msg !== undefined;
+  if (!isOfFrontend && (!/^\d{4}-/.test(String(ts)) || caller === undefined)) return undefined;
   const kind = `${String(msg)} ${String(path)}`;
   // A query that the frontend has rejected as malformed has read nothing.
   if (Number(status) === 400) return { kind, queries: [] };
-  const given = Object.entries(fields).filter(([name]) => selectingParameter.test(name));
   if (given.some(([, value]) => typeof value !== "string")) return undefined;
   const queries = given.flatMap(([name, value]) => queriesOf(name, String(value), fields));
   return { kind, queries: [...new Set(queries.filter(Boolean))] };

@@ -65,10 +65,10 @@ async function findExpressions(
       stream = Readable.from(open());
       // The error of either stream comes out of the last one.
       if (file.endsWith(".gz")) stream = pipeline(stream, createGunzip(), () => {});
-      const before = finder.expressions.length + logged.size;
+      const before = finder.expressions.length + logged.count;
       const problem = await readFile(file, stream, finder, logged);
       if (problem !== undefined) problems.push(problem);
-      else if (finder.expressions.length + logged.size === before) empty.push(file);
+      else if (finder.expressions.length + logged.count === before) empty.push(file);
     } catch (error) {
       problems.push(`${file}: ${reasonOf(error)}`);
     } finally {

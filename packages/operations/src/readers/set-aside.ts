@@ -20,6 +20,9 @@ export interface Notes {
   readonly notesPrefix: string;
 }
 
+/** A browser shows a dashboard's URL with its title and its variables after the uid. */
+const browserUrl = /^(https?:\/\/[^?#\s]+?\/d\/[^/?#]+)[/?#]\S*$/;
+
 /** Reads all entries. */
 export async function readSetAside(
   { client, notesPrefix }: Notes,
@@ -45,7 +48,7 @@ export function withSetAside(
   names: readonly string[] = [],
 ): readonly PlacedExpression[] {
   if (names.length === 0) return expressions;
-  const all = new Set(names.map(oneLine));
+  const all = new Set(names.map((name) => oneLine(name).replace(browserUrl, "$1")));
   // `refresh` stores a file's absolute path, and `suggest` prints the path that it was given.
   const paths = names.map((name) => `/${name.replace(/^\.?\//, "")}`);
   const isSameFile = (file: string): boolean =>

@@ -32,7 +32,7 @@ export function cutOverEffects(differences: readonly RuleDifference[]): readonly
       onlyIn("after", "before"),
       (names, interval) =>
         `At the cut-over, results of ${names} replace input series of the same name. ` +
-        `Sums dip, or are absent, for up to ${interval} and the lateness, and rates are too low for one range.`,
+        `Sums dip, or are absent, for up to ${interval} and the lateness, and rates are too low for one range. In VictoriaMetrics they can double instead.`,
     ),
     ...effectOf(
       "restores-inputs",

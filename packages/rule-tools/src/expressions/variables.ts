@@ -36,9 +36,12 @@ export function replaceVariables(
 ): string {
   const modern = withModernVariables(expression);
   let [open, previous] = ["", ""];
+  let isInLabelList = false;
   const replace = (token: string, at: number): string => {
     const before = previous;
     if (token !== "-") previous = token.toLowerCase();
+    if (token === "(" || token === ")")
+      isInLabelList = token === "(" && /^(?:by|without|on|ignoring)$/.test(before);
     if (token === "[" || token === "{") open = token;
     if (token === "]" || token === "}") open = "";
     if (/^["'`#]/.test(token) || !hasVariable(token)) return token;
@@ -47,6 +50,8 @@ export function replaceVariables(
     if (open === "{" && /[=~]/.test(before)) return '"$_"';
     if (open === "" && /^\$\{?__\w+\}?$/.test(token)) return numberName;
     const name = token.replace(new RegExp(variable, "g"), variableName);
+    // In `by (job $more)`, the variable's value begins with the comma.
+    if (isInLabelList && /\w$/.test(before)) return `, ${name}`;
     const isWholeMatcher = open === "{" && !/^\s*[=!]/.test(modern.slice(at + token.length));
     return isWholeMatcher ? `${name}="$_"` : name;
   };
