@@ -58,6 +58,7 @@ describe("judgeTotals", () => {
   const removed = { withoutRule: [{ beginMillis: 100_000, endMillis: 150_000 }] };
   const busy = { marginMillis: 20_000 };
   const away = { other: except(pod, 110, 130, none) };
+  const spread: Series = (second) => (second <= 130 ? second + 80 : 3 * second - 190);
   // The second pod is away when the rule returns, and has its next sample in the window that ends at 180.
   const awayAtReturn = { ...removed, other: except(pod, 140, 170, none) };
   const afterReturn = (rest: Series): Series => {
@@ -113,6 +114,7 @@ describe("judgeTotals", () => {
         awayAtReturn,
       ],
       "a gap's whole increase": [except(total, 110, 130, (second) => second + 80), away],
+      "a gap's increase in shares": [except(total, 110, 160, spread), away],
       "a total that trails within the margin": [except(total, 100, 100, plus(-20)), busy],
     },
     {
@@ -123,6 +125,8 @@ describe("judgeTotals", () => {
           [`${name}, long before a move`, [series, { movesMillis: [250_000] }]],
         ]),
       ),
+      "a gap's increase that never comes": [then(total, 110, then(spread, 140, plus(-30))), away],
+      "a gap's increase that comes twice": [then(total, 110, then(spread, 160, plus(30))), away],
       "a total that is short of 1": [then(total, 100, plus(-1))],
       "a window that is not counted": [then(total, 100, plus(-20))],
       "a second result in a window": [total, { extra: [95_000, 180] }],

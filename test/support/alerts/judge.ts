@@ -167,7 +167,10 @@ export class Judge implements AsyncDisposable {
     this.#movesMillis.push(atMillis);
   }
 
-  /** Fails the scrapes of some pods until the result is disposed of. Rates may lack their share for one range. */
+  /**
+   * Fails the scrapes of some pods until the result is disposed of. Rates may lack their share for one range,
+   * and then have it twice for as long as the pods were hidden.
+   */
   hidePods(count: number): Disposable {
     const beginMillis = Date.now();
     this.fleet.unreachable = count;
@@ -176,6 +179,12 @@ export class Judge implements AsyncDisposable {
         this.fleet.unreachable = 0;
         const endMillis = Date.now() + this.#lagMillis + this.#options.rangeSeconds * 1_000;
         this.#excuses.push({ beginMillis, endMillis, lower: 1 - count / podCount, upper: 1.1 });
+        this.#excuses.push({
+          beginMillis: Date.now(),
+          endMillis: endMillis + (Date.now() - beginMillis) + this.#lagMillis,
+          lower: 1,
+          upper: 1.1 + count / podCount,
+        });
       },
     };
   }

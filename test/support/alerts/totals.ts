@@ -6,7 +6,8 @@
  * - It has no results while its rule is removed. When that returns, it begins anew, at 0 or at its last value.
  *   Each input counts from its first sample after that, even if it has missed the first windows.
  * - It may restart from 0 when shards move.
- * - An input that has missed scrapes adds at least the share of its increase since the total's last result.
+ * - An input that has missed scrapes adds at least the share of its increase since the total's last result. The
+ *   rest follows within the length of the gap, unless that is over five minutes. A total never leads its inputs.
  */
 import type { Matrix } from "../prometheus.ts";
 import type { Fault, Span } from "./verdicts.ts";
@@ -24,6 +25,8 @@ export interface TotalsOptions {
   /** The spans from the cut-over of each removal of the rule to that of its return. */
   readonly withoutRule: readonly Span[];
 }
+
+const spreadMillisMax = 300_000;
 
 type Points = readonly (readonly [atMillis: number, value: number])[];
 
@@ -58,6 +61,8 @@ function* faultsOf(
   let resultMillis: number | undefined;
   // The bounds of the total after each window since it was last known to be right.
   let [lows, high] = [[0], 0];
+  // The least value once the increases of all gaps have been added, and the time by which they must be.
+  let [settled, dueMillis] = [0, -Infinity];
   const firstEnd = Math.ceil(firstMillis / windowMillis) * windowMillis;
   for (let end = firstEnd; end <= options.lastMillis; end += windowMillis) {
     const begin = end - windowMillis;
@@ -66,12 +71,14 @@ function* faultsOf(
     if (removal !== undefined) {
       if (own.length > 0 && begin >= removal.beginMillis + marginMillis)
         yield [end, "has a result, but no rule"];
-      [resultMillis, lows, high] = [undefined, [before], before];
+      [resultMillis, lows, high, settled] = [undefined, [before], before, before];
       continue;
     }
     const rise = riseOf(inputs, { beginMillis: begin, endMillis: end }, resultMillis, options);
     lows.push((lows.at(-1) ?? 0) + rise.least);
     high += rise.most;
+    settled += rise.settled;
+    dueMillis = Math.max(dueMillis, rise.dueMillis);
     // Just after the window's beginning, a total may say what it starts from.
     const start = own[0]?.[0] === begin + 1 ? own.shift()?.[1] : undefined;
     const [result, ...more] = own;
@@ -80,7 +87,12 @@ function* faultsOf(
       continue;
     }
     const [at, value] = result;
-    const low = Math.max(before, lows.at(-1 - Math.ceil(marginMillis / windowMillis)) ?? 0);
+    const isSpreading = begin < dueMillis;
+    const low = Math.max(
+      before,
+      lows.at(-1 - Math.ceil(marginMillis / windowMillis)) ?? 0,
+      marginMillis === 0 && !isSpreading ? settled : 0,
+    );
     const mayRestart = resultMillis === undefined || movesMillis.includes(begin);
     const isRestart = mayRestart && isWithin(value, rise.least, rise.most);
     if (more.length > 0) yield [end, `has ${own.length} results for this window`];
@@ -92,7 +104,10 @@ function* faultsOf(
       yield [at, `went from ${before} to ${value}, expected ${expected}`];
     }
     [resultMillis, before] = result;
-    if (marginMillis === 0 || isRestart) [lows, high] = [[value], value];
+    if (marginMillis === 0 || isRestart) lows = [value];
+    // A total that has restarted may still get the rest of a gap in its first window.
+    if (isRestart) [high, settled] = [isSpreading ? rise.most : value, value];
+    else if (marginMillis === 0 && !isSpreading) [high, settled] = [value, value];
   }
 }
 
@@ -103,7 +118,7 @@ function riseOf(
   resultMillis: number | undefined,
   { scrapeMillis, withoutRule }: TotalsOptions,
 ) {
-  const rise = { least: 0, most: 0, newestMillis: -Infinity };
+  const rise = { least: 0, settled: 0, most: 0, newestMillis: -Infinity, dueMillis: -Infinity };
   for (const points of inputs) {
     for (const [index, [at, value]] of points.entries()) {
       if (at < beginMillis || at >= endMillis) continue;
@@ -111,8 +126,12 @@ function riseOf(
       let share = 1;
       if (resultMillis === undefined) share = from < beginMillis ? 0 : 1;
       else if (withoutRule.some((each) => from < each.endMillis && each.endMillis <= at)) share = 0;
-      else if (at - from > 1.5 * scrapeMillis)
+      else if (at - from > 1.5 * scrapeMillis) {
         share = Math.min(1, (at - resultMillis) / (at - from));
+        if (at - from <= spreadMillisMax) rise.settled += (1 - share) * (value - before);
+        rise.dueMillis = Math.max(rise.dueMillis, endMillis + (at - from));
+      }
+      rise.settled += share * (value - before);
       rise.least += share * (value - before);
       rise.most += value - before;
       rise.newestMillis = Math.max(rise.newestMillis, at);
