@@ -101,7 +101,6 @@ function attempt(outgoing: Outgoing, onSocket: (socket: object) => void): Promis
   // An import of these modules would load all of `fetch` too, in Node 22 and later.
   const client = process.getBuiltinModule(url.protocol === "https:" ? "node:https" : "node:http");
   return new Promise((resolve, reject) => {
-    if (signal?.aborted) return reject(abortErrorOf(signal));
     const request = client.request(url, {
       ...outgoing.tls?.[0],
       method,
@@ -144,7 +143,8 @@ function attempt(outgoing: Outgoing, onSocket: (socket: object) => void): Promis
         request,
       });
     });
-    if (isStreamed) body(request);
+    if (signal?.aborted) stop(abortErrorOf(signal));
+    else if (isStreamed) body(request);
     else request.end(body);
   });
 }
