@@ -85,6 +85,12 @@ test("dry-run names an alert that would misfire, unless the query offset mends i
   assert.deepEqual(mended.expressions.broken, []);
 });
 
+/** A selector without a metric name counts only in an alert. */
+function readerFile(expr: string): string {
+  const isNameless = /^\{|__name__=~"\.\+"/.test(expr);
+  return file(JSON.stringify({ expr, ...(isNameless && { alert: "A" }) }));
+}
+
 describe("dry-run names an expression", () => {
   const cases: ReadonlyArray<
     readonly [rule: string, expression: string, reason?: string | undefined, stored?: string]
@@ -129,7 +135,7 @@ describe("dry-run names an expression", () => {
   for (const [text, expression, reason, stored] of cases) {
     const from = stored === undefined ? "" : ` after {${stored}}`;
     test(`${expression} with {${text}}${from}: ${reason ?? "stays"}`, async () => {
-      const flags = ["--expressions", file(JSON.stringify({ expr: expression }))];
+      const flags = ["--expressions", readerFile(expression)];
       const { expressions } = await dryRun(rule(text), flags, stored && rule(stored));
       const reasons = expressions.broken.flatMap((each) => each.reasons);
       assert.deepEqual(
@@ -206,10 +212,19 @@ describe("dry-run", () => {
       ["match: 'x{code=\"503\"}', outputs: []", 'sum(x{code=~"5.."})', /misses/],
       ["match: x, outputs: []", '{pod="gone"}', /no such series is stored/],
     ] as const) {
-      const given = ["--expressions", file(JSON.stringify({ expr }))];
+      const given = ["--expressions", readerFile(expr)];
       const { broken } = (await dryRun(rule(text), given)).expressions;
       assert.match(broken.flatMap(({ reasons }) => reasons).join(), reason, expr);
     }
+  });
+
+  test("names a selector without a metric name that would change, and does not fail for it", async () => {
+    const { code, stdout } = await rules([
+      ...["dry-run", "-f", file(rule(byJob)), "--series", series],
+      ...["--expressions", file(`expr: '{pod="1"}'`), "--exit-code"],
+    ]);
+    assert.equal(code, 0);
+    assert.match(stdout, /do not count:\n.*\(it names no metric\)/);
   });
 
   test("lists expressions that would begin to select series, and does not fail for them", async () => {
