@@ -113,7 +113,8 @@ export class Member {
       read: (read) => this.read(read),
       readUrgent: (read) => this.readUrgent(read),
       remoteLeader: () => (this.leader === memberId ? undefined : this.leader),
-      leadingTerm: () => (this.isLeader ? raft.term : undefined),
+      // `isLeader` changes with the next Ready, but a message of a new leader changes the term at once.
+      leadingTerm: () => (this.isLeader && raft.leader === memberId ? raft.term : undefined),
       isRestoring: () => this.isRestoring,
       isQuarantined: () => this.isQuarantined,
       schedule: () => this.#schedule.request(),
