@@ -54,7 +54,9 @@ describe("the verdicts of dry-run hold in Prometheus", { concurrency: 2 }, () =>
       const kept = [...old.ids].filter((id) => !vanishing.includes(id));
       assert.deepEqual(new Set([...kept, ...appearing]), current.ids);
       assert.deepEqual(report.unreadable, []);
-      const named = new Set([...report.broken, ...report.starting].map(({ text }) => text));
+      const named = new Set(
+        [...report.broken, ...report.starting, ...(report.waived ?? [])].map(({ text }) => text),
+      );
       assert.deepEqual(
         stay.filter((text) => named.has(text)),
         [],
@@ -83,7 +85,10 @@ describe("the verdicts of dry-run hold in Prometheus", { concurrency: 2 }, () =>
 interface Found {
   readonly vanishing: readonly string[];
   readonly appearing: readonly string[];
-  readonly expressions: Record<"broken" | "starting" | "unreadable", readonly { text: string }[]>;
+  readonly expressions: Record<
+    "broken" | "starting" | "unreadable",
+    readonly { text: string }[]
+  > & { waived?: readonly { text: string }[] };
 }
 
 async function dryRun(
