@@ -27,7 +27,7 @@ import {
   type Router,
   siteRoutes,
 } from "@quorate/http";
-import { send } from "@quorate/http/client";
+import { exchange } from "@quorate/http/client";
 import { type Logger, messageOf, type Timer, type Timers } from "@quorate/platform";
 import type { TlsSettings } from "./tls/tls-settings.ts";
 
@@ -133,7 +133,15 @@ function pass(
     request.pipe(passed);
   };
   // The limit is on silence, since the download of a backup may take much longer.
-  send({ url: new URL("http://localhost"), socketPath, method, path, headers, body, silenceMillis })
+  exchange({
+    url: new URL("http://localhost"),
+    socketPath,
+    method,
+    path,
+    headers,
+    body,
+    silenceMillis,
+  })
     .then(({ status, headers: { connection: _own, ...others }, body: result }) =>
       result.on("error", fail).pipe(response.writeHead(status, others)),
     )

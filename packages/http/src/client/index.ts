@@ -1,4 +1,4 @@
-export { readText } from "./exchange.ts";
+export { exchange, readText } from "./exchange.ts";
 export { connectionReason, isUnverified, reasonOf } from "./failure.ts";
 export { agentFor, proxyFor, unusedProxyWarning } from "./proxy.ts";
 export type { Reach } from "./reach.ts";

@@ -34,7 +34,12 @@ export async function openRequest({
   const { url } = options;
   // A proxy in front of the server may have a certificate of a public CA.
   const { ca, allowPartialTrustChain: _isPartial, ...withPublicCas } = tls ?? {};
-  const own = { "user-agent": `quorate/${softwareVersion}`, "accept-encoding": "gzip" };
+  // A gateway that checks credentials may rewrite Accept-Encoding, which SigV4 would have signed.
+  const signsIn = (options.reach?.sigv4 ?? options.reach?.oauth2) !== undefined;
+  const own = {
+    "user-agent": `quorate/${softwareVersion}`,
+    ...(!signsIn && { "accept-encoding": "gzip" }),
+  };
   const response = await client
     .send({
       followsRedirects: true,
