@@ -188,8 +188,7 @@ export class SelfHealingServer {
     if (error === removal) {
       // `quoratectl member replace` adds the successor right after the removal.
       const successorMillis = 2_000 + 2 * this.#options.cluster.electionTimeoutMillis;
-      if (await this.#rebuild({ ...cause, isRemoved: true }, { successorMillis, majorityMillis }))
-        return true;
+      if (await this.#rebuildRemoved(cause, { successorMillis, majorityMillis })) return true;
       if (host?.recovery.isOrdered === true) return this.#standBy(host, cause);
       this.#events.onRemoved();
       return false;
@@ -205,7 +204,7 @@ export class SelfHealingServer {
       // Without `--join` an operator has to act, and needs the error at once.
       const patience = host === undefined ? {} : { majorityMillis };
       host?.recovery.release(standbyFor(error));
-      if (await this.#rebuild({ ...cause, isRemoved: true }, patience)) return true;
+      if (await this.#rebuildRemoved(cause, patience)) return true;
       if (host?.recovery.isOrdered === true) return this.#standBy(host, cause);
     } else if (host === undefined) {
       if (isUnusableData(error) && (await this.#rebuild(cause, {}))) return true;
@@ -218,6 +217,12 @@ export class SelfHealingServer {
       return this.#standBy(host, cause);
     }
     throw error;
+  }
+
+  /** The wait for a majority can last a minute, in which the operator may want to recover the cluster. */
+  async #rebuildRemoved(cause: Cause, patience: Patience): Promise<boolean> {
+    using _peers = await this.#host?.listenToPeers();
+    return await this.#rebuild({ ...cause, isRemoved: true }, patience);
   }
 
   async #standBy(host: RecoveryHost, cause: Cause): Promise<true> {

@@ -193,11 +193,14 @@ export class HostProcess {
     );
     if (!isCurable && !isUnusableData(error)) throw error;
     recovery.release(standbyFor(error));
-    if (error instanceof RemovedError) {
-      if (await this.#rebuild(true)) return true;
-      if (!recovery.isOrdered) return false;
-    }
     this.listener = { respond: (request) => recovery.respond(request, undefined) };
+    if (error instanceof RemovedError) {
+      const isRebuilt = await this.#rebuild(true);
+      if (isRebuilt || !recovery.isOrdered) {
+        this.listener = undefined;
+        return isRebuilt;
+      }
+    }
     await recovery.standBy(() => this.#rebuild(false), this.#closed);
     this.listener = undefined;
     return true;

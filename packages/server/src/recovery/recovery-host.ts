@@ -107,18 +107,22 @@ export class RecoveryHost {
 
   /** Stands by in place of a member that has data, until it is time to start one again. */
   async standBy(rebuild: () => Promise<boolean>, signal: AbortSignal): Promise<void> {
-    const { recovery } = this;
-    using _peers = await JoinListener.open(this.#options.listenPeerUrls, {
+    using _peers = await this.listenToPeers();
+    await using _clients = await this.listen();
+    await this.recovery.standBy(rebuild, signal);
+  }
+
+  /** Listens on the peer URLs in place of a member, so that a recovery learns of this process and its data. */
+  listenToPeers(): Promise<Disposable> {
+    return JoinListener.open(this.#options.listenPeerUrls, {
       ...this.#runtime,
       logger: this.#logger,
       peerSockets: this.#peerSockets,
       respondToJoin: createResponder(this.#token, (request) =>
-        recovery.respond(request, undefined),
+        this.recovery.respond(request, undefined),
       ),
       onDialled: () => undefined,
     });
-    await using _clients = await this.listen();
-    await recovery.standBy(rebuild, signal);
   }
 
   /** Listens on the client and metrics URLs in place of a member. */
