@@ -60,6 +60,7 @@ const plans: readonly (readonly [string, readonly Report[], RegExp, Wish?])[] = 
   ["a majority that elects", [holder("x"), holder("y")], /^well .*If none is elected.*--force-new-cluster/],
   ["the log that Raft would elect", [holder("x", { voters: 5, lastIndex: 90 }), holder("y", { voters: 5, lastTerm: 3 })], /^continue Continue with "y", revision 8,113\./],
   ["sound data before newer ones", [holder("x", { isQuarantined: true, lastIndex: 90 }), holder("y")], /Continue with "y"/],
+  ["a survivor with an entry that is not committed", [holder("x", { lastIndex: 51 })], /revision 8,113, and the last entry of its log\./],
   ["a survivor whose log reaches the backup", [holder("x", { appliedIndex: 40, revision: 7 }), empty("y", { appliedIndex: 50 })], /Continue with "x", revision 7, and the last 10 entries/],
   ["a backup that is newer than a disk image", [holder("x"), empty("y", { appliedIndex: 51 })], /^restore Restore the backup of 1970-01-01 03:00:00 UTC, which "y" has.*up to 4 hours/],
   ["the backup with the highest revision", [empty("x", { atMillis: 5 * hour }), empty("y", { revision: 10 })], /which "y" has/],

@@ -33,7 +33,7 @@ export const lostMajority: Trouble = (random, { members }) => {
       cut[Symbol.dispose]();
       await awaitDiagnosis(day, "no-quorum", recover);
       await recoverWith(day, `${recover} --yes`, (said) => {
-        const [, name, revision, tail = "0"] =
+        const [, name, revision, tail = said.includes("the last entry") ? "1" : "0"] =
           /Continue with "(\w+)", revision ([\d,]*\d)(?:, and the last ([\d,]+) entries)?/.exec(
             said,
           ) ?? [];

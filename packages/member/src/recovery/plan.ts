@@ -200,7 +200,8 @@ function keep(side: Side, others: readonly Side[]): Choice {
 function continueWith(survivor: Holder, others: readonly Side[], survey: Survey): Choice {
   const { clusterId, revision, lastIndex, appliedIndex, isQuarantined } = survivor.data;
   const rest = lastIndex - appliedIndex;
-  const log = rest > 0 ? `, and the last ${count(rest)} entries of its log` : "";
+  const entries = rest === 1 ? "entry" : `${count(rest)} entries`;
+  const log = rest > 0 ? `, and the last ${entries} of its log` : "";
   return {
     kind: "continue",
     data: `${clusterId} ${lastIndex}`,
