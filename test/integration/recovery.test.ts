@@ -115,7 +115,9 @@ test("quoratectl recover", async (t) => {
         return /lost its majority/.test((await recover(second, "--dry-run")).stdout) || undefined;
       });
       const asked = await recover(second);
-      assert.match(asked.stdout, new RegExp(`Continue with "m1", revision ${before.revision}\\.`));
+      // The member that has just restarted proposes a comparison of data, which may be uncommitted.
+      const plan = `Continue with "m1", revision ${before.revision}(, and the last .* of its log)?\\.`;
+      assert.match(asked.stdout, new RegExp(plan));
       assert.match(asked.stderr, /add --yes/);
       assert.match((await recover(second, "--yes")).stderr, /serves, with 1 voting member/);
       [first, third].forEach(launch);
