@@ -8,8 +8,8 @@ import { fileURLToPath } from "node:url";
 import { marker } from "./events.mjs";
 import { root, startsPrograms, tierOf } from "./tiers.mjs";
 
-/** A process in which no test ends for so long hangs. */
-const hangSeconds = 900;
+/** A process in which no test ends for so long hangs. One nightly test watches pods for 15 minutes. */
+const hangSeconds = { usual: 900, nightly: 1_200 };
 /** How long a process may take to end after its last file. */
 const exitSeconds = 60;
 /** A package with more files is divided, so that the cores end at about the same time. */
@@ -126,7 +126,8 @@ async function runGroup(group, { bundles, options, env, onEvent }) {
       trouble = how;
       setTimeout(() => worker.kill("SIGKILL"), 10_000).unref();
     }, seconds * 1_000).unref();
-  const hang = endAfter(hangSeconds, `hung for ${hangSeconds} s`);
+  const patience = hangSeconds[tierOf(current.path) === "nightly" ? "nightly" : "usual"];
+  const hang = endAfter(patience, `hung for ${patience} s`);
 
   /** @param {import("./events.mjs").Event} event */
   const record = (event) => {
