@@ -52,7 +52,7 @@ const shopRules: readonly Readonly<Record<string, string>>[] = [
   { record: "kind:shop_jobs:increase24s", expr: "sum by (kind) (increase(shop_jobs_total[24s]))" },
 ];
 
-/** What somebody has typed in. Only the query log knows it. */
+/** What somebody types in again and again. Only the query log knows it. */
 const shopQuery = "sum by (pod) (rate(shop_database_queries_total[24s]))";
 
 interface DryRun {
@@ -77,6 +77,7 @@ test("suggested rules halve the series at a receiver as predicted, and every exp
   await using scraper = await Prometheus.start(configurationOf(cluster, [one, other], pods, files));
   const rules = (...words: string[]): Promise<string> => quoratectlRules(cluster, words);
 
+  await scraper.evaluate(shopQuery, at(Date.now()));
   await delivered(receiver, Date.now() + 10_000);
   await scraper.evaluate(shopQuery, at(Date.now()));
 
