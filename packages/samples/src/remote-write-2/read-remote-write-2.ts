@@ -27,22 +27,28 @@ import { SymbolLabels, TextSymbol } from "./symbols.ts";
 export function readRemoteWrite2(bytes: Uint8Array, writer: BatchWriter): void {
   const reader = new Reader(bytes);
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  const symbols: TextSymbol[] = [];
+  // Symbols are created after they are counted, so that a request with too many is refused quickly.
+  const symbolOffsets: number[] = [];
   const maxSymbols = writer.budget.max("symbols");
   const seriesLeft = new Allowance(writer.budget, "series");
   while (reader.offset < reader.end) {
     const tag = reader.tag();
     if (tag === 0x2a) seriesLeft.spend();
     if (tag === 0x22) {
+      const count = symbolOffsets.push(reader.offset);
+      if (count > maxSymbols) writer.budget.check("symbols", count);
       const length = reader.length();
-      symbols.push(new TextSymbol(new Text(view, reader.offset, length)));
-      if (symbols.length > maxSymbols) writer.budget.check("symbols", symbols.length);
       reader.offset += length;
     } else if (tag >>> 3 === 1) {
       const right = 'content-type "application/x-protobuf" without "proto"';
       throw new InputError("remote write 2.0", `it is a request of version 1.0, expected ${right}`);
     } else reader.skipUnknown(tag, tag >>> 3 === 4);
   }
+  const symbols = symbolOffsets.map((offset) => {
+    reader.offset = offset;
+    const length = reader.length();
+    return new TextSymbol(new Text(view, reader.offset, length));
+  });
   const series = new SeriesReader(reader, view, symbols, writer);
   for (reader.offset = 0; reader.offset < reader.end;) {
     const tag = reader.tag();
