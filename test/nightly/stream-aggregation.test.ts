@@ -172,12 +172,19 @@ async function run(
     return isDone || (await pause(100, undefined));
   });
   // A late flush of vmagent has taken samples of the next second with it.
-  const [found, expected] = [atWindowEnds(matrixOf(ours.samples)), matrixOf(theirs.samples)];
+  const expected = matrixOf(theirs.samples);
   const ticks = expected.get('__name__="tick:2s_count_samples"') ?? [];
   if ([...ticks].some(([, count]) => count !== windowMillis / slotMillis)) return undefined;
-  return pointsOf(found, expected).filter(
-    (point) => point.atMillis <= endMillis && !isKnownDifference(point, found, expected),
-  );
+  // This sender is behind, so the outputs that lack a sample wait for it, and follow later than `tick`.
+  const deadlineMillis = Date.now() + 60_000;
+  for (; ; await pause(2_000)) {
+    const found = atWindowEnds(matrixOf(ours.samples));
+    const points = pointsOf(found, expected).filter(
+      (point) => point.atMillis <= endMillis && !isKnownDifference(point, found, expected),
+    );
+    if (points.every((point) => point.found !== undefined) || Date.now() > deadlineMillis)
+      return points;
+  }
 }
 
 /**
