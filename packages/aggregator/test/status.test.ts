@@ -69,3 +69,17 @@ test("an instance that goes on with old rules says so, and stops if a peer knows
   assert.deepEqual(await after(10), [true, undefined, undefined]);
   assert.deepEqual([logged(/old rules/).length, logged(/rules again/).length], [1, 1]);
 });
+
+test("an instance stays ready while a store that is back has confirmed only the rules", async (t) => {
+  const world = new Replicas();
+  const { replica, matcher, clock } = await world.start("a1");
+  await world.wait(10);
+  // The rules and the placement are confirmed in turn. Here the rules were last confirmed earlier.
+  let confirmedMillis = clock.monotonicMillis() - 3_000;
+  t.mock.getter(matcher, "silentMillis", () => clock.monotonicMillis() - confirmedMillis);
+  world.store.stop();
+  await world.wait(60);
+  confirmedMillis = clock.monotonicMillis();
+  await world.wait(1);
+  assert.equal(replica.isReady, true);
+});

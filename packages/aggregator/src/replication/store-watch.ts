@@ -127,7 +127,8 @@ export class StoreWatch {
   /** Counts the store's silence. The caller must call it every {@link tickMillis}. */
   tick(): void {
     const [{ ticks, millis: before }, millis] = [this.#silence, this.#silentMillis()];
-    this.#silence = { ticks: millis > before ? ticks + 1 : 0, millis };
+    // A store that returns confirms the rules and the placement in turn. It is away until it has confirmed both.
+    this.#silence = { ticks: millis > before || this.isAway ? ticks + 1 : 0, millis };
     const areOld = this.oldRulesMillis !== undefined;
     if (areOld !== this.#hasLoggedOldRules && this.isCurrent()) this.#logOldRules(areOld);
   }
