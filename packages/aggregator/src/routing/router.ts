@@ -17,7 +17,13 @@ import { MetricTypes } from "../aggregate/matching/series-type.ts";
 import { Entrance, type Request } from "../entrance/entrance.ts";
 import { NotReadyError } from "../model/not-ready-error.ts";
 import { compressedOf, countsOf, noSamples, withoutRejected } from "../model/routed-part.ts";
-import { heartbeatMillis, lostMillis, retryMillis, tickMillis } from "../model/times.ts";
+import {
+  goneEntranceMillis,
+  heartbeatMillis,
+  lostMillis,
+  retryMillis,
+  tickMillis,
+} from "../model/times.ts";
 import type { Counter, Taps } from "../pipeline/sequencer.ts";
 import { SteadyClock } from "../pipeline/steady-clock.ts";
 import { earlierRelease } from "../replication/http-peers.ts";
@@ -67,6 +73,8 @@ export class Router {
   #gone: readonly number[] = [];
   /** When the store was last silent. */
   #silentMillis = 0;
+  /** The monotonic time of the last heartbeat with a watermark, or else of the start. */
+  #readyMillis: number;
   #splitter: Splitter | undefined;
   /** The newest timestamp in the requests that were confirmed since the last heartbeat. */
   #newestMillis: number | undefined;
@@ -76,6 +84,7 @@ export class Router {
     this.#options = options;
     this.#dependencies = dependencies;
     this.#clock = new SteadyClock(dependencies.client.runtime.clock);
+    this.#readyMillis = this.#clock.monotonicMillis();
     this.watch = new StoreWatch(options, { ...dependencies, clock: this.#clock });
     this.#entrance = new Entrance(`router ${options.id}`, {
       ...dependencies.client.runtime,
@@ -141,6 +150,10 @@ export class Router {
   /** Ingests a sender's request; see {@link Entrance.write}. */
   async write(input: PackedInput): Promise<InputCounts> {
     try {
+      // Windows have stopped waiting for a router that is gone. Its refusals must not delay them when it returns.
+      const isGone = this.#clock.monotonicMillis() - this.#readyMillis > goneEntranceMillis;
+      const problem = isGone && input.format !== "statsd" ? this.problem : undefined;
+      if (problem !== undefined) throw new NotReadyError(problem);
       return await this.#entrance.write(input);
     } catch (error) {
       if (error instanceof NotReadyError) this.tally.retriedRequests += 1;
@@ -341,8 +354,10 @@ export class Router {
       const { watermark } = this.#entrance;
       const news = { windowsMillis, newestMillis, watermark, expectsDisorder: expectsDisorder?.() };
       // A load balancer keeps senders away from a router that is not ready, so windows must not count on it.
+      const isReady = this.problem === undefined;
+      if (isReady) this.#readyMillis = watermark.sentMillis;
       const part = {
-        ...(this.problem === undefined && news),
+        ...(isReady && news),
         heldMillis: watermark.heldMillis,
         revisions,
         compressed: noSamples,

@@ -4,7 +4,9 @@ import { test } from "node:test";
 import { workerPlacement } from "@quorate/placement/internal";
 import { noopLogger as logger } from "@quorate/platform";
 import { Matcher } from "@quorate/rule-store";
+import type { RoutedPart } from "../../src/model/routed-part.ts";
 import { Router } from "../../src/routing/router.ts";
+import { batchOf } from "../aggregate/harness.ts";
 import { Replicas } from "../replicas.ts";
 
 test("Router.isConfirmed holds only while every worker confirms its parts", async () => {
@@ -54,3 +56,35 @@ test("an idle router holds a window back for at most half a second", async () =>
   const pauses = times.slice(1).map((millis, at) => millis - (times[at] ?? 0));
   assert.equal(Math.max(...pauses), 500);
 });
+
+for (const [awaySeconds, heldMillis] of [
+  [5, 1_500],
+  [60, 0],
+] as const) {
+  test(`a refusal after ${awaySeconds} s without rules holds windows back by ${heldMillis} ms`, async (t) => {
+    const world = new Replicas();
+    const { client } = world;
+    const messages = new PassThrough({ objectMode: true });
+    const parts: RoutedPart[] = [];
+    const write = (part: RoutedPart): void => {
+      parts.push(part);
+      messages.write({ isLeading: true, isReplicated: true });
+    };
+    const router = new Router(
+      { id: "r", prefix: "p/", fixedPlacement: workerPlacement([{ id: "a", url: "http://a" }]) },
+      { client, logger, matcher: new Matcher(client), connect: async () => ({ messages, write }) },
+    );
+    await world.settle(router.start());
+    await world.wait(60);
+    const away = t.mock.getter(router.watch, "problem", () => "the store does not respond");
+    await world.wait(awaySeconds);
+    const receivedMillis = client.runtime.clock.wallMillis();
+    const { bytes } = batchOf([["up", receivedMillis, 1]]);
+    const refused = router.write({ format: "prometheus-1", source: "s", receivedMillis, bytes });
+    await world.settle(assert.rejects(refused, /the store does not respond/));
+    away.mock.restore();
+    await world.wait(1.5);
+    const held = parts.at(-1)?.watermark?.heldMillis ?? NaN;
+    assert.equal(Math.ceil(held / 500) * 500, heldMillis);
+  });
+}
