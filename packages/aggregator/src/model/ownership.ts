@@ -123,6 +123,11 @@ export class Ownership {
     return times.some((atMillis) => shards.has(this.#shardOf(key, atMillis)));
   }
 
+  /** Whether this instance's shard set owns the shard of a series' hash at any time of the placement. */
+  hasShard(spread: number): boolean {
+    return this.#shards?.has((spread >>> 0) % this.#shardCount) ?? true;
+  }
+
   /** Whether this instance's shard set owns an output series for the window that begins at `startMillis`. */
   owns(key: SeriesKey, startMillis: number): boolean {
     if (this.#shards === undefined) return true;

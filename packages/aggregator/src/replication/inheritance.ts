@@ -91,7 +91,8 @@ export class Inheritance {
       if (nowMillis - (this.#inherited.get(move) ?? 0) < pauseMillis && !isUrgent) return;
       const parts = await this.#fetch(shardSet, "all", signal);
       if (parts === undefined) return;
-      ledger.adopt(parts, (_, kind, spread) => kind !== kinds.direct && ledger.held.has(spread));
+      // A shard may have moved on already, while its last samples are still on their way here.
+      ledger.adopt(parts, (_, kind, spread) => kind !== kinds.direct && ownership.hasShard(spread));
       this.#inherited.set(move, nowMillis);
     });
     await Promise.all(copies);
