@@ -55,7 +55,7 @@ test("the client is small, has no native module, and works from ESM, CommonJS, T
   const imported = `import ${names} from "quorate-client";${job}`;
   const required = `const ${names} = require("quorate-client");${job}`;
   const both = `import { createRequire } from "node:module"; ${imported}
-    if (createRequire(import.meta.url)("quorate-client").Mutex !== Mutex) throw new Error("two copies");`;
+    if (createRequire(process.argv[1])("quorate-client").Mutex !== Mutex) throw new Error("two copies");`;
   for (const [file, text] of Object.entries({
     "a.mjs": imported,
     "b.cjs": required,
