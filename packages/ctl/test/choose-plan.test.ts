@@ -41,9 +41,9 @@ for (const [name, surveys, running, expected, wish = { source: "best" } as const
       return { plan: planRecovery({ reports, silent: [], nowMillis: 1 }, wish) };
     });
     const [one, other] = [views, views.toReversed()].map((each) => {
-      const { kind, summary, members, order } = choosePlan(each, running).plan;
+      const { kind, summary, members, order, id } = choosePlan(each, running).plan;
       assert.equal(order === undefined, kind === "well" || kind === "stuck");
-      return [kind, summary, ...members].join(" ");
+      return [kind, summary, ...members, id].join(" ");
     });
     assert.match(one ?? "", expected);
     assert.equal(other, one);

@@ -64,6 +64,7 @@ const plans: readonly (readonly [string, readonly Report[], RegExp, Wish?])[] = 
   ["a survivor whose log reaches the backup", [holder("x", { appliedIndex: 40, revision: 7 }), empty("y", { appliedIndex: 50 })], /Continue with "x", revision 7, and the last 10 entries/],
   ["a backup that is newer than a disk image", [holder("x"), empty("y", { appliedIndex: 51 })], /^restore Restore the backup of 1970-01-01 03:00:00 UTC, which "y" has.*up to 4 hours/],
   ["the backup with the highest revision", [empty("x", { atMillis: 5 * hour }), empty("y", { revision: 10 })], /which "y" has/],
+  ["the first by name of equal backups, whoever plans", [empty("y", {}), empty("x", {})], /which "x" has/],
   ["nothing", [empty("x"), holder("y", { lastIndex: 0 })], /^stuck .*--backup FILE/],
   ["the cluster with more writes", [holder("x", { ...other, voters: 1 }, "other-cluster"), holder("y", {}, "other-cluster"), holder("z", {}, "other-cluster")], /^prevail Keep the cluster of "y", "z".*only on "x".*--from x/],
   ["the cluster that serves, over a last copy", [holder("x", { revision: 9_000 }, "last-copy"), holder("y", led), holder("z", led)], /^prevail Keep the cluster of "y", "z".*--from x/],

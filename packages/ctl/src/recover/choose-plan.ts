@@ -60,12 +60,15 @@ export function choosePlan<Chosen extends View>(
   return { ...best, plan };
 }
 
-/** Sorts a plan that has found a leader first, then the plan to which the most members responded. */
+/**
+ * Sorts a plan that has found a leader first, then the plan to which the most members responded. The order of
+ * the responses must not matter, because the choice is made again after the prompt and has to be the same.
+ */
 function compare(one: Plan, other: Plan): number {
   return (
     Number(hasLeader(other)) - Number(hasLeader(one)) ||
     other.progress.responding - one.progress.responding ||
-    (one.members.join() < other.members.join() ? -1 : 1)
+    ([...one.members, one.id].join() < [...other.members, other.id].join() ? -1 : 1)
   );
 }
 

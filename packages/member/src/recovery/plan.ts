@@ -287,8 +287,10 @@ interface Saved {
 /** Revisions rise from one recovery to the next, and do not depend on a clock. */
 function newestBackup(reports: readonly Report[]): Saved | undefined {
   const all = reports.flatMap(({ name, backup }) => (backup === undefined ? [] : { name, backup }));
-  return all.toSorted(({ backup: one }, { backup: other }) => {
-    return other.revision - one.revision || other.atMillis - one.atMillis;
+  return all.toSorted(({ backup: one, name }, { backup: other, name: second }) => {
+    return (
+      other.revision - one.revision || other.atMillis - one.atMillis || (name < second ? -1 : 1)
+    );
   })[0];
 }
 
