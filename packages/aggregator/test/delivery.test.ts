@@ -8,6 +8,7 @@ import { FlushQueue, RemoteWriteFlushBuilder, type SendResult } from "../src/ind
 import { defaultDestination } from "../src/model/destination.ts";
 import { passThroughWindow } from "../src/model/flush.ts";
 import { decodeQueued } from "../src/model/queued-request.ts";
+import { Log } from "../src/pipeline/log.ts";
 import type { SendOptions } from "../src/remote-write/remote-writer.ts";
 import type { ResultReceiver } from "../src/replication/delivery.ts";
 import { key, rowsOf } from "./remote-write/harness.ts";
@@ -111,6 +112,25 @@ test("a tenant's results do not put its own pass-through samples in the way", as
   t.mock.getter(FlushQueue.prototype, "crowdedMillis", () => middle);
   const inTheWay = ["bad", "good"].map((tenant) => waiting.get(tenant)?.isInTheWay?.());
   assert.deepEqual(inTheWay, [false, true]);
+});
+
+test("after an upgrade from 0.2.0, samples count as repeated even if they are sent together with new ones", async (t) => {
+  const world = new Replicas();
+  await world.setRules("rules: [{ match: x_total, without: [pod], interval: 10s }]");
+  // A state that no leader has appended to is one of an earlier release.
+  t.mock.getter(Log.prototype, "isEmpty", () => false);
+  const repeated: boolean[] = [];
+  const send: ResultReceiver["send"] = async ({ requests }, signal, { isRepeated = false }) => {
+    repeated.push(...rowsOf(requests).map(() => isRepeated));
+    // The search of a rejected request takes longer than the lateness.
+    await sleep(a.client.runtime.timers, 5_000, signal);
+  };
+  const a = await world.start("a", { send });
+  for (const seconds of [1, 2, 1, 20]) {
+    await world.settle(a.write([["up", Math.floor(a.clock.wallMillis() / 1_000), 1]]));
+    await world.wait(seconds);
+  }
+  assert.deepEqual(repeated, [true, true, true, false]);
 });
 
 const freshnessOf = ({ replica }: Instance) =>

@@ -290,9 +290,11 @@ export class Delivery {
   ): Promise<true> {
     const { log, term } = this.#dependencies;
     const { untilMillis: endMillis, gateMillis } = first;
-    // An earlier release has recorded its rounds for the whole receiver.
+    // The oldest flush decides, because a backlog merges it with newer ones. An earlier release has recorded
+    // its rounds for the whole receiver.
     const isRepeated =
-      endMillis <= this.#options.repeatedUntilMillis || log.state.sending.has(receiver.name);
+      lane.nextEndMillis() <= this.#options.repeatedUntilMillis ||
+      log.state.sending.has(receiver.name);
     const last = Math.max(first.round, rounds.length - 1);
     for (let { round, sorted } = first; round <= last; round++, sorted = undefined) {
       await this.#whilePaused();
