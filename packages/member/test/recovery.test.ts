@@ -66,6 +66,7 @@ const plans: readonly (readonly [string, readonly Report[], RegExp, Wish?])[] = 
   ["the backup with the highest revision", [empty("x", { atMillis: 5 * hour }), empty("y", { revision: 10 })], /which "y" has/],
   ["the first by name of equal backups, whoever plans", [empty("y", {}), empty("x", {})], /which "x" has/],
   ["nothing", [empty("x"), holder("y", { lastIndex: 0 })], /^stuck .*--backup FILE/],
+  ["a leader that only a newcomer has heard, over a backup", [empty("x", {}), holder("y", { ...led, lastIndex: 0, isVoter: false })], /^well/],
   ["the cluster with more writes", [holder("x", { ...other, voters: 1 }, "other-cluster"), holder("y", {}, "other-cluster"), holder("z", {}, "other-cluster")], /^prevail Keep the cluster of "y", "z".*only on "x".*--from x/],
   ["the cluster that serves, over a last copy", [holder("x", { revision: 9_000 }, "last-copy"), holder("y", led), holder("z", led)], /^prevail Keep the cluster of "y", "z".*--from x/],
   ["a last copy that is asked for", [holder("x", {}, "last-copy"), holder("y", led), holder("z", led)], /^continue Continue with "x".*only on "y", "z"/, { source: "member", name: "x" }],

@@ -160,7 +160,10 @@ function choose(survey: Survey, sides: readonly Side[], wish: Wish): Choice {
   const name = wish.source === "member" ? wish.name : undefined;
   const isWanted = (member: Holder): boolean =>
     member.data.lastIndex > 0 && (name ?? member.name) === member.name;
-  const side = sides.find(({ members }) => members.some(isWanted));
+  // A member that has just joined has no log yet, but the leader that it hears has one.
+  const side = sides.find(
+    ({ members, hasLeader }) => (hasLeader && name === undefined) || members.some(isWanted),
+  );
   const others = sides.filter((each) => each !== side);
   if (side?.hasMajority === true) return keep(side, others);
   const [survivor] = side?.members.filter(isWanted).toSorted(compareLogs) ?? [];
