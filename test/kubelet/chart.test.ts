@@ -177,10 +177,12 @@ async function live(t: TestContext, way: Way): Promise<void> {
   const disaster = (name: string, volumes: string[], numbers: number[], hasCopy = false) => {
     const play = async (): Promise<void> => {
       const backup = hasCopy ? await operator.saveBackup() : undefined;
-      await operator.lose(volumes, numbers);
-      await operator.recover(backup, (plan) => {
-        operator.log(`The plan gives up ${ledger.excuse(lossesOf(plan))} acknowledged writes`);
-        identity.expectRecovery();
+      await discovery.withoutQuorum(async () => {
+        await operator.lose(volumes, numbers);
+        await operator.recover(backup, (plan) => {
+          operator.log(`The plan gives up ${ledger.excuse(lossesOf(plan))} acknowledged writes`);
+          identity.expectRecovery();
+        });
       });
       await operator.awaitPods();
     };

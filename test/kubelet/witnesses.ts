@@ -181,6 +181,7 @@ export class Discovery extends Witness {
   isAgentAway = false;
   readonly #moves = [{ number: 1, at: 0 }];
   #lastNumber = 1;
+  #hasQuorum = true;
 
   static async start(agent: AgentAccess): Promise<Discovery> {
     await register(agent, "db", addressOf(0));
@@ -193,7 +194,7 @@ export class Discovery extends Witness {
     this.repeat("registering", 1_000, async () => {
       const number = ++this.#lastNumber;
       await register(agent, "web", addressOf(number));
-      this.#moves.push({ number, at: Date.now() });
+      this.#moves.push({ number, at: this.#hasQuorum ? Date.now() : Infinity });
     });
     this.#resolve("DNS", (name) => {
       // Each query has a new port, as from the C library.
@@ -210,6 +211,20 @@ export class Discovery extends Witness {
         ({ Service }) => Service.Address,
       );
     });
+  }
+
+  /**
+   * Runs an outage of the store. As in Consul, agents accept registrations meanwhile, and the catalog gets
+   * them afterwards. So their time to spread begins when the outage ends.
+   */
+  async withoutQuorum(outage: () => Promise<void>): Promise<void> {
+    this.#hasQuorum = false;
+    try {
+      await outage();
+    } finally {
+      this.#hasQuorum = true;
+      for (const move of this.#moves) move.at = Math.min(move.at, Date.now());
+    }
   }
 
   #resolve(way: string, find: (name: string) => Promise<readonly string[]>): void {
