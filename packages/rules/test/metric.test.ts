@@ -26,6 +26,7 @@ test("parseMetric reads series as people write them", () => {
 test("parseMetric says what is wrong, where, and what would be right", () => {
   const problems: Readonly<Record<string, string>> = {
     "": '1: there is no name; write as in "http_requests{job=\\"api\\"}"',
+    '{job=""}': '9: the series has no name; write as in {job="api"}',
     "up{job=api}": '8: the value is not quoted; write as in {job="api"}',
     'up{job=~"a.*"}': '4: "=~" belongs in a query; write job="value": a series has one value',
     'up{job="api"': '13: "," or "}" is missing; write as in {job="api",code="200"}',

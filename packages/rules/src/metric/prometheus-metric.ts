@@ -109,7 +109,9 @@ class SeriesReader {
     if (this.#peek() === "{") this.#readLabels(labels);
     else if (name === "")
       this.#fail("there is no name", 'write as in "http_requests{job=\\"api\\"}"');
-    if (labels.size === 0) this.#fail("the series has no name", 'write as in {job="api"}');
+    // A label with an empty value counts as absent.
+    if (name === "" && [...labels.values()].every((value) => value === ""))
+      this.#fail("the series has no name", 'write as in {job="api"}');
     // Value, timestamp and exemplar of a line of /metrics.
     this.#take(/\s*([-+]?(?:\d|\.\d|NaN|Inf)\S*(?:\s+-?\d+)?(?:\s+#.*)?)?\s*/y);
     if (this.#at < this.#text.length)
