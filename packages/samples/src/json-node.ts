@@ -63,12 +63,13 @@ export class JsonNode {
     );
   }
 
-  /** Returns the elements of this list; none if the value is absent. */
-  list(): readonly JsonNode[] {
+  /** Yields the elements of this list one by one, so that a long list is not held twice; none if it is absent. */
+  *list(): Generator<JsonNode, void> {
     const value = this.#value;
-    if (!this.exists) return [];
+    if (!this.exists) return;
     if (!Array.isArray(value)) return this.fail("a list");
-    return value.map((element, index) => new JsonNode(element, this, index));
+    for (let index = 0; index < value.length; index++)
+      yield new JsonNode(value[index], this, index);
   }
 
   /** Returns the field names of this object; none if the value is absent. */
