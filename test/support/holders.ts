@@ -14,6 +14,7 @@ import {
   type Leader,
   type Leadership,
   type Registration,
+  type RegistrationEvent,
   type Session,
 } from "@quorate/recipes";
 
@@ -60,12 +61,16 @@ export class Holders implements AsyncDisposable {
   static async start(options: HoldersOptions): Promise<Holders> {
     const holders = new Holders(options);
     const { services, name: service, ttlSeconds } = options;
+    // No other process writes these rows. A displaced registration recovers, but has aborted its `lost`.
+    const onEvent = ({ state, cause }: RegistrationEvent): void => {
+      if (state === "displaced") holders.#end ??= cause;
+    };
     for (let place = 0; place < services; place += 1) {
       const client = holders.#connect();
       const instance = { service, id: `${place}`, address: `10.0.0.${place}:80` };
       const register = async (): Promise<void> => {
         const registry = new Registry(client);
-        holders.#registrations.push(await registry.register(instance, { ttlSeconds }));
+        holders.#registrations.push(await registry.register(instance, { ttlSeconds, onEvent }));
       };
       while (!(await isDone(client, register))) continue;
     }
