@@ -130,6 +130,16 @@ test("acknowledged pass-through samples survive a power cut, and their retry is 
   assert.deepEqual(rowsOf((await log.queue.next())?.requests ?? []), [[key("up"), 999_000, 1]]);
 });
 
+test("a copy of a pass-through sample is not queued after a restart from a checkpoint", async () => {
+  const { settle, lead, recover, write, end, log } = await begin({ passesOriginals: true });
+  await write("up", 999_000);
+  end();
+  await settle(log.close());
+  const restarted = await recover();
+  await settle((await lead(restarted)).write(batchOf([["up", 999, 1]])));
+  assert.equal(restarted.queue.samples, 1);
+});
+
 test("a full disk holds back samples and windows, until a checkpoint has mended the journal", async () => {
   const files = new SimFileSystem({ capacityBytes: 2 ** 21 });
   const { scheduler, log, write, recover } = await begin({}, files);

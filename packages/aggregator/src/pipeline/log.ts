@@ -213,11 +213,9 @@ export class Log implements LogHead {
     if (!this.isIdle || this.#journal === undefined) return undefined;
     const [journal, queue] = [this.#journal, this.queue];
     return await this.#exclusively(async () => {
-      let order: readonly TransferredState[] = [];
-      const isMade = await this.#checkpoint(() => {
-        order = this.#state.order.save();
-        onPosition({ term: this.term, index: this.index });
-      });
+      const isMade = await this.#checkpoint(() =>
+        onPosition({ term: this.term, index: this.index }),
+      );
       if (!isMade) return undefined;
       const records = journal.checkpointRecords();
       // The file is opened at once, because the next checkpoint removes it.
@@ -229,7 +227,6 @@ export class Log implements LogHead {
         } finally {
           await records.return(undefined);
         }
-        for (const part of order) yield encodeState(part);
         for await (const flush of queue.all())
           for (const part of partsOfFlush(flush)) yield encodeState(part);
       })();

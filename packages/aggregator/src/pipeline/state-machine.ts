@@ -47,7 +47,7 @@ import {
 } from "../storage/entry.ts";
 import type { FlushQueue } from "../storage/flush-queue.ts";
 import { Restorer } from "../storage/restorer.ts";
-import type { SavedLog, TransferredState } from "../storage/saved-state.ts";
+import type { SavedLog, SavedOrder, TransferredState } from "../storage/saved-state.ts";
 import { snapshotOf } from "../storage/snapshot.ts";
 import { uncompress } from "../storage/state-format.ts";
 import { isSameConfig, rulesOf, settingsOf } from "./config.ts";
@@ -273,10 +273,12 @@ export class StateMachine {
     };
     const parts = snapshotOf(this.#aggregation, { shardSet, receivedMillis, log });
     const places = budgets.ledger.save([...budgets.ledger.pools.values()]);
+    const order = this.order.save();
     this.work = 0;
     return (function* () {
       yield* parts;
       yield* places;
+      yield* order;
     })();
   }
 
@@ -293,10 +295,11 @@ export class StateMachine {
   ): Promise<LogHead | undefined> {
     const restorer = new Restorer(this.#options);
     const places: SavedPlaces[] = [];
+    const order: SavedOrder[] = [];
     let requests: Uint8Array[] = [];
     for await (const part of parts) {
       if (part.part === "places") places.push(part);
-      else if (part.part === "order") this.order.restore(part);
+      else if (part.part === "order") order.push(part);
       else if (part.part === "results") {
         requests.push(...part.results.requests);
         if (part.hasMore) continue;
@@ -311,6 +314,7 @@ export class StateMachine {
     this.#ingester = new Ingester(this.#aggregation);
     const { log, shardSet, receivedMillis } = restorer.head ?? {};
     [this.shardSet, this.receivedMillis] = [shardSet, receivedMillis];
+    this.order.restore(order, receivedMillis ?? 0);
     this.budgets.ledger.adopt(places, () => true);
     if (log === undefined) return undefined;
     [this.ownership.isDivided, this.inheritedMillis] = [log.isDivided, log.inheritedMillis];

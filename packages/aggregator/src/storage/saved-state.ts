@@ -67,12 +67,18 @@ export type TransferredState =
   | SavedState
   | SavedPlaces
   | { readonly part: "types"; readonly types: readonly TypeException[] }
-  /** Some entries of the table of `series-order.ts`. */
-  | { readonly part: "order"; readonly seed: number; readonly entries: Uint8Array }
+  | SavedOrder
   /** One request of a queued flush. `hasMore` says that further requests of the same flush follow. */
   | { readonly part: "results"; readonly results: Flush; readonly hasMore: boolean }
   /** A keep-alive, sent while the state is not ready, so that the replica does not time out. */
   | { readonly part: "waiting" };
+
+/** Some entries of the table of `series-order.ts`. The checkpoints of 0.3.0 have none. */
+export interface SavedOrder {
+  readonly part: "order";
+  readonly seed: number;
+  readonly entries: Uint8Array;
+}
 
 /** A binding (the outputs that an input series goes into) as plain data. */
 export interface SavedBinding {

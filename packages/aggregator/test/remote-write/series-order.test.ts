@@ -17,7 +17,7 @@ test("SeriesOrder drops copies, sends what is a little late, and sets old sample
   const order = new SeriesOrder();
   for (const at of [0, 15, 45, 60, 75]) assert.equal(judge(order, at, at), "send");
   const copy = new SeriesOrder();
-  for (const part of order.save()) if (part.part === "order") copy.restore(part);
+  copy.restore(order.save(), 75_000);
   for (const each of [order, copy]) {
     assert.deepEqual(
       [75, 60, 45, 30, 0].map((at) => judge(each, at, 76)),
@@ -27,6 +27,22 @@ test("SeriesOrder drops copies, sends what is a little late, and sets old sample
     assert.equal(judge(each, 30, 100), "old", "the newer samples have been sent");
     assert.equal(judge(each, 75, 76, 1, "shop"), "send", "another tenant");
   }
+});
+
+test("a restored SeriesOrder knows the live series that were saved among ended ones", () => {
+  const order = new SeriesOrder();
+  judge(order, 0, 0);
+  for (let first = 0; first < 10_000; first += 1_000) {
+    const ended = Array.from(
+      { length: 1_000 },
+      (_, at) => [`load{pod="${first + at}"}`, 0, 1] as const,
+    );
+    order.add("", batchOf(ended), 0, heldMillis);
+  }
+  judge(order, 3_600, 3_600);
+  const copy = new SeriesOrder();
+  copy.restore(order.save(), 3_600_000);
+  assert.equal(judge(copy, 3_600, 3_601), "repeated");
 });
 
 test("SeriesOrder calls no sample repeated that it has not seen, if scrapes arrive a little out of order", () => {

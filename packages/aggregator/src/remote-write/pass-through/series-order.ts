@@ -26,7 +26,7 @@ import { randomInt } from "node:crypto";
 import { hashedLayoutOf, type SeriesBatch, seriesLayout } from "@quorate/samples";
 import { mix } from "../../model/mix.ts";
 import { patienceMillis } from "../../model/times.ts";
-import type { TransferredState } from "../../storage/saved-state.ts";
+import type { SavedOrder } from "../../storage/saved-state.ts";
 
 /** What is to be done with a sample. */
 export const verdicts = {
@@ -121,8 +121,8 @@ export class SeriesOrder {
     return found;
   }
 
-  /** A copy of the table, for another replica. */
-  save(): readonly TransferredState[] {
+  /** A copy of the table, for a checkpoint. */
+  save(): readonly SavedOrder[] {
     const [step, end] = [entriesPerPart * entryWords, this.#count * entryWords];
     return Array.from({ length: Math.ceil(end / step) }, (_, at) => ({
       part: "order",
@@ -131,14 +131,12 @@ export class SeriesOrder {
     }));
   }
 
-  /** Adds a part of {@link SeriesOrder.save} to a table that holds nothing else. */
-  restore({ seed, entries }: Extract<TransferredState, { part: "order" }>): void {
-    this.#seed = seed;
-    const saved = new Int32Array(new Uint8Array(entries).buffer);
-    for (let from = 0; from < saved.length; from += entryWords) {
-      this.#reserve(1, saved[from + word.second] ?? 0);
-      this.#words[this.#copy(saved, from) + word.request] = 1;
-    }
+  /** Replaces the table with a saved one, without the series that had ended by `nowMillis`. */
+  restore(parts: readonly SavedOrder[], nowMillis: number): void {
+    this.#seed = parts[0]?.seed ?? this.#seed;
+    const saved = parts.map(({ entries }) => new Int32Array(new Uint8Array(entries).buffer));
+    this.#rebuild(saved, secondOf(nowMillis), entriesMax);
+    this.#startAgain();
   }
 
   // Hot: once for each pass-through series.
@@ -254,30 +252,36 @@ export class SeriesOrder {
     return at;
   }
 
-  #copy(source: Int32Array, from: number): number {
+  #copy(source: Int32Array, from: number): void {
     const to = this.#obtain(source[from] ?? 0, source[from + word.high] ?? 0);
     for (let i = word.request; i < entryWords; i += 1) this.#words[to + i] = source[from + i] ?? 0;
-    return to;
   }
 
   /** Makes room for `more` entries, by dropping old series and by growing the table. */
   #reserve(more: number, second: number): void {
-    const old = this.#words;
-    const oldEnd = this.#count * entryWords;
-    if (oldEnd + more * entryWords <= old.length) return;
-    const isRecent = (at: number): boolean =>
-      Math.abs((second - (old[at + word.second] ?? 0)) | 0) <= patienceMillis / 1_000;
+    const count = this.#count;
+    if ((count + more) * entryWords <= this.#words.length) return;
+    const used = this.#words.subarray(0, count * entryWords);
+    this.#rebuild([used], second, (2 * entriesMax) / 3 - scanSeriesMax);
+    if (this.#count < count) this.endRound();
+  }
+
+  /** Makes a new table of the recent entries of `sources`, or an empty one if they exceed `keptMax`. */
+  #rebuild(sources: readonly Int32Array[], second: number, keptMax: number): void {
+    const isRecent = (source: Int32Array, at: number): boolean =>
+      Math.abs((second - (source[at + word.second] ?? 0)) | 0) <= patienceMillis / 1_000;
     let kept = 0;
-    for (let at = 0; at < oldEnd; at += entryWords) if (isRecent(at)) kept += 1;
-    const fits = 3 * (kept + scanSeriesMax) <= 2 * entriesMax;
-    if (!fits || kept < this.#count) this.endRound();
+    for (const source of sources)
+      for (let at = 0; at < source.length; at += entryWords) if (isRecent(source, at)) kept += 1;
     const entries = Math.min(Math.max(2 * (kept + scanSeriesMax), entriesMin), entriesMax);
     this.#words = new Int32Array(entries * entryWords);
     this.#times = new Float64Array(this.#words.buffer);
     this.#slots = new Int32Array(2 ** Math.ceil(Math.log2(2 * entries)));
     this.#count = 0;
-    for (let from = 0; fits && from < oldEnd; from += entryWords)
-      if (isRecent(from)) this.#copy(old, from);
+    if (kept > keptMax) return;
+    for (const source of sources)
+      for (let at = 0; at < source.length; at += entryWords)
+        if (isRecent(source, at)) this.#copy(source, at);
   }
 }
 
