@@ -75,6 +75,7 @@ const plans: readonly (readonly [string, readonly Report[], RegExp, Wish?])[] = 
   ["a member that its cluster does not know", [holder("w", { knownIds: ["w"] }), holder("y", led), holder("z", led)], /^prevail .*only on "w"/],
   ["no majority in two members whose logs have diverged", [holder("x", { knownIds: ["x", "z"], revision: 9_000 }), holder("y", { knownIds: ["y", "z"] })], /^continue Continue with "x".*only on "y".*--from y/],
   ["a diverged log that only a third member links to the survivor", [holder("x", { voters: 5, knownIds: ["x", "z"], lastTerm: 3 }), holder("y", { voters: 5, knownIds: ["y", "z"] }), holder("z", { voters: 5 }, "unusable-data")], /^continue Continue with "x".*only on "y", "z".*--from y/],
+  ["no majority in diverged logs that only a shorter log links", [holder("x", { voters: 5, knownIds: ["x", "z"], lastTerm: 3 }), holder("y", { voters: 5, knownIds: ["y", "z"] }), holder("z", { voters: 5, lastIndex: 9 })], /^continue Continue with "x".*only on "y", "z"/],
   ["a log that ends in another term than the survivor's", [holder("x", { lastTerm: 3 }), holder("y", {}, "unusable-data")], /^continue Continue with "x".*only on "y"/],
   ["a log that ends in the survivor's term, which was used twice", [holder("x", term3From(20)), holder("y", { ...term3From(30), lastIndex: 40 })], /^continue Continue with "x".*only on "y"/],
   ["no other history in a log that lags in the same term", [holder("x", term3From(20)), holder("y", { ...term3From(20), lastIndex: 40 })], /^continue Continue with "x".*has not received\.$/],

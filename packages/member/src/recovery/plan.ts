@@ -1,7 +1,7 @@
 /** Works out from the reports what `quoratectl recover` should do, and says it in sentences. */
 import { count, describeWrites, type Fork, forkOf } from "./losses.ts";
 import type { BackupReport, Order, Report, UrlPair } from "./report.ts";
-import { type Holder, namesOf, type Side, sidesOf, strangersOf } from "./rivals.ts";
+import { compareLogEnds, type Holder, namesOf, type Side, sidesOf, strangersOf } from "./rivals.ts";
 
 /** The operator's choice of data. */
 export type Wish =
@@ -276,8 +276,7 @@ function alternativeOf(side: Side): string {
 function compareLogs({ data: one, name }: Holder, { data: other, name: second }: Holder): number {
   return (
     Number(one.isQuarantined) - Number(other.isQuarantined) ||
-    other.lastTerm - one.lastTerm ||
-    other.lastIndex - one.lastIndex ||
+    compareLogEnds(other, one) ||
     (name < second ? -1 : 1)
   );
 }

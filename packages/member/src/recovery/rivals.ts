@@ -45,6 +45,8 @@ export function sidesOf(reports: readonly Report[]): readonly Side[] {
     });
     const hasLeader = sound.some(({ data }) => data.hasLeader);
     const voters = Math.max(...all.map((each) => each.voters));
+    const canWin = (candidate: Holder): boolean =>
+      countVoters(sound.filter((each) => wouldVoteFor(each, candidate))) > voters / 2;
     return {
       members,
       clusterId: all[0]?.clusterId ?? "",
@@ -52,7 +54,7 @@ export function sidesOf(reports: readonly Report[]): readonly Side[] {
       isUnstarted: all.every((each) => each.isUnstarted),
       isLastCopy: members[0]?.standby?.reason === "last-copy",
       hasLeader,
-      hasMajority: hasLeader || countVoters(sound) > voters / 2,
+      hasMajority: hasLeader || sound.some(canWin),
       revision: Math.max(...all.map((each) => each.revision)),
     };
   });
@@ -105,6 +107,17 @@ function knows({ data: one, name }: Holder, { data: other, name: second }: Holde
   if (one.memberId === "" || other.memberId === "") return true;
   // The same restore on several hosts gives them all one id.
   return one.memberId === other.memberId ? name === second : one.knownIds.includes(other.memberId);
+}
+
+/** Members whose logs have diverged ignore each other, and none votes for a log that is behind its own. */
+function wouldVoteFor(voter: Holder, candidate: Holder): boolean {
+  const isHeard = knows(voter, candidate) || knows(candidate, voter);
+  return isHeard && compareLogEnds(voter.data, candidate.data) <= 0;
+}
+
+/** Positive if Raft regards the first log as more up to date than the second. */
+export function compareLogEnds(one: DataReport, other: DataReport): number {
+  return one.lastTerm - other.lastTerm || one.lastIndex - other.lastIndex;
 }
 
 function countVoters(members: readonly Holder[]): number {
