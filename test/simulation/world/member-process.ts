@@ -212,8 +212,11 @@ export class MemberProcess implements ObservedProcess {
   async #open(): Promise<void> {
     const storage = await this.#openStorage();
     if (!this.#isAlive) return;
-    this.#parts = this.#assemble(storage);
-    const { member, publisher } = this.#parts;
+    const member = this.#createMember(storage);
+    // A crash can strike while the member is being created, and a dead process listens on no port.
+    if (!this.isAlive) return this.#world.peers.leave(this.memberId, false);
+    this.#parts = this.#assemble(storage, member);
+    const { publisher } = this.#parts;
     const { observer } = this.#world;
     observer.started(this);
     member.onSoftState(() => {
@@ -256,12 +259,11 @@ export class MemberProcess implements ObservedProcess {
     );
   }
 
-  #assemble(storage: OpenedStorage): Parts {
+  #assemble(storage: OpenedStorage, member: Member): Parts {
     const { plan, story, clients } = this.#world;
     const { clock, name, address } = this.#machine;
     const timers = this.#timers;
     const logger = story.logger(name);
-    const member = this.#createMember(storage);
     const context = this.#contextOf(member);
     const streams = new OpenStreams(context);
     const methods = createMethods(context, streams);
