@@ -117,10 +117,12 @@ export function whyNotConverged(world: World, core: readonly Machine[]): string 
   return "";
 }
 
-/** Whether all members that a removed one knows of are gone: nobody is left to tell it. */
+/** Whether all members that a removed one knows of are gone or have moved: nobody is left to tell it. */
 function isForgottenByAll({ running }: Machine, present: readonly Machine[]): boolean {
   const known = running?.state.members.members;
-  return known?.some(({ id }) => present.some(({ memberId }) => memberId === id)) === false;
+  const isAt = (id: bigint, peerUrls: readonly string[]): boolean =>
+    present.some(({ memberId, peerUrl }) => memberId === id && peerUrls.includes(peerUrl));
+  return known?.some(({ id, peerUrls }) => isAt(id, peerUrls)) === false;
 }
 
 function describe({ name, running }: Machine): string {
