@@ -109,10 +109,9 @@ function knows({ data: one, name }: Holder, { data: other, name: second }: Holde
   return one.memberId === other.memberId ? name === second : one.knownIds.includes(other.memberId);
 }
 
-/** Members whose logs have diverged ignore each other, and none votes for a log that is behind its own. */
+/** A candidate asks only the members that it knows, and none votes for a log that is behind its own. */
 function wouldVoteFor(voter: Holder, candidate: Holder): boolean {
-  const isHeard = knows(voter, candidate) || knows(candidate, voter);
-  return isHeard && compareLogEnds(voter.data, candidate.data) <= 0;
+  return knows(candidate, voter) && compareLogEnds(voter.data, candidate.data) <= 0;
 }
 
 /** Positive if Raft regards the first log as more up to date than the second. */
