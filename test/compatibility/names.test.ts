@@ -1,6 +1,6 @@
 /**
- * The lists hold the names that commits c800079, bcf8506, 6e51696a, b6510989 and 80b8963e offered, and the
- * exports that were made public since. All of them go on working, so the lists only grow.
+ * The lists hold the names that commits c800079, bcf8506, 6e51696a, b6510989, 80b8963e and 4647693e
+ * offered, and the exports that were made public since. All of them go on working, so the lists only grow.
  */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
@@ -15,6 +15,7 @@ import { loadOptions } from "@quorate/server";
 import { type Node, type Settings, byFlag, flagsHelp, variableOf } from "@quorate/program";
 import { agentCatalogue } from "../../packages/agent/src/agent-catalogue.ts";
 import { commandLine as agentLine } from "../../packages/agent/src/options.ts";
+import { addressOf, connectBy } from "../../packages/app/src/options.ts";
 import { aggregatorCatalogue } from "../../packages/aggregator/src/aggregator-metrics.ts";
 import { commandLine as aggregatorLine } from "../../packages/aggregator/src/options.ts";
 import { routerCatalogue } from "../../packages/aggregator/src/router-metrics.ts";
@@ -166,6 +167,25 @@ test("a member, the agent, the aggregator and the exporter take their flags and 
       }
     }
   }
+});
+
+test("an application takes its variables", async () => {
+  const outcome = async (variables: Record<string, string>): Promise<string> => {
+    const { env } = process;
+    process.env = variables;
+    try {
+      await using client = connectBy({}, logger);
+      return `${addressOf({})} ${client.endpoints.join()}`;
+    } catch (error) {
+      return String(error);
+    } finally {
+      process.env = env;
+    }
+  };
+  // A variable alone either takes effect or is refused.
+  const ignored = await outcome({ QUORATE_APP_ZZZZ: "none" });
+  for (const variable of listed("variables of an application"))
+    assert.notEqual(await outcome({ [variable]: "none" }), ignored, variable);
 });
 
 /** The flags of each command of quoratectl, by the words that name it. */
