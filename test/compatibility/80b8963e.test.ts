@@ -6,19 +6,15 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
-import { Agent, commandLine } from "@quorate/agent";
-import { type Client, connect } from "@quorate/client";
+import { connect } from "@quorate/client";
 import { siteFolder } from "@quorate/console";
 import { createConsole } from "@quorate/console/internal";
 import { loadReaders } from "@quorate/operations/readers";
-import { noopLogger } from "@quorate/platform";
-import { openDataDirectory } from "../../packages/agent/src/data-directory.ts";
 import { TermHistory } from "../../packages/member/src/consensus/term-history.ts";
-import { until } from "../support/deadline.ts";
 import { freePorts } from "../support/free-port.ts";
 import { unpackFixture } from "./fixture.ts";
 import { LaterPrograms, receiverOf, urlOf, waitMillis } from "./later-programs.ts";
-import { assertResponses, open, withFieldsOf } from "./store.ts";
+import { assertResponses, open, verdictOfAgent, withFieldsOf } from "./store.ts";
 
 const programs = new LaterPrograms(1_798_754_112_000, 1_798_754_145_000);
 const recoveredId = 0x3ce0855666ba4ae8n;
@@ -115,29 +111,6 @@ test("tokens grant what they did, and go on sharing their role in the store", as
   await ask("added", "PUT kv/store/cart", 200);
   assert.deepEqual((await client.auth.roleList({})).roles, roles);
 });
-
-/** Starts the fixture's agent in this process. @returns What `/readyz` says once it has judged the store. */
-async function verdictOfAgent(folder: string, { endpoints }: Client): Promise<string> {
-  const address = `127.0.0.1:${(await freePorts(1)).join()}`;
-  const parsed = commandLine.parse(
-    [
-      ...["--node=host", `--data-dir=${folder}/agent`, "--advertise-address=127.0.0.1"],
-      ...[`--http-address=${address}`, "--dns-address=127.0.0.1:0"],
-    ],
-    {},
-  );
-  assert.ok(parsed.kind === "run");
-  await using client = connect({ endpoints });
-  const directory = await openDataDirectory(parsed.options);
-  const agent = new Agent(parsed.options, client, noopLogger, { directory });
-  // A start ends only with a store that the agent trusts.
-  agent.start().catch(() => undefined);
-  return await until(waitMillis, "the agent to judge the store", async () => {
-    const response = await fetch(`http://${address}/readyz`).catch(() => undefined);
-    const text = await response?.text();
-    return response?.ok === true || text?.includes("The store ") === true ? text : undefined;
-  }).finally(() => agent.close());
-}
 
 test("an agent knows that its store had users", async (context) => {
   const { folder, client } = await openFixture(context);

@@ -50,6 +50,21 @@
  * responses.json       what that agent returned
  * secrets.json         the secrets of five tokens
  * ```
+ *
+ * In `4647693e.tgz`, only `journal/` is as a crash leaves it:
+ *
+ * ```text
+ * member/              a recovered cluster of one, with users, a source of readers in parts, two readers
+ *                      that are set aside, and the application `cart`. It was put back to an older copy
+ *                      of its directory, and then accepted with `quoratectl recover --accept`
+ * open/                the same member after its users were disabled and it was accepted again
+ * agent/, backups/     an agent's data directory and the member's `.NAME.last`, from before it was put back
+ * cart/                what `quoratectl app add cart` wrote
+ * journal/             an aggregator's log in version 2, of the scrapes in spread-scrapes.ts; no receiver
+ *                      has accepted anything
+ * checkpoint/          the same aggregator after it has stopped: an increase is being spread, an output
+ *                      waits for a slow sender, and the table of repeated samples has a series
+ * ```
  */
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";

@@ -77,7 +77,8 @@ function nextSamples(killedMillis: number): Uint8Array {
   return builder.finish().requests[0] ?? new Uint8Array();
 }
 
-async function copy(from: string, files: FileSystem, to: string): Promise<void> {
+/** Copies a folder of the disk into a simulated one. */
+export async function copy(from: string, files: FileSystem, to: string): Promise<void> {
   await files.makeDirectory(to);
   for (const entry of readdirSync(from, { withFileTypes: true })) {
     const [source, target] = [join(from, entry.name), `${to}/${entry.name}`];

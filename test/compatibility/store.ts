@@ -3,9 +3,14 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
+import { Agent, commandLine } from "@quorate/agent";
 import { connect, type AuthOptions, type Client } from "@quorate/client";
 import { noopLogger } from "@quorate/platform";
 import { loadOptions, restoreSnapshot, startServer } from "@quorate/server";
+import { openDataDirectory } from "../../packages/agent/src/data-directory.ts";
+import { until } from "../support/deadline.ts";
+import { freePorts } from "../support/free-port.ts";
+import { waitMillis } from "./later-programs.ts";
 
 /** Starts a member, from a snapshot if one is given. @returns A function that connects to it. */
 export async function open(context: TestContext, directory: string, snapshotPath?: string) {
@@ -34,6 +39,33 @@ export async function open(context: TestContext, directory: string, snapshotPath
     clients.push(client);
     return client;
   };
+}
+
+/** Starts the fixture's agent in this process. @returns What `/readyz` says once it has judged the store. */
+export async function verdictOfAgent(
+  folder: string,
+  { endpoints }: Client,
+  auth?: AuthOptions,
+): Promise<string> {
+  const address = `127.0.0.1:${(await freePorts(1)).join()}`;
+  const parsed = commandLine.parse(
+    [
+      ...["--node=host", `--data-dir=${folder}/agent`, "--advertise-address=127.0.0.1"],
+      ...[`--http-address=${address}`, "--dns-address=127.0.0.1:0"],
+    ],
+    {},
+  );
+  assert.ok(parsed.kind === "run");
+  await using client = connect({ endpoints, ...(auth && { auth }) });
+  const directory = await openDataDirectory(parsed.options);
+  const agent = new Agent(parsed.options, client, noopLogger, { directory });
+  // A start ends only with a store that the agent trusts.
+  agent.start().catch(() => undefined);
+  return await until(waitMillis, "the agent to judge the store", async () => {
+    const response = await fetch(`http://${address}/readyz`).catch(() => undefined);
+    const text = await response?.text();
+    return response?.ok === true || text?.includes("The store ") === true ? text : undefined;
+  }).finally(() => agent.close());
 }
 
 /** Compares an agent's responses with those in the fixture's `responses.json`. */
