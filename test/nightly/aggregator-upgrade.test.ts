@@ -1,6 +1,6 @@
 /**
- * Aggregators and routers of 0.2.0 and 0.3.0 are upgraded one process at a time, while a sender writes. No
- * acknowledged sample is lost. From 0.2.0, totals may restart from 0 once.
+ * Aggregators and routers of 0.2.0, 0.3.0 and 0.4.0 are upgraded one process at a time, while a sender writes.
+ * No acknowledged sample is lost. From 0.2.0, totals may restart from 0 once.
  */
 import assert from "node:assert/strict";
 import { rm } from "node:fs/promises";
@@ -24,7 +24,11 @@ import { until } from "../support/deadline.ts";
 import { buildRelease } from "../support/earlier-release.ts";
 import { freePorts } from "../support/free-port.ts";
 
-const [second, third] = [await buildRelease("b6510989"), await buildRelease("80b8963e")];
+const second = await buildRelease("b6510989");
+const laterReleases = {
+  "80b8963e": await buildRelease("80b8963e"),
+  "4647693e": await buildRelease("4647693e"),
+};
 const thisRelease = join(import.meta.dirname, "../../node_modules/.bin");
 const waitMillis = 90_000;
 /** How long each mix of the two releases runs. */
@@ -139,7 +143,7 @@ async function upgrade(order: readonly Part[], course: Course = {}): Promise<voi
         events.push(`${timeOf(Date.now())} ${instance.id} is ready`);
         await pause(stepMillis);
         const dueMillis = Date.now() - stallMillis;
-        if (earlier === third && !receiver.hasReached(dueMillis))
+        if (earlier !== second && !receiver.hasReached(dueMillis))
           problems.push(`the results until ${timeOf(dueMillis)} have stalled`);
       }
     };
@@ -228,15 +232,16 @@ describe("an upgrade from b6510989 loses nothing", { concurrency: 2 }, () => {
     upgrade(["followers", "leaders"], { wasTakenBack: true }));
 });
 
-describe(
-  "an upgrade from 80b8963e loses nothing, restarts no total, and does not stall",
-  { concurrency: 2 },
-  () => {
-    const releases = [third, thisRelease];
-    test("of a pair, the leader first", () => upgrade(["leaders", "followers"], { releases }));
-    test("of a pair, the follower first, then back, and then again", () =>
-      upgrade(["followers", "leaders"], { releases: [...releases, ...releases] }));
-    test("of followers, then leaders, then routers", () =>
-      upgrade(["followers", "leaders", "routers"], { releases }));
-  },
-);
+for (const [commit, programs] of Object.entries(laterReleases))
+  describe(
+    `an upgrade from ${commit} loses nothing, restarts no total, and does not stall`,
+    { concurrency: 2 },
+    () => {
+      const releases = [programs, thisRelease];
+      test("of a pair, the leader first", () => upgrade(["leaders", "followers"], { releases }));
+      test("of a pair, the follower first, then back, and then again", () =>
+        upgrade(["followers", "leaders"], { releases: [...releases, ...releases] }));
+      test("of followers, then leaders, then routers", () =>
+        upgrade(["followers", "leaders", "routers"], { releases }));
+    },
+  );
