@@ -1,4 +1,4 @@
-/** The chart's life on a real kubelet, from 0.2.0 on, once by Helm and once only rendered. See test/README.md. */
+/** The chart's life on a real kubelet, from 0.4.0 on, once by Helm and once only rendered. See test/README.md. */
 import assert from "node:assert/strict";
 import { lookup } from "node:dns/promises";
 import { before, describe, type TestContext, test } from "node:test";
@@ -66,15 +66,18 @@ async function startWitnesses(operator: Operator, receiver: Receiver) {
   return { ledger, identity, discovery, metrics, agent, routers };
 }
 
-/** The members' pods that have root's password or key, or the key of the authority that could make one. */
-async function findHoldersOfRoot(operator: Operator): Promise<readonly string[]> {
+/** A workload's pods that have root's password or key, or the key of the authority that could make one. */
+async function findHoldersOfRoot(
+  operator: Operator,
+  workload = "quorate",
+): Promise<readonly string[]> {
   const secrets = [
     (await operator.secret("quorate-passwords"))["root-password"],
     (await operator.secret("quorate-root"))["tls.key"],
     (await operator.secret("quorate-ca"))["tls.key"],
   ];
   const holders: string[] = [];
-  for (const { name } of (await operator.pods("quorate")).map(({ metadata }) => metadata)) {
+  for (const { name } of (await operator.pods(workload)).map(({ metadata }) => metadata)) {
     const show = "env; find /etc/quorate /run /tmp -type f -exec cat {} + || true";
     const seen = await run([
       "kubectl",
@@ -113,9 +116,6 @@ function inTurn(isAlone: boolean, body: () => Promise<void>): Promise<void> {
 
 async function live(t: TestContext, way: Way): Promise<void> {
   const operator = new Operator(way);
-  // The chart of 0.2.0 has no admin pod.
-  const admin = operator.admin;
-  operator.admin = "quorate-0";
   await using receiver = new Receiver();
   const receiverUrl = await receiver.listen(0, nodeAddress);
   const subtest = stepsOf(t);
@@ -128,11 +128,11 @@ async function live(t: TestContext, way: Way): Promise<void> {
       }),
     );
   let started: Awaited<ReturnType<typeof startWitnesses>> | undefined;
-  await plainStep("0.2.0 is installed", async () => {
+  await plainStep("0.4.0 is installed", async () => {
     await operator.install(EARLIER_CHART, valuesOf(receiverUrl));
     started = await startWitnesses(operator, receiver);
-    // That chart gave them to all, which shows that the search can find them.
-    assert.equal((await findHoldersOfRoot(operator)).length, 3);
+    // The admin pod has them, which shows that the search can find them.
+    assert.equal((await findHoldersOfRoot(operator, "quorate-admin")).length, 1);
   });
   if (started === undefined) return;
   const { ledger, identity, discovery, metrics, agent, routers } = started;
@@ -193,7 +193,6 @@ async function live(t: TestContext, way: Way): Promise<void> {
     assert.deepEqual(await judge(), []);
     await operator.upgrade(chartDirectory, valuesOf(receiverUrl));
     await operator.awaitPods();
-    operator.admin = admin;
     assert.deepEqual(await findHoldersOfRoot(operator), []);
   };
   await step("it is upgraded", upgrade, "upgrade");

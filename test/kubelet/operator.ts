@@ -10,7 +10,7 @@ import { eventually, run, write } from "./node.ts";
 export type Way = "helm" | "rendered";
 
 /**
- * The machine may be busy. An aggregator that takes over from 0.2.0 repeats its last samples, which the
+ * The machine may be busy. An aggregator that takes over may repeat its last samples, which the
  * receiver rejects; the witness of metrics finds any that it lacks.
  */
 const expectedFindings = new Set(["disk-slow", "results-rejected"]);
@@ -25,7 +25,7 @@ export class Operator {
   readonly namespace: string;
   readonly #way: Way;
   /** The pod in which quoratectl acts as root. */
-  admin = "deploy/quorate-admin";
+  readonly admin = "deploy/quorate-admin";
 
   constructor(way: Way, namespace: string = way) {
     this.#way = way;
