@@ -74,6 +74,7 @@ const commands = {
   mutants: (given) => program("test/simulation/mutants/main.ts", given),
   soak: (given) => program("test/soak/main.ts", given),
   "bad-day": (given) => program("test/bad-day/main.ts", given),
+  "ordinary-days": (given) => program("test/bad-day/ordinary/main.ts", given),
   build: () => build(),
   release: async (given) => {
     await install();

@@ -26,6 +26,7 @@ jobs:
           - npm run bad-day -- --scenario one-url
           - npm run bad-day -- --scenario two-urls
           - npm run bad-day -- --scenario fresh
+          - npm run ordinary-days -- --days 30 --jobs 2
           - env PROMETHEUS3_BINARY=/tmp/prometheus3 npm run bad-day -- --scenario metrics
           - env PROMETHEUS3_BINARY=/tmp/prometheus3 npm run bad-day -- --scenario routers
           - env PROMETHEUS3_BINARY=/tmp/prometheus3 npm run test:interop -- interop/alerts
@@ -48,7 +49,7 @@ jobs:
         with:
           node-version: "24"
       - uses: actions/setup-go@v7
-        if: contains(matrix.command, 'bad-day') || contains(matrix.command, '--vet')
+        if: contains(matrix.command, 'bad-day') || contains(matrix.command, 'ordinary-days') || contains(matrix.command, '--vet')
         with:
           go-version-file: test/bad-day/go/go.mod
           cache-dependency-path: test/bad-day/go/go.sum
@@ -106,7 +107,7 @@ jobs:
           echo "CONSUL_BINARY=$RUNNER_TEMP/consul/bin/consul" >> "$GITHUB_ENV"
       - run: sudo --preserve-env=PATH,VMAGENT_BINARY,KUBERNETES_BINARIES,CONSUL_BINARY,PUBLIC_METRICS,PUBLIC_MIXINS ${{ matrix.command }}
       - name: Keep the timeline and the logs of a bad day
-        if: failure() && contains(matrix.command, 'bad-day')
+        if: failure() && (contains(matrix.command, 'bad-day') || contains(matrix.command, 'ordinary-days'))
         uses: actions/upload-artifact@v7
         with:
           name: bad-day-${{ strategy.job-index }}

@@ -30,9 +30,12 @@ type User = keyof typeof folders;
 
 export class Credentials {
   readonly #folder: string;
+  readonly #release: string;
 
-  constructor(folder: string) {
+  /** @param release - The directory of the `quoratectl` that runs `init`. */
+  constructor(folder: string, release = currentRelease) {
     this.#folder = folder;
+    this.#release = release;
   }
 
   /** Runs `init` on a list of hosts, to which it adds the witnesses' users. */
@@ -105,6 +108,6 @@ export class Credentials {
   async #init(...flags: string[]): Promise<void> {
     const words = ["init", this.file("cluster.yaml"), ...flags];
     const options = { timeout: 180_000, env: { PATH: process.env["PATH"] } };
-    await promisify(execFile)(`${currentRelease}/quoratectl`, words, options);
+    await promisify(execFile)(`${this.#release}/quoratectl`, words, options);
   }
 }

@@ -30,6 +30,8 @@ export interface DayOptions {
   readonly logFolder: string;
   /** The directory of the commands that all hosts begin with. */
   readonly release: string;
+  /** The directory of the `quoratectl` that runs `init`. @default this checkout's */
+  readonly initRelease?: string;
   /** Whether hosts install their folders, members save backups often, and `backup.db` is saved before there are users. */
   readonly facesDisasters: boolean;
 }
@@ -51,7 +53,7 @@ export class Day {
     ({ hosts: this.hosts, network: this.network, journal: this.journal } = options);
     this.#options = options;
     this.facesDisasters = options.facesDisasters;
-    this.credentials = new Credentials(`${tmpdir()}/credentials`);
+    this.credentials = new Credentials(`${tmpdir()}/credentials`, options.initRelease);
     this.endpoints = this.hosts.members.map(clientUrlOf);
   }
 

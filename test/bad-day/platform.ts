@@ -69,11 +69,17 @@ export function commandOf(day: Day, host: string, role: Role): string[] {
   const folder = day.credentials.file(`cluster/hosts/${host}`);
   if (day.releaseOf(host) !== currentRelease)
     return [program, ...earlierFlags(day, host, role, `${folder}/${role}`)];
+  return [program, configFlagOf(day, host, role)];
+}
+
+/** The flag that gives a host's program the settings of `init`. */
+export function configFlagOf(day: Day, host: string, role: Role): string {
+  const folder = day.credentials.file(`cluster/hosts/${host}`);
   const settings = readFileSync(`${folder}/${role}/settings.yaml`, "utf8");
   const file = day.credentials.file(`${host}.yaml`);
   writeFileSync(file, settings.replaceAll("/etc/quorate", folder));
   if (role === "agent") mkdirSync(`${folder}/services`, { recursive: true });
-  return [program, `--config-file=${file}`];
+  return `--config-file=${file}`;
 }
 
 export function initialCluster({ hosts }: Day): string {

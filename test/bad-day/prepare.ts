@@ -38,11 +38,21 @@ const packages = {
 
 /** @throws Error that says what is missing, and how to get it */
 export async function prepare({ beginsWithRelease, hosts, witnesses = {} }: Plan): Promise<void> {
+  prepareMachine(Object.values(witnesses).flatMap((each) => each.packages ?? []));
+  for (const witness of Object.values(witnesses)) witness.install?.();
+  if (hosts.clients.length > 0) installConsul();
+  await buildGo([".", "tool"]);
+  if (beginsWithRelease === undefined) return;
+  console.log(`Building the release ${beginsWithRelease}, likewise ...`);
+  await buildRelease(beginsWithRelease);
+}
+
+/** Installs the rig's packages and some more, and checks that namespaces and Go are there. */
+export function prepareMachine(morePackages: readonly string[]): void {
   if (process.platform !== "linux" || process.getuid?.() !== 0) {
     throw new Error("Cannot make namespaces: run it as root on Linux (sudo --preserve-env=PATH)");
   }
-  installPackages(Object.values(witnesses).flatMap((each) => each.packages ?? []));
-  for (const witness of Object.values(witnesses)) witness.install?.();
+  installPackages(morePackages);
   const probe = [...unshareArguments, "ip", "tuntap", "add", "probe", "mode", "tun"];
   const { status, stderr } = spawnSync("unshare", probe, { encoding: "utf8" });
   if (status !== 0) {
@@ -51,19 +61,15 @@ export async function prepare({ beginsWithRelease, hosts, witnesses = {} }: Plan
   if (!isInstalled("go")) {
     throw new Error("Cannot build the witnesses: Go is missing; see https://go.dev/doc/install");
   }
-  if (hosts.clients.length > 0) installConsul();
+}
+
+/** Builds packages of the `go` folder. */
+export async function buildGo(targets: readonly string[]): Promise<void> {
   console.log("Building etcd's clients, which takes minutes the first time ...");
-  await promisify(execFile)(
-    "go",
-    ["build", "-buildvcs=false", "-o", `${cache}/bin/`, ".", "tool"],
-    {
-      cwd: join(import.meta.dirname, "go"),
-      env: { ...process.env, CGO_ENABLED: "0" },
-    },
-  );
-  if (beginsWithRelease === undefined) return;
-  console.log(`Building the release ${beginsWithRelease}, likewise ...`);
-  await buildRelease(beginsWithRelease);
+  await promisify(execFile)("go", ["build", "-buildvcs=false", "-o", `${cache}/bin/`, ...targets], {
+    cwd: join(import.meta.dirname, "go"),
+    env: { ...process.env, CGO_ENABLED: "0" },
+  });
 }
 
 function installPackages(ofWitnesses: readonly string[]): void {

@@ -16,6 +16,8 @@ export interface ProgramOptions {
   readonly environment: Readonly<Record<string, string>>;
   /** Whether it is meant to end and be started again. @default an end is recorded as a crash */
   readonly repeats?: boolean;
+  /** Called after each start. */
+  readonly started?: () => void;
 }
 
 /** `RestartSec` and `TimeoutStopSec` of the units. */
@@ -61,6 +63,7 @@ export class Program {
       if (!repeats) this.#journal.note(host, "crashed", end);
       this.#restart = setTimeout(() => this.start(), restartMillis);
     });
+    this.#options.started?.();
   }
 
   get pid(): number | undefined {

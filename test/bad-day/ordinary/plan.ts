@@ -1,0 +1,132 @@
+/** Draws an ordinary day: its clients and, independently of those, its troubles. */
+import { SeededRandom } from "@quorate/platform/sim";
+import { type Trouble, troubles, usualTroubles } from "./troubles.ts";
+
+/** Members are named by the roles in which the trouble finds them, so that plays of a day are alike. */
+export const roles = ["the leader", "follower 1", "follower 2"] as const;
+const choices = [...roles, "all members"] as const;
+export type Members = (typeof choices)[number];
+
+export interface Client {
+  readonly name: string;
+  readonly host: string;
+  readonly knows: Members;
+}
+
+/** A client with fixed rates, in requests a second. */
+interface ModestClient extends Client {
+  readonly reads: number;
+  readonly listKeys: number;
+  readonly writes: number;
+  readonly deadlineSeconds: number;
+}
+
+/** The holder of a lock, or a host with an agent and an instance. */
+export interface Mortal extends Client {
+  /** Seconds after the troubles begin. */
+  readonly diesAfter: number | undefined;
+}
+
+interface Job extends Client {
+  readonly workers: number;
+  readonly sharesConnection: boolean;
+  /** How many keys it lists at once. With none, it writes. */
+  readonly keys: number;
+  readonly valueBytes: number;
+  readonly pauseMillis: number;
+  /** The limit of each member's container, without which a job would take the whole machine. */
+  readonly memberCores: number;
+}
+
+export interface Plan {
+  readonly modest: readonly ModestClient[];
+  readonly holders: readonly (Mortal & { readonly ttlSeconds: number })[];
+  readonly instances: readonly Mortal[];
+  readonly job: Job | undefined;
+  readonly troubles: readonly Trouble[];
+}
+
+/** The hosts of modest clients and holders. Nothing else runs there, so an address says who is meant. */
+export const modestHosts = ["c1", "c2", "c3"];
+
+/** @param only - The names of the troubles, in place of drawn ones. */
+export function drawPlan(seed: number, only?: readonly string[]): Plan {
+  const random = new SeededRandom(BigInt(seed));
+  const choice = random.split("troubles");
+  const names = only ?? choice.shuffle([...usualTroubles]).slice(0, choice.between(1, 2));
+  return {
+    ...drawClients(random.split("clients")),
+    troubles: [...new Set(names)].map((name) => {
+      const draw = troubles[name];
+      if (draw !== undefined) return draw(random.split(name));
+      throw new Error(`Cannot find "${name}": expected ${Object.keys(troubles).join(", ")}`);
+    }),
+  };
+}
+
+function drawClients(random: SeededRandom): Omit<Plan, "troubles"> {
+  const drawKnown = (): Members => (random.chance(0.4) ? "all members" : random.pick(roles));
+  const client = (name: string, knows = drawKnown()) => {
+    return { name, knows, host: random.pick(modestHosts) };
+  };
+  const rates = (reads: number, listKeys: number, writes: number) => {
+    return { reads, listKeys, writes, deadlineSeconds: random.between(5, 10) };
+  };
+  const death = (dies: boolean) => ({ diesAfter: dies ? random.between(8, 15) : undefined });
+  return {
+    modest: [
+      { ...client("background", "all members"), ...rates(0, 0, random.between(3, 6)) },
+      {
+        ...client("proxy"),
+        ...rates(random.between(10, 30), random.between(50, 100), random.between(2, 5)),
+      },
+      // Each member has a client that knows only it, as Kubernetes' API servers do under kubeadm.
+      ...roles.map((role, at) => ({ ...client(`local-${at + 1}`, role), ...rates(2, 1, 2) })),
+    ],
+    // Of each two holders that know the same members, one dies.
+    holders: [...choices, ...choices].map((knows, at) => ({
+      ...client(`lock-${at + 1}`, knows),
+      ...death(at >= choices.length),
+      ttlSeconds: random.between(10, 15),
+    })),
+    instances: [
+      { name: "instance-1", host: "h1", knows: "all members", ...death(false) },
+      { name: "instance-2", host: "h2", knows: drawKnown(), ...death(true) },
+      { name: "instance-3", host: "h3", knows: drawKnown(), ...death(random.chance(0.3)) },
+    ],
+    job: random.chance(0.4) ? drawJob(random, drawKnown()) : undefined,
+  };
+}
+
+function drawJob(random: SeededRandom, knows: Members): Job {
+  const [workers, lists] = [random.between(30, 90), random.chance(0.75)];
+  const valueBytes = lists ? random.between(100, 500) : 1_024 * random.between(16, 128);
+  return {
+    ...{ name: "job", host: "j1", knows, workers, sharesConnection: random.chance(0.3) },
+    ...{ keys: lists ? 100 * random.between(10, 30) : 0, valueBytes },
+    // Writers keep below 2 MB a second, which the disks can hold.
+    pauseMillis: lists ? 0 : Math.round((workers * valueBytes) / 2_000),
+    memberCores: random.between(15, 25) / 100,
+  };
+}
+
+export function describePlan({ modest, holders, instances, job, troubles }: Plan): string {
+  const who = ({ name, host, knows }: Client): string => `${name} on ${host} knows ${knows}`;
+  const fate = ({ diesAfter }: Mortal) => (diesAfter ? `dies after ${diesAfter} s` : "lives");
+  const lines = [
+    ...troubles.map(({ says }) => `trouble: ${says}`),
+    ...modest.map((each) => {
+      return `${who(each)}: ${each.reads} lists and ${each.writes} writes a second, each within ${each.deadlineSeconds} s`;
+    }),
+    ...holders.map((each) => `${who(each)}, has a TTL of ${each.ttlSeconds} s, and ${fate(each)}`),
+    ...instances.map((each) => `${who(each)}, and ${fate(each)}`),
+  ];
+  if (job !== undefined) {
+    const connections = job.sharesConnection ? "one connection" : "a connection each";
+    const work = job.keys > 0 ? `list ${job.keys} values` : "write values";
+    lines.push(
+      `${who(job)}: ${job.workers} workers with ${connections} ${work} of ${job.valueBytes} bytes; each member has ${job.memberCores} of a core`,
+    );
+  }
+  return lines.map((line) => `  ${line}`).join("\n");
+}
