@@ -8,7 +8,7 @@ export interface WaitingHandshake {
   /** The client's address, without its port. */
   readonly host: string;
   /** Starts the handshake. The work may continue in the next tick, as it does in `node:tls`. */
-  begin(): void;
+  begin(waitedMillis: number): void;
 }
 
 /**
@@ -18,7 +18,6 @@ export interface WaitingHandshake {
  * connections delays only its own.
  */
 export class HandshakeQueue {
-  readonly #onDelay: (millis: number) => void;
   readonly #nowMillis: () => number;
   /** Each host's handshakes, with the times at which they were added. The first host is served next. */
   readonly #hosts = new Map<string, Map<WaitingHandshake, number>>();
@@ -26,12 +25,7 @@ export class HandshakeQueue {
   #hasAccepted = false;
   #acceptingTurns = 0;
 
-  /** @param onDelay - Called with the time that each handshake has waited. */
-  constructor(
-    onDelay: (millis: number) => void,
-    nowMillis: () => number = () => performance.now(),
-  ) {
-    this.#onDelay = onDelay;
+  constructor(nowMillis: () => number = () => performance.now()) {
     this.#nowMillis = nowMillis;
   }
 
@@ -74,9 +68,8 @@ export class HandshakeQueue {
       own.delete(handshake);
       this.#hosts.delete(handshake.host);
       if (own.size > 0) this.#hosts.set(handshake.host, own);
-      this.#onDelay(nowMillis - sinceMillis);
       hasBegun = true;
-      handshake.begin();
+      handshake.begin(nowMillis - sinceMillis);
       process.nextTick(step);
     };
     step();

@@ -61,7 +61,7 @@ export interface PortServerDependencies {
    * @param tlsProblem - What was wrong with the client's TLS, unless it just hung up.
    */
   onRefused?(reason: RefusedReason, peer: string, tlsProblem?: string): void;
-  /** Called with the time that a TLS handshake has waited in the queue. */
+  /** Called with the time that a TLS handshake has waited in the queue, if it has succeeded. */
   onDelay?(millis: number): void;
 }
 
@@ -94,7 +94,9 @@ export class PortServer {
   readonly #allowPlain: boolean;
   readonly #server: Server;
   readonly #tlsServer: TlsAcceptor | undefined;
-  readonly #handshakes = new HandshakeQueue((millis) => this.#dependencies.onDelay?.(millis));
+  readonly #handshakes = new HandshakeQueue();
+  /** How long each handshake in progress has waited, by its peer. */
+  readonly #waitedMillis = new Map<string, number>();
   readonly #sockets = new Set<Socket>();
   /** Created at the start, because listening for the event later could miss it. */
   readonly #serverClosed: Promise<void>;
@@ -221,8 +223,11 @@ export class PortServer {
     // The socket is read while it is queued, so that it closes without a handshake if the client gives up.
     const handshake: WaitingHandshake = {
       host: socket.remoteAddress ?? "",
-      begin: () => {
+      begin: (waitedMillis) => {
         if (socket.readableEnded || socket.destroyed) return;
+        const key = peerOf(socket);
+        this.#waitedMillis.set(key, waitedMillis);
+        socket.once("close", () => this.#waitedMillis.delete(key));
         stopReading();
         this.#tlsServer?.server.emit("connection", socket); // Has its own time-out for the handshake.
       },
@@ -258,8 +263,11 @@ export class PortServer {
       {
         check: (certificate) =>
           isClientAllowed?.(certificate) === false ? notAllowed : checkClient?.(certificate),
-        onAccepted: (socket) =>
-          this.#handOver(socket, socket.alpnProtocol === "h2", peerOf(socket)),
+        onAccepted: (socket) => {
+          const peer = peerOf(socket);
+          this.#dependencies.onDelay?.(this.#waitedMillis.get(peer) ?? 0);
+          this.#handOver(socket, socket.alpnProtocol === "h2", peer);
+        },
         onRefused: (caller, problem) => this.#refuse("tls-error", peerOf(caller), problem),
       },
     );

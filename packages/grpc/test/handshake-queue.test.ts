@@ -6,13 +6,11 @@ import { HandshakeQueue } from "../src/handshake-queue.ts";
 test("handshakes leave the event loop room in between, hosts take turns, and those who left cost nothing", async () => {
   let [now, longestMillis] = [0, 0];
   let begun: string[] = [];
-  const queue = new HandshakeQueue(
-    (millis) => (longestMillis = millis),
-    () => now,
-  );
+  const queue = new HandshakeQueue(() => now);
   const handshakes = ["a1", "a2", "a3", "a4", "a5", "a6", "b1", "c1"].map((name) => ({
     host: name.charAt(0),
-    begin: () => {
+    begin: (waitedMillis: number) => {
+      longestMillis = waitedMillis;
       begun.push(name);
       // As in node:tls, the work is done in the next tick.
       process.nextTick(() => (now += 4));
@@ -31,7 +29,7 @@ test("handshakes leave the event loop room in between, hosts take turns, and tho
 });
 
 test("handshakes pause while connections are accepted, but not for ever", async () => {
-  const queue = new HandshakeQueue(() => undefined);
+  const queue = new HandshakeQueue();
   let [turns, hasBegun] = [0, false];
   queue.add({ host: "a", begin: () => (hasBegun = true) });
   for (; !hasBegun; turns += 1) {

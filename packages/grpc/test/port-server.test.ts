@@ -26,6 +26,7 @@ interface Running {
   readonly port: number;
   readonly portServer: PortServer;
   readonly refused: RefusedReason[];
+  readonly delays: number[];
 }
 
 /**
@@ -48,14 +49,19 @@ async function withPort(
     path: "/test.Who/Echo",
     handle: (request, call) => call.respond([request]),
   });
-  const refused: RefusedReason[] = [];
+  const [refused, delays] = [[] as RefusedReason[], [] as number[]];
   const portServer = new PortServer(
     { address: { kind: "tcp", host: "127.0.0.1", port: 0 }, ...options },
-    { rpc, http, onRefused: (reason) => refused.push(reason) },
+    {
+      rpc,
+      http,
+      onRefused: (reason) => refused.push(reason),
+      onDelay: (millis) => delays.push(millis),
+    },
   );
   const address = await portServer.listen();
   try {
-    await body({ port: address.kind === "tcp" ? address.port : 0, portServer, refused });
+    await body({ port: address.kind === "tcp" ? address.port : 0, portServer, refused, delays });
   } finally {
     await rpc.close(0);
     http.closeAllConnections();
@@ -251,14 +257,20 @@ describe("PortServer with TLS", () => {
     });
   });
 
-  it("refuses clients without a certificate where one is required", async () => {
+  it("refuses clients without a certificate where one is required, and counts no wait of theirs", async () => {
     const tls = { ...serverTls, requestCert: true, rejectUnauthorized: true };
-    await withPort({ tls }, async ({ port, refused }) => {
+    await withPort({ tls }, async ({ port, refused, delays }) => {
       assert.match(
         await whoAmI(new RpcClient(`localhost:${port}`, {}, credentials.createSsl(root))),
         /^14 /,
       );
       assert.ok(refused.includes("tls-error"));
+      const alice = credentials.createSsl(root, pem("client-key.pem"), pem("client.pem"));
+      await whoAmI(new RpcClient(`localhost:${port}`, {}, alice));
+      assert.deepEqual(
+        delays.map((millis) => millis > 0),
+        [true],
+      );
     });
   });
 
