@@ -159,7 +159,7 @@ export class Member {
     this.#joining = new Joining(memberId, state, (listener) => this.readIndex(listener));
     this.saturation = new Saturation(context, leaderRequests, {
       applyMillis: (nowMillis) => this.#applier.delayMillis(nowMillis),
-      renewalMillis: (nowMillis) => this.#reads[0].delayMillis(nowMillis),
+      renewalMillis: (nowMillis) => (this.isLeader ? this.#reads[0].delayMillis(nowMillis) : 0),
     });
     const lessor = this.#createLessor();
     this.leases = new LeaseRouter(lessor, leaderRequests, context);
@@ -457,8 +457,11 @@ export class Member {
     if (kind === LeaderRequestKind.traces)
       return Promise.resolve(this.#spans?.respond(from, payload));
     if (kind === LeaderRequestKind.memberChange) return this.#membership.respond(payload);
-    if (kind === LeaderRequestKind.saturation)
-      return Promise.resolve(this.saturation.respond(from, payload));
+    if (kind === LeaderRequestKind.saturation) {
+      // A learner takes no renewals, so its delay holds no lease.
+      const isLearner = this.state.members.get(from)?.isLearner === true;
+      return Promise.resolve(isLearner ? undefined : this.saturation.respond(from, payload));
+    }
     return this.leases.respond(kind, payload, from);
   }
 

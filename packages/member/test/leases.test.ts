@@ -156,13 +156,14 @@ function createLessor() {
   return { scheduler, leases, lessor, expiries, grant, ask, pause, saturation, run };
 }
 
-test("leases wait while the leader is saturated, and as long again, up to ten seconds", () => {
+test("leases wait for a saturated leader, for four times its delay at most", () => {
   for (const [name, standstillMillis, slowMillis, delayMillis, endSeconds] of [
     ["a small delay", 0, 60_000, 200, 10],
     ["a short standstill", 3_000, 0, 0, 14],
     ["a long standstill", 20_000, 0, 0, 38],
-    ["a minute of delay", 0, 60_000, 250, 78],
-    ["delay without end", 0, 600_000, 250, 310],
+    ["a lasting delay", 0, 600_000, 250, 11],
+    ["a long lasting delay", 0, 600_000, 10_000, 50],
+    ["a long delay that ends", 0, 15_000, 10_000, 33],
   ] as const) {
     const { scheduler, lessor, expiries, grant, pause, run } = createLessor();
     lessor.promote(1);
@@ -175,10 +176,11 @@ test("leases wait while the leader is saturated, and as long again, up to ten se
   }
 });
 
-test("a follower withdraws while it is late by seconds, unless its leader is saturated too", async () => {
+test("a follower sheds its connections once when it is late by seconds, unless its leader is saturated too", async () => {
   for (const [leaderSeconds, lates, expected] of [
-    [0, [2_000, 2_000, 2_000, ...Array<number>(12).fill(0)], "withdraws at 3, returns at 15"],
-    [0, [3_000, 0, 3_000, 0, 3_000, 0, 3_000, 0], "withdraws at 7"],
+    [0, Array<number>(20).fill(2_000), "3"],
+    [0, [2_000, 2_000, 2_000, ...Array<number>(12).fill(0), 2_000, 2_000, 2_000], "3, 18"],
+    [0, [3_000, 0, 3_000, 0, 3_000, 0, 3_000, 0], "7"],
     [5, [2_000, 2_000, 2_000, 2_000], ""],
     [0, [60_000, 0, 0, 0], ""],
     [0, [900, 900, 900, 900], ""],
@@ -195,8 +197,7 @@ test("a follower withdraws while it is late by seconds, unless its leader is sat
       { ask: () => Promise.resolve({ kind: "ok", payload: encodeSeconds([leaderSeconds]) }) },
       { applyMillis: () => 0, renewalMillis: () => 0 },
     );
-    saturation.onWithdrawal = (isSo) =>
-      events.push(`${isSo ? "withdraws" : "returns"} at ${ticks}`);
+    saturation.shedConnections = () => void events.push(String(ticks));
     for (const lateMillis of [0, ...lates]) {
       saturation.tick((nowMillis += 100 + lateMillis));
       ticks += await Promise.resolve(1);
@@ -213,11 +214,21 @@ test("a saturated follower delays only the leases that may be renewed through it
   lessor.tryRenew(0, 1, slow);
   lessor.tryRenew(0, 2, dead);
   run(9_000);
-  saturation.respond(slow, encodeSeconds([5]));
+  saturation.respond(slow, encodeSeconds([10, 1]));
   run(2_000);
   assert.deepEqual(expiries.splice(0), [{ ids: [2n], term: 1 }]);
   run(3_100);
   assert.deepEqual(expiries[0]?.ids.toSorted(), [1n, 3n]);
+});
+
+test("a lease is extended when its renewal arrives, before a quorum has confirmed it", () => {
+  const { lessor, expiries, grant, run } = createLessor();
+  lessor.promote(1);
+  for (const id of [1n, 2n]) grant(id, 10);
+  run(9_000);
+  lessor.extend([{ idHigh: 0, idLow: 1 }]);
+  run(2_000);
+  assert.deepEqual(expiries, [{ ids: [2n], term: 1 }]);
 });
 
 test("Lessor answers the renewal of an expiring lease when it is granted again or leadership is lost", () => {

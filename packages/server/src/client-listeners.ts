@@ -82,7 +82,9 @@ export async function openClientListeners(
   reportOverload(runtime.metrics, context);
   const onRefused = createRefusalListener(runtime);
   const { certificates, maxConnections } = runtime;
-  openWhileServing(held, member);
+  member.saturation.shedConnections = () => held.shed();
+  if (member.hasJoined) held.open();
+  else void member.joined.then(() => held.open());
   const ports: PortServer[] = [];
   const listen = (
     urls: readonly string[],
@@ -119,15 +121,6 @@ export async function openClientListeners(
       await Promise.all(ports.map((port) => port.close()));
     },
   };
-}
-
-function openWhileServing(held: HeldConnections, member: ServiceContext["member"]): void {
-  const open = (): void => {
-    held.open();
-    member.saturation.onWithdrawal = (isWithdrawn) => (isWithdrawn ? held.withdraw() : held.open());
-  };
-  if (member.hasJoined) open();
-  else void member.joined.then(open);
 }
 
 /** A member's own names are its `--name` and the hosts of all its URLs. */

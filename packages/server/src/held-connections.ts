@@ -46,11 +46,8 @@ export class HeldConnections implements Pick<RpcServer, "accept"> {
     this.#held.clear();
   }
 
-  /**
-   * Closes the served connections, so that their clients fail over to other members. New connections wait.
-   */
-  withdraw(): void {
-    this.#isOpen = false;
+  /** Closes the served connections, so that clients who know other members move to them. */
+  shed(): void {
     for (const socket of this.#served) socket.destroy();
   }
 

@@ -39,8 +39,8 @@ export const discoveryMutants: readonly Mutant[] = [
     row: "L8",
     fault: "lets leases expire while the members are saturated",
     file: "packages/member/src/leases/lessor.ts",
-    find: "Math.min(saturation.untilMillis(via), deadline + maxWaitMillis)",
-    replace: "deadline",
+    find: "saturation.graceEndMillis(lease)",
+    replace: "lease.deadline",
   },
   {
     name: "parts-need-a-quorum",

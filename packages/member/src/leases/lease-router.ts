@@ -176,6 +176,7 @@ export class LeaseRouter implements RenewalRouter, MemberPart {
   }
 
   #confirm(batch: RenewalBatch, term: number): void {
+    this.#lessor.extend(batch.renewals);
     const count = batch.renewals.length;
     if (this.#confirming + count > confirmationsMax) {
       this.retry(batch);
@@ -233,6 +234,7 @@ export class LeaseRouter implements RenewalRouter, MemberPart {
 
   /** Renews for another member, which asks again about leases that are being expired. */
   #renewFor(ids: readonly IdHalves[], from: MemberId | undefined): Promise<Uint8Array | undefined> {
+    this.#lessor.extend(ids, from);
     return this.#whenConfirmed("readUrgent", () =>
       encodeSeconds(ids.map(({ idHigh, idLow }) => this.#lessor.tryRenew(idHigh, idLow, from))),
     );

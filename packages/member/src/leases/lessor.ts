@@ -20,6 +20,7 @@ import type { MemberMeter } from "../member-meter.ts";
 import type { MemberPart } from "../member-part.ts";
 import type { MemberTiming } from "../member-timing.ts";
 import type { LeaseCheckpoints } from "./lease-checkpoints.ts";
+import type { IdHalves } from "./lease-frames.ts";
 import { type LeaseRenewal, RenewalBatch } from "./lease-renewal.ts";
 import { LeaseSchedule, type ScheduledLease } from "./lease-schedule.ts";
 import type { Saturation } from "./saturation.ts";
@@ -31,7 +32,7 @@ export interface LessorDependencies {
   readonly timing: Pick<MemberTiming, "electionTicks" | "tickMillis" | "requestTimeoutMillis">;
   readonly meter: Pick<MemberMeter, "leasesExpired" | "leasesRenewed">;
   readonly memberId: MemberId;
-  readonly saturation: Pick<Saturation, "look" | "untilMillis">;
+  readonly saturation: Pick<Saturation, "look" | "graceEndMillis">;
   /** The replicated half. */
   readonly state: {
     readonly leases: {
@@ -44,8 +45,6 @@ export interface LessorDependencies {
 
 /** How often due leases are looked for. */
 const scanMillis = 100;
-/** The longest time for which saturated members can postpone a lease's expiry. */
-const maxWaitMillis = 5 * 60_000;
 /** Most leases that one log entry expires, so that a mass expiry does not stall other requests. */
 const expiriesPerScan = 1_000;
 /** Pause between such entries while more leases are due: 10^5 expire in about 2 s. */
@@ -154,6 +153,21 @@ export class Lessor implements MemberPart {
         if (ttlSeconds === undefined) batch.router.retry(batch);
         else for (const each of batch.renewals) each.finish(ttlSeconds);
       }
+    }
+  }
+
+  /**
+   * Extends leases as soon as their renewals arrive. A slow quorum may take longer than their TTL to confirm
+   * them, and only the response has to wait for that.
+   *
+   * @param via - The member that has forwarded them.
+   */
+  extend(ids: readonly IdHalves[], via: MemberId = this.#dependencies.memberId): void {
+    if (this.#term === undefined) return;
+    const now = this.#now();
+    for (const { idHigh, idLow } of ids) {
+      const lease = this.#schedule.find(idHigh, idLow);
+      if (lease !== undefined) this.#schedule.renew(lease, now, via);
     }
   }
 
@@ -276,8 +290,8 @@ export class Lessor implements MemberPart {
     const { saturation } = this.#dependencies;
     saturation.look(now);
     this.#schedule.sweep(looksPerScan);
-    const due = this.#schedule.takeDue(now, expiriesPerScan, looksPerScan, ({ via, deadline }) =>
-      Math.min(saturation.untilMillis(via), deadline + maxWaitMillis),
+    const due = this.#schedule.takeDue(now, expiriesPerScan, looksPerScan, (lease) =>
+      saturation.graceEndMillis(lease),
     );
     if (due.length > 0) {
       this.#proposeExpiry(due, term, (isApplied) => {

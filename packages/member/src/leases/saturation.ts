@@ -9,16 +9,18 @@
  *     delay        ____|^^^^^^^^|__________
  *     saturated    ____|^^^^^^^^^^^^^^^^^|_
  *
- * A member that is dead reports nothing, so the leases of a zone that dies expire on time.
+ * A lease waits for a saturated member only as long as a renewal could be on its way: for four times the
+ * longest recent delay. A member that is dead reports nothing, so the leases of a zone that dies expire on
+ * time.
  *
- * A follower that is seconds late while its leader is healthy is worse than a dead one, because its clients
- * do not fail over. So it *withdraws* until its ticks are on time again: it serves no clients, and postpones
- * no expiry.
+ * etcd's clients keep their streams at a member until it is gone. So a follower that is seconds late while
+ * its leader is healthy *sheds* its connections, once. Those who know no other member are served again at once.
  */
 import type { MemberId, SoftState } from "@quorate/raft";
 import { LeaderRequestKind, type LeaderRequests } from "../leader-requests.ts";
 import type { MemberContext } from "../member-context.ts";
 import type { MemberPart } from "../member-part.ts";
+import type { ScheduledLease } from "./lease-schedule.ts";
 import { decodeSeconds, encodeSeconds } from "./lease-frames.ts";
 
 type Dependencies = Pick<MemberContext, "clock" | "timing" | "remoteLeader" | "logger">;
@@ -27,17 +29,26 @@ type Dependencies = Pick<MemberContext, "clock" | "timing" | "remoteLeader" | "l
 export interface Backlogs {
   /** How long the oldest committed entry has waited to be applied. */
   applyMillis(nowMillis: number): number;
-  /** How long the oldest renewal has waited since a quorum confirmed it. */
+  /** How long the oldest renewal has waited since a quorum confirmed it. Only a leader has such a queue. */
   renewalMillis(nowMillis: number): number;
 }
 
+/** The end of a member's saturation in monotonic milliseconds, and its longest recent delay. */
+interface Slowness {
+  readonly untilMillis: number;
+  readonly delayMillis: number;
+}
+
 const maxCatchUpMillis = 10_000;
+/**
+ * A lease waits for this many times the delay. Its renewal has to pass the holder's member and the leader, and
+ * the holder may send it only when the response to the previous one has come back through both.
+ */
+const delaysPerRenewal = 4;
 /** The minimum time between two reports to the leader, unless the last report is about to expire. */
 const reportMillis = 1_000;
-/**
- * A member withdraws after this many ticks that are late by an election timeout, and by at least a second.
- */
-const withdrawalTicks = 3;
+/** A member sheds its connections after this many ticks that are late by an election timeout, and by a second. */
+const sheddingTicks = 3;
 /** The timeout of a report. It is long because the leader may be saturated too. */
 const responseMillis = 60_000;
 
@@ -45,12 +56,12 @@ const responseMillis = 60_000;
 export class Saturation implements MemberPart {
   /** How far behind the event loop, or the applying of entries, was at the last tick. */
   busyMillis = 0;
-  /** Called when the member withdraws, and when it returns. */
-  onWithdrawal: (isWithdrawn: boolean) => void = () => undefined;
+  /** Closes the connections of the member's clients. */
+  shedConnections: () => void = () => undefined;
   readonly #dependencies: Dependencies;
   readonly #requests: Pick<LeaderRequests, "ask">;
   readonly #backlogs: Backlogs;
-  readonly #peers = new Map<MemberId, number>();
+  readonly #peers = new Map<MemberId, Slowness>();
   /** The longest delay that was noted since the last tick, and in the interval before it. */
   #notedMillis = 0;
   #earlierMillis = 0;
@@ -58,13 +69,16 @@ export class Saturation implements MemberPart {
   #lookedMillis = Infinity;
   #sinceMillis = 0;
   #untilMillis = -Infinity;
+  /** The longest delay of the period that began at `#periodMillis`, and of the period before it. */
+  #peaksMillis: [number, number] = [0, 0];
+  #periodMillis = -Infinity;
   /** The end of the saturation, as last reported to the leader. */
   #reportedMillis = -Infinity;
   #isLogged = false;
   /** Rises with each very late tick, and falls by a quarter with each that is on time. */
   #lateTicks = 0;
   #isLeaderWell = false;
-  #isWithdrawn = false;
+  #hasShed = false;
 
   constructor(
     dependencies: Dependencies,
@@ -88,14 +102,14 @@ export class Saturation implements MemberPart {
     this.#notedMillis = Math.max(this.#notedMillis, delayMillis);
   }
 
-  /**
-   * The monotonic time until which a lease must not expire.
-   *
-   * @param via - The member through which the lease was last renewed; undefined if it could be any member.
-   */
-  untilMillis(via: MemberId | undefined): number {
-    const others = via === undefined ? Math.max(...this.#peers.values()) : this.#peers.get(via);
-    return Math.max(this.#untilMillis, others ?? -Infinity);
+  /** The monotonic time until which a lease must not expire, although its deadline has passed. */
+  graceEndMillis({ deadline, via }: ScheduledLease): number {
+    const endOf = ({ untilMillis, delayMillis }: Slowness): number =>
+      Math.min(untilMillis, deadline + delaysPerRenewal * delayMillis);
+    let endMillis = endOf(this.#own);
+    for (const [peer, slowness] of this.#peers)
+      if (via === undefined || via === peer) endMillis = Math.max(endMillis, endOf(slowness));
+    return endMillis;
   }
 
   /** Updates whether the member is saturated. After a stall, other timers may run before the tick does. */
@@ -109,7 +123,13 @@ export class Saturation implements MemberPart {
       this.#lateMillis(nowMillis),
     );
     if (delayMillis < (electionTicks * tickMillis) / 4) return;
-    if (this.#untilMillis < lastMillis) this.#sinceMillis = this.#untilMillis = lastMillis;
+    if (this.#untilMillis < lastMillis) {
+      this.#sinceMillis = this.#untilMillis = lastMillis;
+      this.#peaksMillis = [0, 0];
+    }
+    if (nowMillis >= this.#periodMillis + maxCatchUpMillis)
+      [this.#periodMillis, this.#peaksMillis] = [nowMillis, [0, this.#peaksMillis[0]]];
+    this.#peaksMillis[0] = Math.max(this.#peaksMillis[0], delayMillis);
     const wantedMillis = this.#untilMillis + 2 * (nowMillis - lastMillis);
     this.#untilMillis = Math.min(wantedMillis, nowMillis + maxCatchUpMillis);
   }
@@ -132,10 +152,11 @@ export class Saturation implements MemberPart {
 
   /** Records a follower's report, and responds with how long this member has been saturated. */
   respond(from: MemberId, payload: Uint8Array): Uint8Array {
-    const [seconds = 0] = decodeSeconds(payload);
+    // 0.4.0 does not report its delay.
+    const [seconds = 0, delaySeconds = seconds] = decodeSeconds(payload);
     const leftMillis = Math.min(1_000 * seconds, maxCatchUpMillis);
     const untilMillis = this.#dependencies.clock.monotonicMillis() + leftMillis;
-    this.#peers.set(from, Math.max(untilMillis, this.#peers.get(from) ?? -Infinity));
+    this.#peers.set(from, { untilMillis, delayMillis: 1_000 * delaySeconds });
     return encodeSeconds([this.lastingMillis / 1_000]);
   }
 
@@ -143,19 +164,19 @@ export class Saturation implements MemberPart {
     const { timing, logger } = this.#dependencies;
     const timeoutMillis = timing.electionTicks * timing.tickMillis;
     if (lateMillis >= Math.max(timeoutMillis, 1_000))
-      this.#lateTicks = Math.min(this.#lateTicks + 1, 2 * withdrawalTicks);
+      this.#lateTicks = Math.min(this.#lateTicks + 1, 2 * sheddingTicks);
     else if (lateMillis < timeoutMillis / 4 && this.#lateTicks > 0) this.#lateTicks -= 0.25;
-    if (this.#lateTicks === 0) this.#isLeaderWell = false;
-    const isWithdrawn =
-      this.#isLeaderWell && (this.#isWithdrawn || this.#lateTicks >= withdrawalTicks);
-    if (isWithdrawn === this.#isWithdrawn) return;
-    this.#isWithdrawn = isWithdrawn;
-    if (isWithdrawn)
-      logger.warn(
-        "this member is far slower than its leader, so it closes the connections of its clients",
-      );
-    else logger.info("this member serves clients again");
-    this.onWithdrawal(isWithdrawn);
+    if (this.#lateTicks === 0) this.#isLeaderWell = this.#hasShed = false;
+    if (this.#hasShed || !this.#isLeaderWell || this.#lateTicks < sheddingTicks) return;
+    this.#hasShed = true;
+    logger.warn(
+      "this member is far slower than its leader, so it closes the connections of its clients once",
+    );
+    this.shedConnections();
+  }
+
+  get #own(): Slowness {
+    return { untilMillis: this.#untilMillis, delayMillis: Math.max(...this.#peaksMillis) };
   }
 
   /** Without a leader, a tick takes up to one and a half intervals. */
@@ -170,9 +191,8 @@ export class Saturation implements MemberPart {
     const leftMillis = Math.max(this.#reportedMillis - nowMillis, 0);
     if (leader === undefined || newsMillis <= Math.min(reportMillis, leftMillis / 2)) return;
     this.#reportedMillis = this.#untilMillis;
-    const payload = encodeSeconds([
-      this.#isWithdrawn ? 0 : (this.#untilMillis - nowMillis) / 1_000,
-    ]);
+    const { untilMillis, delayMillis } = this.#own;
+    const payload = encodeSeconds([(untilMillis - nowMillis) / 1_000, delayMillis / 1_000]);
     void this.#requests
       .ask(leader, LeaderRequestKind.saturation, payload, responseMillis)
       .then((response) => {
