@@ -324,14 +324,17 @@ async function transferLeadership(member: Member, timeoutMillis: number): Promis
 }
 
 function contextOf(member: Member, options: ServerOptions, runtime: NodeRuntime): ServiceContext {
+  const access = new Access(member, runtime, options.member.access);
   return {
     ...runtime,
     member,
     headers: createHeaderEncoder(member),
-    access: new Access(member, runtime, options.member.access),
+    access,
     meter: runtime.metrics.services,
     refusedClients: runtime.metrics.refusedClients,
-    slices: new SliceScheduler(runtime.clock, runtime.timers),
+    slices: new SliceScheduler(runtime.clock, runtime.timers, undefined, (call) =>
+      access.nameOf(call),
+    ),
     options: {
       ...options.cluster,
       quotaBytes: options.member.quotaBytes,

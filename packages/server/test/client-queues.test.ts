@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { RpcCall } from "@quorate/grpc";
 import { SimScheduler, SimTimers } from "@quorate/platform/sim";
+import type { Client } from "../src/services/client-queues.ts";
 import { SliceScheduler } from "../src/services/slice-scheduler.ts";
 
 /** A member on which a read takes 5 ms, and a write lasts until it is released. */
@@ -10,29 +12,68 @@ function createMember() {
   const order: number[] = [];
   let workMillis = 0;
   const clock = { monotonicMillis: () => scheduler.nowMillis + workMillis, wallMillis: () => 0 };
-  const { clients } = new SliceScheduler(clock, new SimTimers(scheduler));
-  const ask = (peer: string, count: number, { weight = 0, deadlineMillis = Infinity } = {}) =>
+  const userOf = (call: RpcCall): string => call.peerCommonName ?? "";
+  const { clients } = new SliceScheduler(clock, new SimTimers(scheduler), undefined, userOf);
+  const writers: Client[] = [];
+  /** @param name - A peer, which may begin with `USER@`. */
+  const ask = (name: string, count: number, { weight = 0, deadlineMillis = Infinity } = {}) =>
     Array.from({ length: count }, (_, at) => {
-      const fail = () => refused.push(peer);
-      const call = { peer, isCancelled: false, remainingMillis: () => deadlineMillis, fail };
-      const begin = () => (begun.push(peer), order.push(at), (workMillis += weight === 0 ? 5 : 0));
+      const [peer, peerCommonName] = name.split("@").reverse();
+      const call = {
+        ...{ peer, peerCommonName, header: () => undefined, isCancelled: false },
+        ...{ remainingMillis: () => deadlineMillis, fail: () => refused.push(name) },
+      };
+      const begin = (client: Client): void => {
+        begun.push(name);
+        order.push(at);
+        if (weight === 0) workMillis += 5;
+        else writers.push(client);
+      };
       clients.admit(call as never, { weight, begin });
       return call;
     });
-  return { scheduler, clients, begun, order, refused, ask };
+  const standStill = (millis: number) => (workMillis += millis);
+  const named = () => clients.greedyClients().map(({ call, requests }) => [call.peer, requests]);
+  return { scheduler, clients, begun, order, refused, writers, ask, standStill, named };
 }
 
-test("a connection with many reads gets the same share as one with few, and is named", () => {
-  const { scheduler, clients, begun, ask } = createMember();
+test("a client with many reads gets the same share as one with few, and is named", () => {
+  const { scheduler, begun, ask, named } = createMember();
   ask("greedy", 1_000);
   ask("modest", 3);
   scheduler.advance(1);
   assert.equal(begun.length, 1_003);
   assert.equal(begun.lastIndexOf("modest"), 7);
-  const named = () => clients.greedyClients().map(({ call, requests }) => [call.peer, requests]);
-  assert.deepEqual(named(), [["greedy", 801]]);
+  assert.deepEqual(named(), [["greedy", 752]]);
   scheduler.advance(30_000);
   assert.deepEqual(named(), []);
+});
+
+test("many connections give a client no larger share, at another address or as another user", () => {
+  for (const proxy of ["b:1", "proxy@a:1"]) {
+    const { scheduler, begun, ask } = createMember();
+    for (let port = 2; port < 62; port += 1) ask(`a:${port}`, 2);
+    ask(proxy, 3);
+    scheduler.advance(1);
+    assert.equal(begun.lastIndexOf(proxy), 7, proxy);
+  }
+});
+
+test("a client is not named for requests that have piled up while the member stood still", () => {
+  const { scheduler, ask, standStill, named } = createMember();
+  ask("modest", 40);
+  standStill(2_000);
+  scheduler.advance(1);
+  assert.deepEqual(named(), []);
+});
+
+test("a client's writes wait neither for its own reads nor for another's large writes", () => {
+  const { begun, ask } = createMember();
+  for (let port = 0; port < 200; port += 1) ask(`job:${port}`, 1, { weight: 128 });
+  ask("proxy", 1_000);
+  const before = begun.length;
+  ask("proxy", 50, { weight: 1 });
+  assert.equal(begun.length - before, 50);
 });
 
 test("a read is not done if its caller has gone, or has little time left", () => {
@@ -58,10 +99,11 @@ test("a full queue refuses its own connection, and no other", () => {
   assert.deepEqual([new Set(refused), refused.length], [new Set(["greedy"]), 9_998]);
 });
 
-test("a connection gets a part of the writes in progress, and fewer begin while the member is busy", () => {
-  const { scheduler, clients, begun, ask } = createMember();
+test("a client gets a part of the writes in progress, and fewer begin while the member is busy", () => {
+  const { scheduler, clients, begun, writers, ask } = createMember();
   const finish = (delayMillis: number): number => {
-    for (const peer of begun.splice(0)) clients.release(peer, 1, delayMillis);
+    begun.length = 0;
+    for (const client of writers.splice(0)) clients.release(client, 1, delayMillis);
     scheduler.advance(1);
     return begun.length;
   };

@@ -1,5 +1,5 @@
-import type { RpcCall } from "@quorate/grpc";
 import type { MemberMetrics } from "@quorate/telemetry";
+import { addressOf } from "../services/client-queues.ts";
 import type { ServiceContext } from "../services/service-context.ts";
 
 const maxNamedClients = 10;
@@ -9,14 +9,6 @@ export function reportOverload(
   { registry, instruments }: MemberMetrics,
   { member, slices, access }: ServiceContext,
 ): void {
-  const userOf = (call: RpcCall): string => {
-    try {
-      return access.identityOf(call)?.user ?? call.peerCommonName ?? "";
-    } catch {
-      // The call's token has expired.
-      return "";
-    }
-  };
   const refused = instruments.quorate_requests_shed_total.with({ bound: "client-queue" });
   let counted = 0;
   registry.onCollect(() => {
@@ -27,6 +19,6 @@ export function reportOverload(
     const greedy = slices.clients.greedyClients().toSorted((a, b) => b.requests - a.requests);
     gauge.clear();
     for (const { call, requests } of greedy.slice(0, maxNamedClients))
-      gauge.with({ address: call.peer.replace(/:\d+$/, ""), user: userOf(call) }).shift(requests);
+      gauge.with({ address: addressOf(call.peer), user: access.nameOf(call) }).shift(requests);
   });
 }

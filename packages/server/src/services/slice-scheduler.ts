@@ -8,6 +8,8 @@
  * ```
  * a b c d │ e f a b │ c d e f      ← 10 ms → rest of the loop ← 10 ms → …
  * ```
+ *
+ * The rotation is one of clients. The tasks of a client share its turns, in a rotation of their own.
  */
 import type { RpcCall } from "@quorate/grpc";
 import type { Clock, Timers } from "@quorate/platform";
@@ -22,6 +24,8 @@ export interface SlicedTask {
   readonly isCancelled: boolean;
   /** The connection that the task serves. Further requests on it wait while it has several such tasks. */
   readonly peer?: string;
+  /** Whose turns it uses. @default those of the peer's client; without a peer, turns of its own */
+  readonly owner?: object;
   /** Works like `UnaryCall.waitForTurn`. The task leaves the rotation meanwhile. @default it never waits */
   waitForTurn?(resume: () => void): boolean;
   /** Runs the next slice. Must not throw. Returns whether there is more to do. */
@@ -36,14 +40,15 @@ const defaultMaxHeldBytes = 256 * 1024 * 1024;
 const pauseMillis = 50;
 
 export class SliceScheduler {
-  /** Decides when the requests of each connection begin. */
+  /** Decides when the requests of each client begin. */
   readonly clients: ClientQueues;
   readonly #clock: Clock;
   readonly #timers: Timers;
   readonly #maxHeldBytes: number;
-  readonly #tasks = new Set<SlicedTask>();
-  /** The position of the rotation. The iterator of a set notices additions and removals. */
-  #rotation: Iterator<SlicedTask, undefined> = this.#tasks.values();
+  /** Each task, with the owner of its turns. */
+  readonly #tasks = new Map<SlicedTask, object>();
+  /** The tasks of each owner. The first task of the first owner is next. */
+  readonly #rotation = new Map<object, Set<SlicedTask>>();
   #heldBytes = 0;
   /**
    * The one task that continues while too much memory is held: only a finished response frees any.
@@ -54,11 +59,17 @@ export class SliceScheduler {
   /** When the favoured task may run its next slice although clients are slow. */
   #resumeMillis = 0;
 
-  constructor(clock: Clock, timers: Timers, maxHeldBytes: number = defaultMaxHeldBytes) {
+  /** @param userOf - Tells the clients at one address apart. */
+  constructor(
+    clock: Clock,
+    timers: Timers,
+    maxHeldBytes: number = defaultMaxHeldBytes,
+    userOf: (call: RpcCall) => string = () => "",
+  ) {
     this.#clock = clock;
     this.#timers = timers;
     this.#maxHeldBytes = maxHeldBytes;
-    this.clients = new ClientQueues(clock, timers, (task) => this.add(task));
+    this.clients = new ClientQueues(clock, timers, (task) => this.add(task), userOf);
   }
 
   /** Whether responses hold so much memory that a new one should begin with a small slice. */
@@ -85,8 +96,11 @@ export class SliceScheduler {
 
   /** Runs all slices in later turns. Has no effect for a task that is already waiting. */
   add(task: SlicedTask): void {
-    if (task.peer !== undefined && !this.#tasks.has(task)) this.clients.countTask(task.peer, 1);
-    this.#tasks.add(task);
+    if (this.#tasks.has(task)) return;
+    const owner =
+      task.peer === undefined ? (task.owner ?? task) : this.clients.countTask(task.peer, 1);
+    this.#tasks.set(task, owner);
+    this.#rotation.set(owner, (this.#rotation.get(owner) ?? new Set()).add(task));
     this.#schedule();
   }
 
@@ -116,7 +130,7 @@ export class SliceScheduler {
   }
 
   /**
-   * Runs slices until the time is up, at most one of each task: in a simulation the clock may stand
+   * Runs slices until the time is up, and no more than there are tasks: in a simulation the clock may stand
    * still.
    *
    * @returns false if all remaining tasks must wait for clients.
@@ -125,28 +139,36 @@ export class SliceScheduler {
     const beginMillis = this.#clock.monotonicMillis();
     this.#unsent.count(beginMillis);
     let hasRun = false;
-    for (let left = this.#tasks.size; left > 0; left -= 1) {
-      const task = this.#next();
-      if (task === undefined) break;
+    let left = this.#tasks.size;
+    // The iterator of a map also visits what is added meanwhile, so this goes round.
+    for (const [owner, tasks] of this.#rotation) {
+      if (--left < 0) break;
+      this.#rotation.delete(owner);
+      this.#rotation.set(owner, tasks);
+      if (this.#takeTurn(tasks, beginMillis)) hasRun = true;
+      if (this.#clock.monotonicMillis() >= beginMillis + loopBudgetMillis) return true;
+    }
+    return hasRun;
+  }
+
+  /** Runs a slice of the first task that may continue. @returns Whether there was one. */
+  #takeTurn(tasks: Set<SlicedTask>, nowMillis: number): boolean {
+    let left = tasks.size;
+    for (const task of tasks) {
+      if (--left < 0) break;
+      tasks.delete(task);
+      tasks.add(task);
       if (task.isCancelled) {
         this.#heldBytes -= task.heldBytes ?? 0;
         this.#remove(task);
       } else if (task.waitForTurn?.(() => this.add(task)) === true) {
         this.#remove(task);
-      } else if (this.#mayContinue(task, beginMillis)) {
-        hasRun = true;
+      } else if (this.#mayContinue(task, nowMillis)) {
         if (!this.#runSlice(task)) this.#remove(task);
-        if (this.#clock.monotonicMillis() >= beginMillis + loopBudgetMillis) break;
+        return true;
       }
     }
-    return hasRun;
-  }
-
-  #next(): SlicedTask | undefined {
-    const next = this.#rotation.next();
-    if (next.done !== true) return next.value;
-    this.#rotation = this.#tasks.values();
-    return this.#rotation.next().value;
+    return false;
   }
 
   #mayContinue(task: SlicedTask, nowMillis: number): boolean {
@@ -167,6 +189,9 @@ export class SliceScheduler {
   }
 
   #remove(task: SlicedTask): void {
+    const owner = this.#tasks.get(task) ?? task;
+    const own = this.#rotation.get(owner);
+    if (own?.delete(task) === true && own.size === 0) this.#rotation.delete(owner);
     this.#tasks.delete(task);
     if (task.peer !== undefined) this.clients.countTask(task.peer, -1);
     if (task === this.#favoured) this.#favoured = undefined;

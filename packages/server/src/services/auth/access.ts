@@ -204,6 +204,16 @@ export class Access implements AuthListener {
     return undefined;
   }
 
+  /** The name of a call's user or certificate, for telling clients apart; empty if it has none. */
+  nameOf(call: RpcCall): string {
+    try {
+      return this.identityOf(call)?.user ?? call.peerCommonName ?? "";
+    } catch {
+      // The call's token has expired.
+      return "";
+    }
+  }
+
   /** @throws ServiceError, RequestError unless the caller may do everything. */
   checkRoot(call: RpcCall): void {
     const identity = this.identityOf(call);

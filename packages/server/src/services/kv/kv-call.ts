@@ -12,7 +12,7 @@ import {
 import type { PutCommand, RequestOutcome } from "@quorate/state-machine";
 import { proposeAs } from "../auth/user-proposal.ts";
 import { failCall } from "../calls.ts";
-import { type QueuedRequest, weightOf } from "../client-queues.ts";
+import { type Client, type QueuedRequest, weightOf } from "../client-queues.ts";
 import type { ServiceContext } from "../service-context.ts";
 import { responseTooLarge, failureError, toStatus } from "../status.ts";
 import {
@@ -31,21 +31,21 @@ abstract class WriteCall implements Proposal<RequestOutcome>, QueuedRequest {
   weight = 0;
   readonly #context: ServiceContext;
   readonly #call: UnaryCall;
-  readonly #peer: string;
+  #client: Client | undefined;
 
   constructor(context: ServiceContext, call: UnaryCall) {
     this.#context = context;
     this.#call = call;
-    this.#peer = call.peer;
   }
 
-  /** Proposes the write when its connection has its turn. */
+  /** Proposes the write when its client has its turn. */
   submit(this: WriteCall & MemberProposal): void {
     this.weight = weightOf(this.bytes);
     this.#context.slices.clients.admit(this.#call, this);
   }
 
-  begin(this: WriteCall & MemberProposal): void {
+  begin(this: WriteCall & MemberProposal, client: Client): void {
+    this.#client = client;
     try {
       proposeAs(this.#context, this.#context.access.identityOf(this.#call), this, this.#call);
     } catch (error) {
@@ -66,7 +66,8 @@ abstract class WriteCall implements Proposal<RequestOutcome>, QueuedRequest {
 
   #release(): void {
     const { slices, member } = this.#context;
-    slices.clients.release(this.#peer, this.weight, member.saturation.busyMillis);
+    if (this.#client !== undefined)
+      slices.clients.release(this.#client, this.weight, member.saturation.busyMillis);
   }
 }
 

@@ -3,7 +3,7 @@ import type { ServiceContext } from "../service-context.ts";
 import { toStatus } from "../status.ts";
 import { checkInstalled } from "./range-slices.ts";
 
-/** Runs a possibly long read when its connection has its turn. An error thrown by `read` fails the call. */
+/** Runs a possibly long read when its client has its turn. An error thrown by `read` fails the call. */
 export function admitRead(context: ServiceContext, call: RpcCall, read: () => void): void {
   const begin = (): void => {
     try {
