@@ -372,3 +372,15 @@ test("only the random password of a token's user has a hash of the least cost", 
   assert.match(await passwords.hash(random, "ann"), /^\$2.\$05\$/);
   assert.match(await passwords.hash("chosen", user), /^\$2.\$05\$/);
 });
+
+test("clients that sign in together with one password do not each cost a hash", async () => {
+  const passwords = new Passwords(new SeededRandom(1n), 4);
+  const hash = await passwords.hash("secret");
+  const checks = Array.from({ length: 200 }, () => passwords.isRight("secret", hash));
+  let done = 0;
+  for (const check of checks) void check.then((isRight) => (done += Number(isRight)));
+  await Promise.race(checks);
+  await new Promise(setImmediate);
+  // A hash takes a turn of the event loop, and one more may still be running.
+  assert.ok(done >= 199, `${done} are done`);
+});

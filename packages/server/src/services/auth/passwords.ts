@@ -57,13 +57,15 @@ export class Passwords {
     if (this.#right.has(known)) return true;
     const bcrypt = await import("@node-rs/bcrypt");
     const compared = hash === "" ? await (this.#decoy ??= this.hash("decoy")) : hash;
-    const isRight = await this.#run(() =>
-      bcrypt.verify(Buffer.from(password).subarray(0, maxPasswordBytes), compared),
-    );
-    if (!isRight || hash === "") return false;
-    if (this.#right.size >= maxRemembered) this.#right.clear();
-    this.#right.add(known);
-    return true;
+    return await this.#run(async () => {
+      // After a restart, all clients of a user sign in at once.
+      if (this.#right.has(known)) return true;
+      const bytes = Buffer.from(password).subarray(0, maxPasswordBytes);
+      if (!(await bcrypt.verify(bytes, compared)) || hash === "") return false;
+      if (this.#right.size >= maxRemembered) this.#right.clear();
+      this.#right.add(known);
+      return true;
+    });
   }
 
   async #run<Result>(work: () => Promise<Result>): Promise<Result> {
