@@ -83,6 +83,8 @@ export class CheckReports {
   readonly #probeLeases = new Map<bigint, Set<string>>();
   /** The lease that further probed checks are attached to, by its TTL in seconds. */
   readonly #shared = new Map<number, SharedLease>();
+  /** New leases of probed checks that no row in the catalog has yet, each with the time by which one is due. */
+  readonly #unseen = new Map<bigint, number>();
   /** Leases that may be unused, each with its check and the monotonic time at which to revoke it. */
   readonly #spare = new Map<bigint, { readonly checkId: string; readonly dueMillis: number }>();
 
@@ -227,15 +229,12 @@ export class CheckReports {
 
   /** The leases of probed checks, which the agent must keep alive. Must be called every second. */
   leasesToKeep(): bigint[] {
-    const leases = [...this.#probeLeases.keys()];
-    // With a distant store, the first row of a lease may take longer than the TTL to show in the
-    // catalog.
-    const sinceMillis = this.#now() - 4 * this.#catalog.client.responseMillis;
+    const currentMillis = this.#now() - this.#catalog.ageMillis;
+    for (const [lease, untilMillis] of this.#unseen)
+      if (this.#probeLeases.has(lease) || untilMillis < currentMillis) this.#unseen.delete(lease);
     for (const [ttlSeconds, { id, untilMillis }] of this.#shared)
-      if (untilMillis > sinceMillis) {
-        if (id !== noLease) leases.push(id);
-      } else if (!this.#probeLeases.has(id)) this.#shared.delete(ttlSeconds);
-    return leases;
+      if (untilMillis < this.#now() && !this.#probeLeases.has(id)) this.#shared.delete(ttlSeconds);
+    return [...this.#probeLeases.keys(), ...this.#unseen.keys()];
   }
 
   /** Writes the results that the store lacks. @throws The first error of the store. */
@@ -409,14 +408,17 @@ export class CheckReports {
   }
 
   /**
-   * The lease that probed checks with this TTL share. If no row uses it after two seconds, it is left to
-   * expire.
+   * The lease that probed checks with this TTL share. It is renewed from its grant on, however late its
+   * rows show in the catalog. If none has shown after two seconds, further checks get a new one.
    */
   #sharedLease(checkId: string, ttlSeconds: number): Promise<bigint> {
     const known = this.#shared.get(ttlSeconds);
     if (known !== undefined && (known.untilMillis > this.#now() || this.#probeLeases.has(known.id)))
       return known.lease;
-    const granting = this.#grant(checkId, ttlSeconds).then((id) => (shared.id = id));
+    const granting = this.#grant(checkId, ttlSeconds).then((id) => {
+      this.#unseen.set(id, this.#now() + grantedMillis);
+      return (shared.id = id);
+    });
     const shared: SharedLease = { id: noLease, lease: granting, untilMillis: this.#now() + 2_000 };
     this.#shared.set(ttlSeconds, shared);
     return granting;

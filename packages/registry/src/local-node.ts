@@ -170,6 +170,8 @@ export class LocalNode {
   async start(): Promise<void> {
     let refusal: CatalogError | undefined;
     let isInherited: boolean | undefined;
+    // On a slow store, the writes of the start take longer than the node's TTL.
+    const renewing = this.#repeat(() => this.#renewer.keep(this.#keptLeases()));
     await this.#repeat(async () => {
       // The rows of a member without a quorum may be too old to act on.
       if (this.catalog.ageMillis === Infinity) return this.#closed.signal.aborted;
@@ -188,7 +190,7 @@ export class LocalNode {
     if (refusal !== undefined) throw refusal;
     // Each task has a loop of its own: a write that waits for the store must not hold up the renewals.
     this.#loops = [
-      this.#repeat(() => this.#renewer.keep(this.#keptLeases())),
+      renewing,
       this.#repeat(() => this.#repair()),
       this.#repeat(() => this.#unlessDisplaced(() => this.#reports.saveLost())),
       this.#repeat(() => this.#unlessDisplaced(() => this.#reports.revokeUnused())),
@@ -196,6 +198,7 @@ export class LocalNode {
       this.#repeat(() => this.#expiries.record()),
       ...(isInherited === true ? [this.#announceRestart()] : []),
     ];
+    this.#renewer.keep(this.#keptLeases());
   }
 
   /** Registers an instance. The TTLs of its checks begin anew. */
@@ -316,10 +319,11 @@ export class LocalNode {
     if (this.#claim.problem === undefined) return task();
   }
 
-  /** The leases of the node and of its probed checks. */
+  /** The leases of the node and of its probed checks. The checks of a node that is still starting may not run yet. */
   #keptLeases(): readonly bigint[] {
     if (this.#claim.problem !== undefined) return [];
-    return [...this.#reports.leasesToKeep(), this.#claim.lease].filter((each) => each !== noLease);
+    const ofChecks = this.#loops.length > 0 ? this.#reports.leasesToKeep() : [];
+    return [...ofChecks, this.#claim.lease].filter((each) => each !== noLease);
   }
 
   async #repair(): Promise<void> {

@@ -40,6 +40,8 @@ export class NodeClaim {
   readonly #caseVariants = new Set<string>();
   /** The revision of this agent's last `alive` row; 0 before it has seen one. */
   #claimedRevision = 0;
+  /** The lease that was last granted for an `alive` row, which the catalog may show much later. */
+  #grantedLease = noLease;
   #rival: AliveRow | undefined;
 
   constructor(catalog: Catalog, own: Claimant) {
@@ -66,10 +68,10 @@ export class NodeClaim {
     return this.#aliveOf(this.#own.name)?.holder === this.#holder;
   }
 
-  /** The lease to renew; `noLease` unless the claim is held. */
+  /** The lease to renew; `noLease` before the claim has been held or made. */
   get lease(): bigint {
     const row = this.#aliveOf(this.#own.name);
-    return row?.holder === this.#holder ? row.lease : noLease;
+    return row?.holder === this.#holder ? row.lease : this.#grantedLease;
   }
 
   /** Says who else has the node, and what to do; undefined if nobody has. */
@@ -114,10 +116,14 @@ export class NodeClaim {
   async renew(): Promise<void> {
     const { client, keys } = this.#catalog;
     const { name, ttlSeconds } = this.#own;
-    if (this.isHeld || this.#rival !== undefined) return;
+    const isDue = (): boolean => !this.isHeld && this.#rival === undefined;
+    // The row of the last attempt may be on its way.
+    if (isDue() && this.#grantedLease !== noLease) await this.#catalog.sync(5_000);
+    if (!isDue()) return;
     const key = keys.alive(name);
     const present = this.#catalog.revisionOf(key);
     const { id: lease } = await client.lease.grant(ttlSeconds);
+    this.#grantedLease = lease;
     const { revision } = await client
       .txn()
       .if(compare.modRevision(key, "==", present))
@@ -130,7 +136,7 @@ export class NodeClaim {
   async touch(): Promise<void> {
     const { client, keys } = this.#catalog;
     const [key, { lease }] = [keys.alive(this.#own.name), this];
-    if (lease === noLease) return;
+    if (!this.isHeld) return;
     await client
       .txn()
       .if(compare.modRevision(key, "==", this.#catalog.revisionOf(key)))

@@ -31,6 +31,8 @@ class Site {
   isFull = false;
   /** How many calls for renewals the agents have made. */
   renewals = 0;
+  /** How late the agents get the changes of the store. */
+  lagMillis = 0;
 
   /** Like a store over its quota, it refuses grants, and transactions with a put. */
   readonly #channel: ChannelFactory = (...given) => {
@@ -45,7 +47,10 @@ class Site {
       ...channel,
       bidiStream: (path, settings, listener) => {
         if (path === services.lease.leaseKeepAlive.path) this.renewals += 1;
-        return channel.bidiStream(path, settings, listener);
+        if (path !== services.watch.watch.path) return channel.bidiStream(path, settings, listener);
+        const onMessage = (bytes: Uint8Array): void =>
+          void this.world.scheduler.schedule(this.lagMillis, () => listener.onMessage(bytes));
+        return channel.bidiStream(path, settings, { ...listener, onMessage });
       },
       unary: (path, request, settings, onOutcome) => {
         if (!this.isFull || !needsSpace(path, request))
@@ -138,6 +143,25 @@ testSite(
       );
       assert.ok(lease !== 0n && site.catalog.check("a", id)?.check.lease === lease);
     }
+  },
+);
+
+testSite(
+  "an agent renews new leases although their rows reach it only after their TTL",
+  async (site) => {
+    site.lagMillis = 20_000;
+    let expiries = 0;
+    site.catalog.listen({
+      onRows: ({ changes }) => (expiries += changes.filter(({ row }) => row === undefined).length),
+    });
+    const node = await site.start();
+    const probe = { kind: "tcp", address: "a:80" } as const;
+    await add(node, "x", { checks: [checkOf("x", { probe, intervalMillis: 1_000 })] });
+    for (let second = 0; second < 60; second += 1) {
+      void node.report("x", { status: "passing", output: "", by: "" });
+      await site.wait(1_000);
+    }
+    assert.deepEqual([await site.found(), expiries], ["a/x@a:80", 0]);
   },
 );
 
