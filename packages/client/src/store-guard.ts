@@ -42,6 +42,11 @@ const maxUnsavedRevisions = 1_000_000;
  */
 export class StoreGuard implements StoreJudge {
   readonly recalled: Promise<void>;
+  /**
+   * The revision at which the program last saw its parts of the catalog change. After a restart, it takes no
+   * older rows from a member without a quorum.
+   */
+  catalogRevision = 0;
   readonly #client: Client;
   readonly #choice: ClusterChoice;
   readonly #options: StoreGuardOptions;
@@ -53,7 +58,7 @@ export class StoreGuard implements StoreJudge {
   readonly #vouchedMillis = new Map<bigint, number>();
   /** The cluster that an operator has accepted without users. */
   #openClusterId: bigint | undefined;
-  #saved = { clusterId: 0n, revision: 0, hadUsers: false, vouchedMillis: 0 };
+  #saved = { clusterId: 0n, revision: 0, hadUsers: false, vouchedMillis: 0, catalogRevision: 0 };
   #saving: Promise<void> = Promise.resolve();
 
   /** Create the guard before the client's first call. */
@@ -91,6 +96,7 @@ export class StoreGuard implements StoreJudge {
           await askAuthRevision(this.#client, signal).catch(() => undefined);
         if (this.problem === undefined) await this.noteHistory(signal);
         if (signal.aborted || closed.aborted) return;
+        this.#save(this.catalogRevision);
         await (this.problem === undefined
           ? announcer?.succeeded(signal)
           : announcer?.announce("store", signal));
@@ -103,6 +109,7 @@ export class StoreGuard implements StoreJudge {
   }
 
   async close(): Promise<void> {
+    this.#save(this.catalogRevision);
     this.#closed.abort();
     await this.#saving;
   }
@@ -181,7 +188,9 @@ export class StoreGuard implements StoreJudge {
     try {
       const text = await readText(kept.files, path);
       if (text === undefined) return;
-      const { clusterId, revision, hadUsers, vouchedMillis: millis } = parseFields(text);
+      const fields = parseFields(text);
+      const { clusterId, revision, hadUsers, vouchedMillis: millis } = fields;
+      const catalogRevision = (this.catalogRevision = Number(fields["catalogRevision"]) || 0);
       this.#hadUsers = hadUsers !== false;
       this.#choice.known.replace({
         clusterId: BigInt(`0x${String(clusterId)}`),
@@ -189,7 +198,7 @@ export class StoreGuard implements StoreJudge {
       });
       const [{ state }, vouchedMillis] = [this.#choice.known, Number(millis) || 0];
       if (vouchedMillis > 0) this.#vouchedMillis.set(state.clusterId, vouchedMillis);
-      this.#saved = { ...state, hadUsers: this.#hadUsers, vouchedMillis };
+      this.#saved = { ...state, hadUsers: this.#hadUsers, vouchedMillis, catalogRevision };
     } catch (error) {
       this.#hadUsers = true;
       this.#client.runtime.logger?.error(
@@ -199,16 +208,20 @@ export class StoreGuard implements StoreJudge {
     }
   }
 
-  #save(): void {
+  /** @param catalogRevision - Given only at each poll and at the end, since it may change all the time. */
+  #save(catalogRevision = this.#saved.catalogRevision): void {
     const [{ kept }, path, saved] = [this.#options, this.#path, this.#saved];
     const [{ clusterId, revision }, hadUsers] = [this.#choice.known.state, this.#hadUsers];
     const hasGrown = revision > saved.revision + Math.min(saved.revision, maxUnsavedRevisions);
     const vouchedMillis = this.#vouchedMillis.get(clusterId) ?? 0;
-    const isSame = clusterId === saved.clusterId && vouchedMillis === saved.vouchedMillis;
+    const isSame =
+      clusterId === saved.clusterId &&
+      vouchedMillis === saved.vouchedMillis &&
+      catalogRevision === saved.catalogRevision;
     const isSaved =
       isSame && hadUsers === saved.hadUsers && !hasGrown && revision >= saved.revision;
     if (kept === undefined || path === undefined || isSaved || this.#closed.signal.aborted) return;
-    this.#saved = { clusterId, revision, hadUsers, vouchedMillis };
+    this.#saved = { clusterId, revision, hadUsers, vouchedMillis, catalogRevision };
     const text = `${JSON.stringify({ ...this.#saved, clusterId: idOf(clusterId) })}\n`;
     this.#saving = this.#saving
       .then(() => kept.files.makeDirectory(dirname(path)))
@@ -248,11 +261,9 @@ export async function askAuthRevision(
   return users === "some" ? Math.floor(runtime.clock.monotonicMillis() / 30_000) : users;
 }
 
-/**
- * Skips the next poll of the client's {@link StoreGuard}, because a member has reported that it has users.
- */
-export function noteUsers(client: Client): void {
-  guards.get(client)?.noteUsers(true);
+/** The guard of a client; undefined if it has none. */
+export function guardOf(client: Client): StoreGuard | undefined {
+  return guards.get(client);
 }
 
 /** The auth revision, or `some` if the store has users and does not tell it. */

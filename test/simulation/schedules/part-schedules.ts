@@ -1,9 +1,12 @@
 import { op } from "@quorate/client";
+import { StoreGuard } from "@quorate/client/internal";
+import { SimFileSystem } from "@quorate/platform/sim";
 import { Catalog, type Instance, type Node } from "@quorate/registry";
 import { catalogParts } from "@quorate/registry/internal";
 import { hashOfSecret, managementId } from "../../../packages/consul-api/src/acl/records.ts";
 import { checkOf, serviceOf } from "../../../packages/registry/test/definitions.ts";
 import { plainPlan } from "../plan/plan.ts";
+import type { Machine } from "../world/machine.ts";
 import { startConsulAgent } from "./consul-agent.ts";
 import type { Schedule } from "./schedule.ts";
 import type { Stage } from "./stage.ts";
@@ -165,6 +168,46 @@ export const partSchedules: readonly Schedule[] = [
       stage.expect(catalog.service("web").instances.length === 1, "H10: the agent has gone back");
       stage.expect(catalog.ageMillis >= 29_000, `H4: its rows seem ${catalog.ageMillis} ms old`);
       stage.up(leader, helper);
+      stage.healLinks();
+    },
+  },
+  {
+    name: "an agent restarts without a leader, and one member has missed a deregistration",
+    rows: ["H10"],
+    plan,
+    script: async (stage) => {
+      const { leader, helper, away } = await stage.cast();
+      const kept = { files: new SimFileSystem(), directory: "/agent" };
+      const start = (...members: readonly Machine[]) => {
+        const { client } = stage.client(...members);
+        const guard = new StoreGuard(client, { kept });
+        const catalog = new Catalog(client, { isPartial: true });
+        catalog.keep(catalogParts.service("web"));
+        return { guard, catalog, started: catalog.start() };
+      };
+      const { guard, catalog, started } = start(leader);
+      await started;
+      const definition = serviceOf("x");
+      const key = catalog.keys.instance("a", definition);
+      await stage.insist("a row", () => stage.anyone.put(key, JSON.stringify(definition)));
+      await stage.settled();
+      stage.isolate(away);
+      await stage.insist("its removal", () => catalog.client.delete(key));
+      await stage.insist("a current catalog", () => catalog.sync(5_000));
+      await stage.wait(500);
+      await guard.close();
+      stage.kill(leader);
+      const [behind, ...others] = [start(away), start(away, helper), start(helper, away)];
+      let served = 0;
+      for (const each of [behind, ...others]) void each.started.then(() => (served += 1));
+      await stage.wait(30_000);
+      stage.expect(
+        served === 2,
+        `H10: ${served} agents serve, but two reach a member with all rows`,
+      );
+      for (const each of others)
+        stage.expect(each.catalog.service("web").instances.length === 0, "H10: it has gone back");
+      stage.up(leader);
       stage.healLinks();
     },
   },

@@ -4,7 +4,7 @@
  * A new stream sends the digest of each part's rows, so the member resends only the parts that have changed.
  * Those are applied together once all are complete, so the rows are always at one revision. They also wait
  * for a quorum to confirm them, unless no quorum can be found. No member sends rows older than the client
- * already has.
+ * already has, or had before a restart.
  *
  * A *probe* requests that confirmation and also renews leases, so an idle agent sends one message every two
  * seconds.
@@ -22,7 +22,7 @@ import { concatBytes, toBytes } from "../bytes.ts";
 import type { Client } from "../client.ts";
 import { KeyValue } from "../key-value.ts";
 import { keyOf } from "../mirror.ts";
-import { noteUsers } from "../store-guard.ts";
+import { guardOf } from "../store-guard.ts";
 import { PartStream } from "./part-stream.ts";
 import type { PartTable } from "./part-table.ts";
 
@@ -224,7 +224,7 @@ export class PartFollower {
     this.#sendProbe({
       prefix: this.#prefix,
       acceptsStale: true,
-      knownRevision: this.revision,
+      knownRevision: this.revision || (guardOf(this.#client)?.catalogRevision ?? 0),
       add,
     });
     for (const add of others) this.#stream.write({ add });
@@ -270,7 +270,8 @@ export class PartFollower {
   }
 
   #receive({ header, probe, failedProbe, changes: all, ttls, hasUsers }: FollowResponse): void {
-    if (hasUsers) noteUsers(this.#client);
+    // This spares the guard its next poll.
+    if (hasUsers) guardOf(this.#client)?.noteUsers(true);
     if (this.#endProbe(failedProbe, undefined) !== undefined) this.#due ??= "routine";
     const askedMillis = this.#endProbe(probe, ttls);
     this.#probeIfDue();
@@ -319,6 +320,9 @@ export class PartFollower {
         if (isComplete || part.digest !== 0) part.digest = digest;
       }
     }
+    const guard = guardOf(this.#client);
+    if (guard && responses.some(({ changes }) => changes.length > 0))
+      guard.catalogRevision = this.revision;
     // Commit before updating the age, from which listeners can tell whether the changes are late.
     for (const table of this.#tables) table.commit(this.revision, isReload);
     for (const { probe, askedMillis } of responses)
