@@ -1,4 +1,6 @@
+import { Catalog, LocalNode } from "@quorate/registry";
 import { CheckFailure } from "../checkers/check-failure.ts";
+import { addMember } from "../faults/membership-faults.ts";
 import { plainPlan } from "../plan/plan.ts";
 import type { Machine } from "../world/machine.ts";
 import { type Agent, Fleet, ttlMillis } from "./fleet.ts";
@@ -7,8 +9,6 @@ import type { Stage } from "./stage.ts";
 
 const plan = { workloads: [], probeMillis: 0, machine: { ...plainPlan.machine, workMillis: 0.05 } };
 const hosts = ["a", "b", "c", "d", "e", "f"];
-/** The longest that a lease waits for saturated members. */
-const maxWaitMillis = 5 * 60_000;
 
 /** Each begins a trouble of some members, and returns what ends it. */
 const slow = (workMillis: number) => (machines: readonly Machine[]) => {
@@ -70,6 +70,53 @@ export const overloadSchedules: readonly Schedule[] = [
     },
   })),
   {
+    name: "a host dies whose only member has a slow disk",
+    rows: ["L8"],
+    plan,
+    script: async (stage) => {
+      const { away, client } = await stage.cast();
+      const machine = stage.client(away);
+      const catalog = new Catalog(machine.client, { isPartial: true });
+      const node = new LocalNode(catalog, { name: "a", address: "a", ttlSeconds: ttlMillis / 1e3 });
+      await catalog.start();
+      await node.start();
+      const end = stage.holdSyncs(away, 2_000);
+      const livesAfter = async (millis: number): Promise<boolean> => {
+        for (
+          const endMillis = stage.nowMillis + millis;
+          stage.nowMillis < endMillis;
+          await stage.wait(200)
+        )
+          await client.put("counter", "");
+        return (await client.get(catalog.keys.alive("a"))) !== undefined;
+      };
+      stage.expect(await livesAfter(30_000), "H3: the lease of a living host has expired");
+      machine.kill();
+      stage.expect(!(await livesAfter(ttlMillis + 1_000)), "L8: the lease of a dead host waits");
+      end();
+    },
+  },
+  {
+    name: "a learner is slow while a lease expires that was never renewed",
+    rows: ["L8"],
+    plan,
+    script: async (stage) => {
+      const { client } = await stage.cast();
+      const learner = await addMember(stage.world);
+      await stage.until(
+        "the learner has joined",
+        () => learner?.running?.member?.hasJoined === true,
+      );
+      learner?.process?.slowDown(200);
+      await stage.wait(20_000);
+      const { id: lease } = await client.lease.grant(5);
+      await client.put("lock", "", { lease });
+      await stage.wait(5_500);
+      stage.expect((await client.get("lock")) === undefined, "L8: the lease waits for a learner");
+      learner?.process?.slowDown(undefined);
+    },
+  },
+  {
     name: "all agents are cut off until their leases have ended, and some change their services meanwhile",
     rows: ["H4", "H6"],
     plan,
@@ -110,7 +157,8 @@ export const overloadSchedules: readonly Schedule[] = [
       await killHost(fleet);
       const key = Buffer.from(keys?.alive("b") ?? "").toString("latin1");
       const isGone = (): boolean => stage.world.leader()?.running?.state.peek(key) === undefined;
-      await stage.until("the end of its lease", isGone, maxWaitMillis + ttlMillis + 60_000, "L8");
+      // A turn of the member's event loop has some twenty callbacks.
+      await stage.until("the end of its lease", isGone, 2 * ttlMillis + 10 * 20 * 700, "L8");
       end();
     },
   },
