@@ -20,6 +20,7 @@ export const LeaderRequestKind = {
   report: 4,
   traces: 5,
   saturation: 6,
+  handover: 7,
 } as const;
 
 /** One of the numbers of {@link LeaderRequestKind}. */

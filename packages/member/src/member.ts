@@ -41,6 +41,7 @@ import { Ticker } from "./consensus/ticker.ts";
 import { FlushSchedule } from "./flush-schedule.ts";
 import { LeaderRequestKind, LeaderRequests } from "./leader-requests.ts";
 import { LeaseCheckpoints } from "./leases/lease-checkpoints.ts";
+import { LeaseHandover } from "./leases/lease-handover.ts";
 import { LeaseRouter } from "./leases/lease-router.ts";
 import { Lessor } from "./leases/lessor.ts";
 import { Saturation } from "./leases/saturation.ts";
@@ -68,6 +69,8 @@ export class Member {
   readonly state: StateMachine;
   readonly leases: LeaseRouter;
   readonly saturation: Saturation;
+  /** @internal */
+  readonly handover: LeaseHandover;
   readonly #context: MemberContext;
   readonly #schedule: FlushSchedule;
   readonly #directory: PeerDirectory;
@@ -163,6 +166,7 @@ export class Member {
     });
     const lessor = this.#createLessor();
     this.leases = new LeaseRouter(lessor, leaderRequests, context);
+    this.handover = new LeaseHandover(lessor, leaderRequests, context);
     this.#logCompactor = new LogCompactor(context, this.#divergenceCheck);
     const dispatcher = new EntryDispatcher(context, {
       all: () => this.#parts,
@@ -457,6 +461,7 @@ export class Member {
     if (kind === LeaderRequestKind.traces)
       return Promise.resolve(this.#spans?.respond(from, payload));
     if (kind === LeaderRequestKind.memberChange) return this.#membership.respond(payload);
+    if (kind === LeaderRequestKind.handover) return Promise.resolve(this.handover.respond(payload));
     if (kind === LeaderRequestKind.saturation) {
       // A learner takes no renewals, so its delay holds no lease.
       const isLearner = this.state.members.get(from)?.isLearner === true;

@@ -308,19 +308,21 @@ function createCompactor(
   return new AutoCompactor(autoCompaction, target, runtime);
 }
 
-/** Transfers leadership to a connected voter, so that the others need no election. */
+/** Transfers leadership to a connected voter, so that the others need no election, and then the leases. */
 async function transferLeadership(member: Member, timeoutMillis: number): Promise<void> {
   const { configuration, leadership } = member.status();
   const [best] = (leadership?.followers ?? [])
     .filter(({ id, isRecentlyActive }) => configuration.voters.includes(id) && isRecentlyActive)
     .sort((a, b) => b.matchIndex - a.matchIndex);
   if (best === undefined || member.transferLeadership(best.id).kind === "dropped") return;
+  const handOverLeases = member.handover.prepare();
   const { promise: hasSteppedDown, resolve } = deferred();
   const stop = member.onSoftState(({ role }) => {
     if (role !== "leader") resolve();
   });
   await within(new NodeTimers(), timeoutMillis, hasSteppedDown);
   stop();
+  if (!member.isLeader) await within(new NodeTimers(), timeoutMillis, handOverLeases());
 }
 
 function contextOf(member: Member, options: ServerOptions, runtime: NodeRuntime): ServiceContext {

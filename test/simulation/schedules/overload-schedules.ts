@@ -117,6 +117,37 @@ export const overloadSchedules: readonly Schedule[] = [
     },
   },
   {
+    name: "leaders hand over in turn, while one lease is left alone and another is renewed at the last moment",
+    rows: ["L1", "L8"],
+    plan,
+    script: async (stage) => {
+      const { client } = await stage.cast();
+      for (const key of ["dead", "renewed", "granted anew"]) {
+        const { id: lease } = await client.lease.grant(10);
+        await client.put(key, "", { lease });
+      }
+      const leaseOf = async (key: string) => (await client.get(key))?.lease ?? 0n;
+      for (const turn of [1, 2, 3]) {
+        await stage.wait(2_500);
+        const { leader, helper } = await stage.cast();
+        const handOver = stage.memberOf(leader).handover.prepare();
+        if (turn === 2) await client.lease.keepAliveAll([await leaseOf("renewed")]);
+        await stage.lead(helper);
+        if (turn === 3) {
+          const id = await leaseOf("granted anew");
+          await client.lease.revoke(id);
+          await client.lease.grant(10, { id });
+          await client.put("granted anew", "", { lease: id });
+        }
+        await handOver();
+      }
+      await stage.wait(6_500);
+      const { kvs } = await client.getAll({ prefix: "" });
+      const left = kvs.map(({ key }) => Buffer.from(key).toString()).join();
+      stage.expect(left === "granted anew,renewed", `L8: the keys "${left}" are left`);
+    },
+  },
+  {
     name: "all agents are cut off until their leases have ended, and some change their services meanwhile",
     rows: ["H4", "H6"],
     plan,

@@ -37,6 +37,11 @@ export class LeaseSchedule {
     return this.#heap[0]?.checkAt;
   }
 
+  /** Up to so many leases, mostly those that are checked soonest. */
+  soonest(count: number): readonly ScheduledLease[] {
+    return this.#heap.slice(0, count);
+  }
+
   /** Forgets everything: this member no longer leads. */
   clear(): void {
     this.#leases.clear();
@@ -110,6 +115,7 @@ export class LeaseSchedule {
   renew(lease: ScheduledLease, nowMillis: number, via?: MemberId): number | undefined {
     if (lease.isExpiring) return undefined;
     lease.via = via;
+    lease.isInherited = false;
     lease.deadline = nowMillis + lease.ttlMillis;
     return lease.record.ttlSeconds;
   }
@@ -218,6 +224,8 @@ export class ScheduledLease {
    * The member through which the lease was last renewed; undefined until its first renewal under this leader.
    */
   via: MemberId | undefined = undefined;
+  /** Whether its deadline is only a new leader's guess. */
+  isInherited = false;
   /** Whether the log has, or may get, a checkpoint of it; see `lease-checkpoints.ts`. */
   checkpoint: "none" | "made" | "clearing";
   /** The lease's index in the heap. */

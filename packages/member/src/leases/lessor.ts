@@ -217,6 +217,25 @@ export class Lessor implements MemberPart {
     return this.#schedule.find(highOfId(id), lowOfId(id))?.deadline;
   }
 
+  /** Up to so many leases, mostly those that expire soonest. Their deadlines stay readable after a demotion. */
+  soonest(count: number): readonly ScheduledLease[] {
+    return this.#schedule.soonest(count);
+  }
+
+  /** Monotonic milliseconds before which a lease must not expire, with any wait for saturated members. */
+  endMillis(lease: ScheduledLease): number {
+    return Math.max(lease.deadline, this.#dependencies.saturation.graceEndMillis(lease));
+  }
+
+  /** Takes over the time that a lease had left under the previous leader, unless it was renewed since. */
+  inherit({ idHigh, idLow }: IdHalves, leftMillis: number): void {
+    const lease = this.#find(idHigh, idLow);
+    if (lease?.isInherited !== true || lease.isExpiring) return;
+    const deadline = this.#now() + Math.max(leftMillis, 0) + this.#promotionExtensionMillis;
+    lease.deadline = Math.min(lease.deadline, deadline);
+    this.#schedule.retryAt([lease.record.id], lease.deadline);
+  }
+
   // Hot: test/bench, row leases-100000.
   #renew(
     idHigh: number,
@@ -264,7 +283,8 @@ export class Lessor implements MemberPart {
     const { ttlSeconds, remainingTtlSeconds } = record;
     const remaining = remainingTtlSeconds > 0 ? remainingTtlSeconds : ttlSeconds;
     const shortened = (remaining - ttlSeconds) * 1000;
-    this.#schedule.add(record, this.#now(), shortened + this.#promotionExtensionMillis);
+    const extensionMillis = shortened + this.#promotionExtensionMillis;
+    this.#schedule.add(record, this.#now(), extensionMillis).isInherited = true;
   }
 
   #continuePromotion(): void {
