@@ -131,10 +131,14 @@ export class PortServer {
   /**
    * Starts listening.
    *
+   * @param reserved - A server that listens at the address already, and its connections, which nobody has read.
    * @returns The address, with the port that was chosen for 0.
    * @throws {@link ListenError} with one sentence that explains the problem.
    */
-  async listen(): Promise<ListenAddress> {
+  async listen(reserved?: {
+    readonly server: Server;
+    readonly sockets: Iterable<Socket>;
+  }): Promise<ListenAddress> {
     const { address } = this.#options;
     if (address.kind === "unix") await removeAbandonedSocket(address.path);
     return new Promise((resolve, reject) => {
@@ -147,9 +151,11 @@ export class PortServer {
         this.#server.off("error", onError);
         // Errors of accept, such as EMFILE, only affect connections that do not exist yet.
         this.#server.on("error", () => this.#refuse("socket-error", "unknown"));
+        for (const socket of reserved?.sockets ?? []) this.#onConnection(socket.resume());
         resolve(this.#boundAddress());
       };
-      if (address.kind === "unix") this.#server.listen({ path: address.path }, onListening);
+      if (reserved !== undefined) this.#server.listen(reserved.server, backlog, onListening);
+      else if (address.kind === "unix") this.#server.listen({ path: address.path }, onListening);
       else {
         const host = address.host === "" ? {} : { host: address.host };
         this.#server.listen({ port: address.port, backlog, ...host }, onListening);

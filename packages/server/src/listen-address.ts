@@ -2,6 +2,7 @@ import { PortServer, type ListenAddress, type PortServerDependencies } from "@qu
 import type { Certificates } from "@quorate/platform/tls";
 import { addressOf } from "@quorate/program";
 import { listenHost } from "./peer/peer-url.ts";
+import { isReserved, reservePort, takeReservation } from "./reserved-ports.ts";
 
 /** The address to listen on for a URL such as `http://host:port` or `unix://path`. */
 function toListenAddress(url: string): ListenAddress {
@@ -37,6 +38,11 @@ function listenAddresses(urls: readonly string[]): readonly ServedAddress[] {
   return [...places.values()];
 }
 
+/** Accepts connections at the URLs until {@link openPorts} serves them. */
+export async function reservePorts(urls: readonly string[]): Promise<void> {
+  for (const { address } of listenAddresses(urls)) await reservePort(address);
+}
+
 /**
  * Checks that a member can listen on all its URLs. Opens all of them at the same time, because two
  * may name the same address, and closes them again.
@@ -44,7 +50,9 @@ function listenAddresses(urls: readonly string[]): readonly ServedAddress[] {
  * @throws ListenError for the first URL that cannot be used.
  */
 export async function tryToListen(urls: readonly string[]): Promise<void> {
-  const ports = listenAddresses(urls).map(({ address }) => new PortServer({ address }, {}));
+  const ports = listenAddresses(urls).flatMap(({ address }) =>
+    isReserved(address) ? [] : new PortServer({ address }, {}),
+  );
   try {
     for (const port of ports) await port.listen();
   } finally {
@@ -79,7 +87,7 @@ export async function openPorts(
       handlers,
     );
     tls?.onChange((changed) => port.setSecureContext(changed));
-    const bound = await port.listen();
+    const bound = await port.listen(takeReservation(address));
     opened.push(port);
     if (isPlain) served.push(urlOf(bound, "http"));
     if (isSecure) served.push(urlOf(bound, "https"));

@@ -1,5 +1,7 @@
 #!/usr/bin/env node
 /** The command `quorate`: reads the settings, runs one member, and shuts it down cleanly. */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
 import { isatty } from "node:tty";
 import { escapeControls, type JsonLogger, messageOf } from "@quorate/platform";
 import { completeWord, completionScript, SystemdNotifier } from "@quorate/program";
@@ -108,6 +110,11 @@ async function run({ options, settings, warnings }: Start): Promise<void> {
   process.on("SIGINT", (signal) => void stop(signal));
   process.on("SIGTERM", (signal) => void stop(signal));
   try {
+    // Only a member that restarts has clients that wait for it.
+    if (existsSync(join(options.member.dataDirectory, "member"))) {
+      const { reservePorts } = await import("./listen-address.ts");
+      await reservePorts(options.member.listenClientUrls);
+    }
     // Loaded only now, so that "--version" and reports of wrong flags are quick.
     const { SelfHealingServer } = await import("./self-healing.ts");
     const onStarted = (started: RunningServer): void => void announce(started, systemd, logger);

@@ -1,6 +1,11 @@
 import { connect, createServer, isIP, type Server, type Socket } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
-import { connect as connectTls, type TLSSocket } from "node:tls";
+import {
+  connect as connectTls,
+  createSecureContext,
+  type SecureContext,
+  type TLSSocket,
+} from "node:tls";
 import {
   checkCaller,
   checkServerIdentity,
@@ -21,6 +26,8 @@ export class PeerSockets {
   readonly #isAddressChecked: boolean;
   /** Checks in progress, by address and certificate: a peer that redials shares the DNS lookups. */
   readonly #checks = new Map<string, Promise<string | undefined>>();
+  /** Making a context takes milliseconds, and a peer that is down is dialled five times a second. */
+  #context: SecureContext | undefined;
 
   /**
    * @param certificates - Needed for URLs with `https`.
@@ -29,6 +36,7 @@ export class PeerSockets {
   constructor(certificates?: Certificates, isAddressChecked = true) {
     this.#certificates = certificates;
     this.#isAddressChecked = isAddressChecked;
+    certificates?.onChange(() => (this.#context = undefined));
   }
 
   /**
@@ -43,7 +51,8 @@ export class PeerSockets {
     const options = this.#certificates?.client ?? { checkServerIdentity };
     const isNamed = "host" in address && isIP(address.host) === 0;
     const name = isNamed ? { servername: address.host.replace(/\.$/, "") } : {};
-    return connectTls({ ...address, ...name, ...options });
+    const secureContext = (this.#context ??= createSecureContext(this.#certificates?.client));
+    return connectTls({ ...address, ...name, ...options, secureContext });
   }
 
   /** Ends the watch for new certificates. */
