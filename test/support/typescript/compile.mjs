@@ -1,8 +1,7 @@
-import { createHash } from "node:crypto";
+import { createHash, randomUUID } from "node:crypto";
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { threadId } from "node:worker_threads";
 
 const root = fileURLToPath(new URL("../../../", import.meta.url));
 const folder = join(root, ".cache/typescript");
@@ -36,7 +35,8 @@ export async function compile(url, text) {
   // Copies elsewhere are soon gone.
   if (!fileURLToPath(url).startsWith(root)) return code;
   // Who starts at the same time compiles the same file: none may see half a result of another.
-  const written = `${path}.${process.pid}-${threadId}`;
+  // Process ids would not do, since those of other namespaces repeat.
+  const written = `${path}.${randomUUID()}`;
   writeFileSync(written, code + ending);
   renameSync(written, path);
   return code;
