@@ -222,9 +222,10 @@ export class Lessor implements MemberPart {
     return this.#schedule.soonest(count);
   }
 
-  /** Monotonic milliseconds before which a lease must not expire, with any wait for saturated members. */
-  endMillis(lease: ScheduledLease): number {
-    return Math.max(lease.deadline, this.#dependencies.saturation.graceEndMillis(lease));
+  /** A lease's deadline with the wait for this member's own delay, which its successor does not know. */
+  endMillis({ deadline }: ScheduledLease): number {
+    const { saturation, memberId } = this.#dependencies;
+    return Math.max(deadline, saturation.graceEndMillis({ deadline, via: memberId }));
   }
 
   /** Takes over the time that a lease had left under the previous leader, unless it was renewed since. */

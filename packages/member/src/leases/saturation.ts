@@ -103,7 +103,7 @@ export class Saturation implements MemberPart {
   }
 
   /** The monotonic time until which a lease must not expire, although its deadline has passed. */
-  graceEndMillis({ deadline, via }: ScheduledLease): number {
+  graceEndMillis({ deadline, via }: Pick<ScheduledLease, "deadline" | "via">): number {
     const endOf = ({ untilMillis, delayMillis }: Slowness): number =>
       Math.min(untilMillis, deadline + delaysPerRenewal * delayMillis);
     let endMillis = endOf(this.#own);
