@@ -43,7 +43,7 @@ test("a client with many reads gets the same share as one with few, and is named
   ask("modest", 3);
   scheduler.advance(1);
   assert.equal(begun.length, 1_003);
-  assert.equal(begun.lastIndexOf("modest"), 7);
+  assert.equal(begun.lastIndexOf("modest"), 8);
   assert.deepEqual(named(), [["greedy", 752]]);
   scheduler.advance(30_000);
   assert.deepEqual(named(), []);
@@ -55,7 +55,7 @@ test("many connections give a client no larger share, at another address or as a
     for (let port = 2; port < 62; port += 1) ask(`a:${port}`, 2);
     ask(proxy, 3);
     scheduler.advance(1);
-    assert.equal(begun.lastIndexOf(proxy), 7, proxy);
+    assert.equal(begun.lastIndexOf(proxy), 8, proxy);
   }
 });
 
@@ -74,6 +74,16 @@ test("a client's writes wait neither for its own reads nor for another's large w
   const before = begun.length;
   ask("proxy", 50, { weight: 1 });
   assert.equal(begun.length - before, 50);
+});
+
+test("a member that stops refuses the reads that wait, but not the writes", () => {
+  const { scheduler, clients, begun, refused, writers, ask } = createMember();
+  ask("reader", 10);
+  ask("writer", 2, { weight: 10_000 });
+  clients.stop();
+  clients.release(writers[0] ?? assert.fail(), 10_000, 0);
+  scheduler.advance(1);
+  assert.deepEqual([begun.join(), refused.length], ["reader,reader,writer,writer", 8]);
 });
 
 test("a read is not done if its caller has gone, or has little time left", () => {
@@ -111,6 +121,6 @@ test("a client gets a part of the writes in progress, and fewer begin while the 
   assert.equal(begun.length, 1_024);
   ask("modest", 1, { weight: 1 });
   assert.equal(begun.at(-1), "modest");
-  assert.deepEqual([finish(500), finish(500), finish(500)], [512, 256, 128]);
-  assert.ok(finish(0) > 128);
+  assert.deepEqual([finish(500), finish(500), finish(500)], [256, 64, 64]);
+  assert.ok(finish(0) > 64);
 });

@@ -48,12 +48,13 @@ interface Waiting {
 
 /** The time per event-loop turn for long reads that start without queueing. */
 const directMillis = 10;
-/** The time of a queue's turn: about that of one slice of a long read. */
-const turnMillis = 5;
+/** The time of a queue's turn: about what it takes to read, encrypt and send one slice of a long read. */
+const turnMillis = 10;
 /** The maximum number of concurrent long reads per connection. */
 const maxTasks = 4;
 /**
- * Bounds for the total weight of writes in progress. Like a TCP window, it halves while the member is busy.
+ * Bounds for the total weight of writes in progress. Like a TCP window, it shrinks while the member is busy:
+ * to a quarter with each round of a client's writes.
  */
 const writeWindow = { least: 1_024, most: 16_384 } as const;
 /** One client gets at most `1 / windowParts` of the window. */
@@ -69,11 +70,11 @@ const maxWaitingWeight = 100_000;
  * `waitMillis`. The turns tell it from a modest client whose requests have piled up while the member stood
  * still. It is then reported for `keptMillis`.
  */
-const greed = { requests: 16, waitMillis: 1_000, turns: 50, keptMillis: 30_000 } as const;
+const greed = { requests: 16, waitMillis: 1_000, turns: 25, keptMillis: 30_000 } as const;
 
-/** The weight of a write: 1, and one more for every 8 KiB. */
+/** The weight of a write: 1, and one more for every 4 KiB. */
 export function weightOf(bytes: Uint8Array): number {
-  return 1 + (bytes.length >>> 13);
+  return 1 + (bytes.length >>> 12);
 }
 
 /** A user at an address. */
@@ -135,6 +136,7 @@ export class ClientQueues {
   #writingWeight = 0;
   #window: number = writeWindow.most;
   #spentMillis = 0;
+  #isStopping = false;
 
   /** @param schedule - Schedules a queue's turns among the other long-running work. */
   constructor(
@@ -154,7 +156,10 @@ export class ClientQueues {
   admit(call: RpcCall, request: QueuedRequest): void {
     const connection = this.#connectionOf(call);
     const queue = request.weight > 0 ? connection.client.writes : connection;
-    const hasTime = request.weight > 0 || this.#spentMillis < directMillis;
+    const { tasks, waitingCount } = queue.client;
+    // Otherwise each connection of a client would get time beside that client's turns.
+    const isIdle = tasks + waitingCount === 0;
+    const hasTime = request.weight > 0 || (isIdle && this.#spentMillis < directMillis);
     if (queue.waitingWeight > 0 || !hasTime || !this.#hasRoom(queue, request))
       this.#enqueue(queue, call, request);
     else if (request.weight > 0) this.#begin(queue.client, request);
@@ -169,7 +174,7 @@ export class ClientQueues {
   release(client: Client, weight: number, delayMillis: number): void {
     client.writingWeight -= weight;
     this.#writingWeight -= weight;
-    const window = this.#window + (delayMillis > busyMillis ? -windowParts / 2 : 1) * weight;
+    const window = this.#window + (delayMillis > busyMillis ? -0.75 * windowParts : 1) * weight;
     this.#window = Math.min(Math.max(window, writeWindow.least), writeWindow.most);
     if (client.writes.waitingWeight > 0) this.#schedule(client.writes);
   }
@@ -185,6 +190,11 @@ export class ClientQueues {
     queue.client.tasks += change;
     if (queue.waitingWeight > 0) this.#schedule(queue);
     return queue.client;
+  }
+
+  /** Refuses the reads that wait, so that a member that stops is back sooner. Clients repeat them. */
+  stop(): void {
+    this.#isStopping = true;
   }
 
   /** The clients that have been greedy in the last half minute. O(clients). */
@@ -238,7 +248,8 @@ export class ClientQueues {
       if (next === oldest) queue.waiting[queue.first++] = undefined;
       else queue.waiting.pop();
       this.#countWaiting(queue, request, -1);
-      if (isWanted) this.#begin(queue.client, request);
+      if (this.#isStopping && request.weight === 0) call.fail(wireErrors.stopped);
+      else if (isWanted) this.#begin(queue.client, request);
       else if (!call.isCancelled) this.#refuse(call);
       nowMillis = this.#clock.monotonicMillis();
     }
