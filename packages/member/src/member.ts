@@ -206,7 +206,7 @@ export class Member {
       this.#divergenceCheck,
       staleDataCheck,
       this.#router,
-      new LeaderHealth(context),
+      new LeaderHealth(context, this.saturation),
       this.#reports,
       this.#corruptionCheck,
       ...(this.#spans === undefined ? [] : [this.#spans]),

@@ -116,6 +116,24 @@ export const overloadSchedules: readonly Schedule[] = [
       learner?.process?.slowDown(undefined);
     },
   },
+  ...[0, 1].map((place): Schedule => ({
+    name: `the leader's disk hangs, and follower ${place + 1} stalls`,
+    rows: ["V1"],
+    plan,
+    script: async (stage) => {
+      const { leader, client } = await stage.cast();
+      const followers = stage.followersOf(leader);
+      const [stalling, well] = place === 0 ? followers : followers.toReversed();
+      stalling?.process?.pause();
+      await stage.wait(600);
+      stalling?.process?.goOn();
+      const end = stage.holdSyncs(leader, 10_000);
+      void client.put("key", "").catch(() => undefined);
+      await stage.newLeader(followers);
+      stage.expect(well?.running?.member?.isLeader === true, "V1: the slower follower leads");
+      end();
+    },
+  })),
   {
     name: "leaders hand over in turn, while one lease is left alone and another is renewed at the last moment",
     rows: ["L1", "L8"],

@@ -1,4 +1,5 @@
 import type { SoftState } from "@quorate/raft";
+import type { Saturation } from "../leases/saturation.ts";
 import type { MemberContext } from "../member-context.ts";
 import type { MemberPart } from "../member-part.ts";
 
@@ -8,15 +9,20 @@ import type { MemberPart } from "../member-part.ts";
  * - **Late ticks** mean late heartbeats; they are counted.
  * - **A stalled disk** makes the leader transfer its leadership. Say A leads B and C, and A's disk
  *   hangs: entries are still committed, by the disks of B and C, but A cannot apply them, so its
- *   clients wait. B, whose disk works, serves them better.
+ *   clients wait. B, whose disk works, serves them better (the least delayed follower is chosen).
  */
 export class LeaderHealth implements MemberPart {
   readonly #context: Pick<MemberContext, "timing" | "raft" | "storage" | "logger" | "meter">;
+  readonly #saturation: Pick<Saturation, "delayMillisOf">;
   #isLeader = false;
   #lastTickMillis = Infinity;
 
-  constructor(context: Pick<MemberContext, "timing" | "raft" | "storage" | "logger" | "meter">) {
+  constructor(
+    context: Pick<MemberContext, "timing" | "raft" | "storage" | "logger" | "meter">,
+    saturation: Pick<Saturation, "delayMillisOf">,
+  ) {
     this.#context = context;
+    this.#saturation = saturation;
   }
 
   handleLeader({ role }: SoftState): void {
@@ -37,9 +43,9 @@ export class LeaderHealth implements MemberPart {
     const { raft, logger } = this.#context;
     const { configuration, leadership } = raft.status();
     if (leadership === undefined || leadership.transferTarget !== undefined) return;
-    const target = leadership.followers.find(
-      ({ id, isRecentlyActive }) => isRecentlyActive && configuration.voters.includes(id),
-    );
+    const [target] = leadership.followers
+      .filter(({ id, isRecentlyActive }) => isRecentlyActive && configuration.voters.includes(id))
+      .sort((a, b) => this.#saturation.delayMillisOf(a.id) - this.#saturation.delayMillisOf(b.id));
     if (target === undefined) return;
     logger.warn("disk is stuck; handing leadership over", {
       to: target.id.toString(16),

@@ -112,6 +112,13 @@ export class Saturation implements MemberPart {
     return endMillis;
   }
 
+  /** The delay that a follower has reported; 0 if it has not been saturated in the last ten seconds. */
+  delayMillisOf(peer: MemberId): number {
+    const { untilMillis = -Infinity, delayMillis = 0 } = this.#peers.get(peer) ?? {};
+    const nowMillis = this.#dependencies.clock.monotonicMillis();
+    return nowMillis < untilMillis + maxCatchUpMillis ? delayMillis : 0;
+  }
+
   /** Updates whether the member is saturated. After a stall, other timers may run before the tick does. */
   look(nowMillis: number): void {
     const { electionTicks, tickMillis } = this.#dependencies.timing;
