@@ -44,7 +44,7 @@ test("a client with many reads gets the same share as one with few, and is named
   scheduler.advance(1);
   assert.equal(begun.length, 1_003);
   assert.equal(begun.lastIndexOf("modest"), 8);
-  assert.deepEqual(named(), [["greedy", 752]]);
+  assert.deepEqual(named(), [["greedy", 402]]);
   scheduler.advance(30_000);
   assert.deepEqual(named(), []);
 });
@@ -61,7 +61,7 @@ test("many connections give a client no larger share, at another address or as a
 
 test("a client is not named for requests that have piled up while the member stood still", () => {
   const { scheduler, ask, standStill, named } = createMember();
-  ask("modest", 40);
+  ask("modest", 300);
   standStill(2_000);
   scheduler.advance(1);
   assert.deepEqual(named(), []);

@@ -67,10 +67,10 @@ const busyMillis = 100;
 const maxWaitingWeight = 100_000;
 /**
  * A client is greedy once it has had `turns` turns with `requests` queued and the oldest waiting for
- * `waitMillis`. The turns tell it from a modest client whose requests have piled up while the member stood
- * still. It is then reported for `keptMillis`.
+ * `waitMillis`. That is two seconds of the member's work, which tells it from a modest client whose requests have piled up
+ * while the member was slow. It is then reported for `keptMillis`.
  */
-const greed = { requests: 16, waitMillis: 1_000, turns: 25, keptMillis: 30_000 } as const;
+const greed = { requests: 16, waitMillis: 1_000, turns: 200, keptMillis: 30_000 } as const;
 
 /** The weight of a write: 1, and one more for every 4 KiB. */
 export function weightOf(bytes: Uint8Array): number {
