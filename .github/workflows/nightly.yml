@@ -130,7 +130,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
         with:
-          # The test begins with 0.2.0.
+          # The test begins with 0.4.0.
           fetch-depth: 0
       - run: git config --global --add safe.directory "*"
       - run: apt-get update && apt-get install --yes buildah conntrack containerd containernetworking-plugins iproute2 iptables runc
