@@ -221,6 +221,18 @@ test("a saturated follower delays only the leases that may be renewed through it
   assert.deepEqual(expiries[0]?.ids.toSorted(), [1n, 3n]);
 });
 
+test("a lease that is handed over waits only for the member through which it was renewed", () => {
+  const { lessor, leases, expiries, saturation, run } = createLessor();
+  const [slow, well] = [toMemberId(2n), toMemberId(3n)];
+  for (const id of [1n, 2n]) leases.set(id, record(id, 10));
+  lessor.promote(2);
+  lessor.inherit({ idHigh: 0, idLow: 1 }, 1_000, slow);
+  lessor.inherit({ idHigh: 0, idLow: 2 }, 1_000, well);
+  saturation.respond(slow, encodeSeconds([10, 1]));
+  run(3_000);
+  assert.deepEqual(expiries, [{ ids: [2n], term: 2 }]);
+});
+
 test("a lease is extended when its renewal arrives, before a quorum has confirmed it", () => {
   const { lessor, expiries, grant, run } = createLessor();
   lessor.promote(1);

@@ -8,7 +8,8 @@
  * they count only in the very next term, for leases that have not been renewed in it. If the message is lost,
  * or the successor is of an earlier release, leases keep their full TTL.
  */
-import { highOfId, type LeaseRecord, lowOfId } from "@quorate/state-machine";
+import { toMemberId } from "@quorate/raft";
+import { highOfId, idOfHalves, type LeaseRecord, lowOfId } from "@quorate/state-machine";
 import { LeaderRequestKind, type LeaderRequests } from "../leader-requests.ts";
 import type { MemberContext } from "../member-context.ts";
 import { ListenedRead } from "../reads/read-queue.ts";
@@ -43,9 +44,11 @@ export class LeaseHandover {
       const [to, nowMillis] = [remoteLeader(), clock.monotonicMillis()];
       if (failure !== undefined || to === undefined) return;
       const numbers = leases.flatMap((lease) => {
-        const { id } = lease.record;
+        const [{ id }, via] = [lease.record, lease.via ?? 0n];
         const leftSeconds = (this.#lessor.endMillis(lease) - nowMillis) / 1_000;
-        return stillExists(lease.record) ? [highOfId(id), lowOfId(id), leftSeconds] : [];
+        return stillExists(lease.record)
+          ? [highOfId(id), lowOfId(id), leftSeconds, highOfId(via), lowOfId(via)]
+          : [];
       });
       const payload = encodeSeconds([term, ...numbers]);
       await this.#requests.ask(
@@ -61,9 +64,15 @@ export class LeaseHandover {
   respond(payload: Uint8Array): Uint8Array | undefined {
     const [term = NaN, ...numbers] = decodeSeconds(payload);
     if (this.#lessor.term !== term + 1) return undefined;
-    for (let at = 0; at < numbers.length; at += 3) {
-      const [idHigh = 0, idLow = 0, leftSeconds = Infinity] = numbers.slice(at, at + 3);
-      this.#lessor.inherit({ idHigh, idLow }, 1_000 * leftSeconds);
+    for (let at = 0; at < numbers.length; at += 5) {
+      const [idHigh = 0, idLow = 0, leftSeconds = Infinity, viaHigh = 0, viaLow = 0] =
+        numbers.slice(at, at + 5);
+      const via = BigInt.asUintN(64, idOfHalves(viaHigh, viaLow));
+      this.#lessor.inherit(
+        { idHigh, idLow },
+        1_000 * leftSeconds,
+        via === 0n ? undefined : toMemberId(via),
+      );
     }
     return new Uint8Array(0);
   }

@@ -228,12 +228,12 @@ export class Lessor implements MemberPart {
     return Math.max(deadline, saturation.graceEndMillis({ deadline, via: memberId }));
   }
 
-  /** Takes over the time that a lease had left under the previous leader, unless it was renewed since. */
-  inherit({ idHigh, idLow }: IdHalves, leftMillis: number): void {
+  /** Takes over the time that a lease had left, and its member, from the previous leader, unless it was renewed since. */
+  inherit({ idHigh, idLow }: IdHalves, leftMillis: number, via: MemberId | undefined): void {
     const lease = this.#find(idHigh, idLow);
     if (lease?.isInherited !== true || lease.isExpiring) return;
     const deadline = this.#now() + Math.max(leftMillis, 0) + this.#promotionExtensionMillis;
-    lease.deadline = Math.min(lease.deadline, deadline);
+    [lease.deadline, lease.via] = [Math.min(lease.deadline, deadline), via];
     this.#schedule.retryAt([lease.record.id], lease.deadline);
   }
 

@@ -134,7 +134,7 @@ export class Saturation implements MemberPart {
       this.#sinceMillis = this.#untilMillis = lastMillis;
       this.#peaksMillis = [0, 0];
     }
-    if (nowMillis >= this.#periodMillis + maxCatchUpMillis)
+    if (nowMillis >= this.#periodMillis + maxCatchUpMillis / 2)
       [this.#periodMillis, this.#peaksMillis] = [nowMillis, [0, this.#peaksMillis[0]]];
     this.#peaksMillis[0] = Math.max(this.#peaksMillis[0], delayMillis);
     const wantedMillis = this.#untilMillis + 2 * (nowMillis - lastMillis);
