@@ -1,11 +1,12 @@
 /** Helm and a real API server, with a member as its etcd, judge deploy/helm and deploy/kubernetes. */
 import assert from "node:assert/strict";
-import { generateKeyPairSync, randomUUID } from "node:crypto";
+import { randomUUID } from "node:crypto";
 import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { connect } from "@quorate/client";
 import { parse, parseAllDocuments } from "yaml";
+import { binaries, startApiServer, writeKubeconfig } from "../support/api-server.ts";
 import { ChildProgram, type ProgramEnd } from "../support/child-program.ts";
 import { ClusterProcesses } from "../support/cluster-processes.ts";
 import { until } from "../support/deadline.ts";
@@ -14,7 +15,6 @@ import * as manifests from "../support/manifests.ts";
 import * as checks from "../support/pod-checks.ts";
 import { Pods } from "../support/pods.ts";
 
-const binaries = process.env["KUBERNETES_BINARIES"] ?? "";
 const skip =
   binaries === "" && "KUBERNETES_BINARIES names no folder with kube-apiserver, kubectl and helm";
 const { chartDirectory: chart, manifestsDirectory, exampleReceiver } = manifests;
@@ -197,46 +197,6 @@ describe("the chart", { skip }, () => {
 });
 
 /** Starts an API server that listens on loopback, and has no node, webhook or other server to call. */
-function startApiServer(store: ClusterProcesses, port: number, token: string): ChildProgram {
-  const [key, tokens] = [join(store.directory, "key.pem"), join(store.directory, "tokens.csv")];
-  const { privateKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
-  writeFileSync(key, privateKey.export({ type: "pkcs1", format: "pem" }));
-  writeFileSync(tokens, `${token},admin,1,system:masters\n`);
-  return new ChildProgram(
-    join(binaries, "kube-apiserver"),
-    [
-      `--etcd-servers=http://${store.member(0).endpoint}`,
-      "--bind-address=127.0.0.1",
-      "--advertise-address=127.0.0.1",
-      "--endpoint-reconciler-type=none",
-      `--secure-port=${port}`,
-      `--cert-dir=${store.directory}`,
-      `--token-auth-file=${tokens}`,
-      "--authorization-mode=RBAC",
-      "--service-cluster-ip-range=10.96.0.0/24",
-      "--service-account-issuer=https://127.0.0.1",
-      `--service-account-key-file=${key}`,
-      `--service-account-signing-key-file=${key}`,
-    ],
-    { timeoutMillis: 120_000 },
-  );
-}
-
-function writeKubeconfig(directory: string, port: number, token: string): void {
-  const cluster = {
-    server: `https://127.0.0.1:${port}`,
-    "certificate-authority": join(directory, "apiserver.crt"),
-  };
-  const config = {
-    "current-context": "test",
-    contexts: [{ name: "test", context: { cluster: "test", user: "test" } }],
-    clusters: [{ name: "test", cluster }],
-    users: [{ name: "test", user: { token } }],
-  };
-  kubeconfig = join(directory, "kubeconfig");
-  writeFileSync(kubeconfig, JSON.stringify(config), { mode: 0o600 });
-}
-
 async function stored(kinds: string): Promise<readonly manifests.Resource[]> {
   const list = await output("kubectl", "get", kinds, "--selector=owner!=helm", "--output=json");
   return (JSON.parse(list) as { items: manifests.Resource[] }).items;
@@ -265,7 +225,7 @@ describe("an API server", { skip }, () => {
     const token = randomUUID();
     server = startApiServer(store, serverPort, token);
     await server.errorOutput(/Serving securely/);
-    writeKubeconfig(store.directory, serverPort, token);
+    kubeconfig = writeKubeconfig(store.directory, serverPort, token);
     await until(120_000, "the API server", async () => {
       return (await run("kubectl", "get", "--raw=/readyz")).code === 0 || undefined;
     });
