@@ -135,6 +135,28 @@ export const overloadSchedules: readonly Schedule[] = [
     },
   })),
   {
+    name: "the leader's disk hangs while a renewal waits there",
+    rows: ["L8"],
+    plan,
+    script: async (stage) => {
+      const { leader, client } = await stage.cast();
+      const { client: holder } = stage.client(leader);
+      const { id } = await holder.lease.grant(5);
+      const end = stage.holdSyncs(leader, 10_000);
+      void client.put("key", "").catch(() => undefined);
+      await stage.wait(500);
+      let isRenewed = false;
+      void holder.lease.keepAliveOnce(id).then(
+        () => (isRenewed = true),
+        () => undefined,
+      );
+      await stage.newLeader(stage.followersOf(leader));
+      await stage.wait(400);
+      stage.expect(isRenewed, "L8: the renewal does not follow the leadership");
+      end();
+    },
+  },
+  {
     name: "leaders hand over in turn, while one lease is left alone and another is renewed at the last moment",
     rows: ["L1", "L8"],
     plan,

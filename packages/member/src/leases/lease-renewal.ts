@@ -44,7 +44,7 @@ export class LeaseRenewal {
 /** Renewals that arrived together and wait for a quorum as one read. */
 export class RenewalBatch implements QueuedRead {
   readonly router: RenewalRouter;
-  readonly renewals: LeaseRenewal[] = [];
+  readonly renewals: LeaseRenewal[];
   /** Monotonic milliseconds at which they fail. */
   readonly endMillis: number;
   /** The deadline of the batch as a {@link QueuedRead}. */
@@ -52,8 +52,9 @@ export class RenewalBatch implements QueuedRead {
   /** The term in which they wait for a quorum. */
   term = 0;
 
-  constructor(router: RenewalRouter, endMillis: number) {
+  constructor(router: RenewalRouter, endMillis: number, renewals: LeaseRenewal[] = []) {
     this.router = router;
+    this.renewals = renewals;
     this.endMillis = endMillis;
   }
 

@@ -13,7 +13,7 @@
  * a lease twice does no harm, so requests are repeated until their time is up.
  */
 import type { Timer } from "@quorate/platform";
-import type { MemberId } from "@quorate/raft";
+import type { MemberId, SoftState } from "@quorate/raft";
 import { highOfId, idOfHalves, lowOfId } from "@quorate/state-machine";
 import { LeaderRequestKind, type LeaderRequests } from "../leader-requests.ts";
 import type { MemberContext } from "../member-context.ts";
@@ -51,7 +51,8 @@ export class LeaseRouter implements RenewalRouter, MemberPart {
   readonly #pauses = new Set<() => void>();
   /** Collects the renewals that arrive now. */
   #open: RenewalBatch | undefined;
-  /** Renewals in the read queue. */
+  /** The batches in the read queue, and the number of their renewals. */
+  readonly #queued = new Set<RenewalBatch>();
   #confirming = 0;
   /** Batches that arrived in this turn and go to the leader at its end. */
   #outgoing: RenewalBatch[] = [];
@@ -127,10 +128,17 @@ export class LeaseRouter implements RenewalRouter, MemberPart {
     return seconds === undefined ? undefined : encodeSeconds([seconds]);
   }
 
+  /** Renewals follow the leadership at once: in the read queue they would wait for a stuck disk. */
+  handleLeader({ role }: SoftState): void {
+    if (role === "leader") return;
+    for (const batch of this.#queued) this.handleConfirmed(batch, "no-leader");
+  }
+
   handleConfirmed(batch: RenewalBatch, failure: ReadFailure | undefined): void {
+    if (!this.#queued.delete(batch)) return;
     this.#confirming -= batch.renewals.length;
-    if (failure !== undefined || this.#lessor.term !== batch.term) this.retry(batch);
-    else this.#lessor.renew(batch);
+    if (failure === undefined && this.#lessor.term === batch.term) this.#lessor.renew(batch);
+    else this.retry(new RenewalBatch(this, batch.endMillis, batch.renewals));
   }
 
   retry(batch: RenewalBatch): void {
@@ -183,6 +191,7 @@ export class LeaseRouter implements RenewalRouter, MemberPart {
       return;
     }
     this.#confirming += count;
+    this.#queued.add(batch);
     batch.term = term;
     this.#dependencies.readUrgent(batch);
   }
