@@ -60,11 +60,11 @@ test("a watch that requires a leader is accepted during an election, and ends if
   cluster.isolate(member);
   while (member.leader !== undefined) await cluster.advance(10);
   const newer = new ServiceSetting(cluster, member);
-  assert.deepEqual(ask(newer).status, noLeader, "it has never known a leader");
+  assert.equal(ask(newer).status, undefined, "a member that starts has time to find its leader");
   const early = ask();
   assert.equal(early.status, undefined);
   await cluster.advance(2_100);
-  assert.deepEqual(ask().status, noLeader);
+  assert.deepEqual([ask().status, ask(newer).status], [noLeader, noLeader]);
   await cluster.advance(8_000);
   assert.deepEqual([asking.status, other.status], [noLeader, undefined]);
   assert.equal(member.state.store.stats().watcherTotal, 1, "its watchers are let go");

@@ -26,12 +26,12 @@ export class OpenStreams {
   /** The streams that have watches. */
   readonly #watches = new Set<RpcStream>();
   #timer: Timer | undefined;
-  /** Whether there is a leader, or was one until a short while ago. */
-  #isLeaderKnown: boolean;
+  /** Whether there is a leader, or was one until a short while ago. A start counts as its loss. */
+  #isLeaderKnown = true;
 
   constructor(context: ServiceContext) {
     this.#context = context;
-    this.#isLeaderKnown = context.member.leader !== undefined;
+    if (context.member.leader === undefined) this.#timer = this.#waitForLeader();
     context.member.onQuarantine(() => this.#endAll(memberQuarantined));
     context.member.onSoftState(({ leader }) => {
       if (leader === undefined) {
