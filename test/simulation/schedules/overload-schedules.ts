@@ -146,12 +146,12 @@ export const overloadSchedules: readonly Schedule[] = [
       void client.put("key", "").catch(() => undefined);
       await stage.wait(500);
       let isRenewed = false;
-      void holder.lease.keepAliveOnce(id).then(
+      void holder.lease.keepAliveOnce(id, { deadlineMillis: 5_000 }).then(
         () => (isRenewed = true),
         () => undefined,
       );
       await stage.newLeader(stage.followersOf(leader));
-      await stage.wait(400);
+      await stage.wait(200);
       stage.expect(isRenewed, "L8: the renewal does not follow the leadership");
       end();
     },
