@@ -37,6 +37,7 @@ jobs:
           - npm run sim -- --focus routers --seconds 3600
           - npm run sim -- --focus disasters --seconds 3600
           - npm run sim -- --focus overload --seconds 1800
+          - npm run sim -- --focus apps --seconds 600
           # This seed has 32 shard sets.
           - npm run sim -- --focus routers --seed 4
           - env QUORATE_FUZZ_SECONDS=60 npm test -- fuzz

@@ -24,9 +24,9 @@ export function drawPlan(seed: bigint, focus?: Focus): Plan {
   return theme === "distance" || distance.chance(0.15) ? atDistance(plan, distance) : plan;
 }
 
-/** The other themes cost several times as much, and are played only when asked for. */
+/** The other themes are played only when asked for. */
 const drawnFocuses = focuses.filter(
-  (focus) => focus !== "routers" && focus !== "disasters" && focus !== "overload",
+  (focus) => !["routers", "disasters", "overload", "apps"].includes(focus),
 );
 
 /** In one plan of five, work takes time and members become slow. The rest of the plan stays as it is. */
@@ -84,6 +84,7 @@ function drawBroadPlan(seed: bigint): Plan {
 function drawWorkloads(root: SeededRandom, random: SeededRandom): readonly WorkloadKind[] {
   const kinds = workloadKinds.filter((kind) => {
     if (kind === "users" || kind === "backup" || kind === "routers") return false;
+    if (kind === "app") return root.split("app").chance(0.15);
     if (kind === "rules") return root.split("rules").chance(0.3);
     if (kind === "aggregator") return root.split("aggregator").chance(0.2);
     return kind === "kv" || random.chance(0.4);

@@ -25,6 +25,7 @@ export const focuses = [
   "routers",
   "disasters",
   "overload",
+  "apps",
 ] as const;
 
 /** One of {@link focuses}. */
@@ -85,6 +86,12 @@ const themes: Readonly<Record<Exclude<Focus, "disasters">, Theme>> = {
     lastMillis: 2_000,
     faultyMillis: [10_000, 30_000],
     change: ({ machine }) => ({ machine: { ...machine, workMillis: 0.05 } }),
+  },
+  apps: {
+    faults: [...disturbances, "pause", "clog", "reset-clients", "cut-clients", "half-open-clients"],
+    workloads: ["app"],
+    members: [1, 3, 3],
+    gapMillis: 800,
   },
   reads: {
     faults: ["isolate", "split", "one-way", "pause", "clog", "bad-links", "transfer"],

@@ -21,6 +21,7 @@ export const workloadKinds = [
   "lease",
   "maintenance",
   "mutex",
+  "app",
   "registry",
   "routers",
   "rules",

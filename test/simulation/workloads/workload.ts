@@ -5,6 +5,7 @@ import type { WorkloadKind } from "../plan/plan.ts";
 import type { ClientMachine } from "../world/client-machine.ts";
 import type { World } from "../world/world.ts";
 import { aggregatorWorkload } from "./aggregator-workload.ts";
+import { appWorkload } from "./app-workload.ts";
 import { backupWorkload } from "./backup-workload.ts";
 import { electionWorkload, mutexWorkload } from "./ownership-workload.ts";
 import { kvWorkload } from "./kv-workload.ts";
@@ -41,6 +42,7 @@ export type Workload = (surroundings: Surroundings) => Promise<(truth: Truth) =>
 
 const workloads: Readonly<Record<WorkloadKind, Workload>> = {
   aggregator: aggregatorWorkload,
+  app: appWorkload,
   backup: backupWorkload,
   kv: kvWorkload,
   election: electionWorkload,
