@@ -66,7 +66,6 @@ export class Election {
    */
   async campaign(session: Session, value: Bytes, options: WaitOptions = {}): Promise<Leadership> {
     checkWait(this.name, session, options);
-    // A session is one candidate, so it always uses its first key.
     const place = await joinQueue(session, this.name, value, options.signal, { isOnePlace: true });
     return new Leadership(await waitForHead(place, options.signal));
   }

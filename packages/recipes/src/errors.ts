@@ -97,13 +97,19 @@ export class LimitMismatchError extends RecipeError {
   }
 }
 
-/** The caller's signal ended the wait. `cause` is its reason. */
+/** The caller's signal or deadline ended the wait. `cause` is its reason. */
 export class WaitCancelledError extends RecipeError {
   override readonly name = "WaitCancelledError";
   override readonly code = "wait-cancelled";
 
-  constructor(doing: string, cause: unknown) {
-    super(`Cannot ${doing}: cancelled by the caller`, { cause });
+  /** Who was last seen to hold the name: as the value of its key names it, or else that key. Undefined if nobody was. */
+  readonly holder: string | undefined;
+
+  constructor(doing: string, cause: unknown, holder?: string) {
+    const why =
+      holder === undefined ? "cancelled by the caller" : `it is held by ${JSON.stringify(holder)}`;
+    super(`Cannot ${doing}: ${why}`, { cause });
+    this.holder = holder;
   }
 }
 

@@ -6,6 +6,7 @@ import { Ownership } from "./ownership.ts";
 import {
   abandonPlace,
   assertQueued,
+  exclusive,
   findPlace,
   joinQueue,
   readHead,
@@ -56,8 +57,23 @@ export class Mutex {
    */
   async lock(session: Session, options: WaitOptions = {}): Promise<Lock> {
     checkWait(this.name, session, options);
-    const place = await joinQueue(session, this.name, "", options.signal);
-    return new Lock(await waitForHead(place, options.signal));
+    return await this.lockAs("", session, options.signal, true);
+  }
+
+  /**
+   * Works like {@link Mutex.lock}, with a value that names the holder.
+   *
+   * @param isPatient - Otherwise it throws WaitCancelledError if somebody has the lock.
+   * @internal
+   */
+  async lockAs(
+    value: string,
+    session: Session,
+    signal: AbortSignal | undefined,
+    isPatient: boolean,
+  ): Promise<Lock> {
+    const place = await joinQueue(session, this.name, value, signal);
+    return new Lock(await waitForHead(place, signal, exclusive, isPatient));
   }
 
   /**
@@ -73,14 +89,14 @@ export class Mutex {
       oldest = await readHead(session.client, place.prefix, options);
     } catch (error) {
       // If we kept this place in the queue, it would become a lock that is never released.
-      await abandonPlace(place);
+      await abandonPlace(place, options.signal);
       throw error;
     }
     const owner = oldest.head;
     if (owner?.createRevision === place.createRevision && session.isAlive()) {
       return new Lock({ ...place, revision: oldest.revision });
     }
-    await abandonPlace(place);
+    await abandonPlace(place, options.signal);
     assertQueued(place.prefix, owner);
     return undefined;
   }

@@ -36,7 +36,7 @@ import {
   type KeyValue,
 } from "@quorate/client";
 import { explainRefusal } from "@quorate/client/internal";
-import { sleep, LinkedSignal } from "@quorate/platform";
+import { sleep, LinkedSignal, parseFields, within } from "@quorate/platform";
 import { inBackground } from "@quorate/platform/tracing";
 
 import {
@@ -51,8 +51,9 @@ import type { Session } from "./session.ts";
 import { SessionPlaces, type Claim } from "./session-places.ts";
 import { untilAvailable } from "./signals.ts";
 
-/** Pause before joining the queue is retried after an unknown outcome, in milliseconds. */
+/** Pause before joining or leaving the queue is retried, in milliseconds. */
 const retryPauseMillis = 100;
+const foreverMillis = 2 ** 31 - 1;
 
 /** A place in the queue of a name. @internal */
 export interface QueuePlace extends Claim {
@@ -60,6 +61,9 @@ export interface QueuePlace extends Claim {
   /** `<name>/`. */
   readonly prefix: string;
   readonly createRevision: number;
+  /** Whether an earlier attempt to create the key may still be on its way. */
+  readonly isRepeated?: boolean;
+  readonly isCandidacy?: boolean;
 }
 
 /** A place at the head of the queue. @internal */
@@ -110,17 +114,20 @@ export async function joinQueue(
   { conflicts, isOnePlace = false }: { conflicts?: Conflicts; isOnePlace?: boolean } = {},
 ): Promise<QueuePlace> {
   const places = SessionPlaces.of(session);
-  const claim = isOnePlace
-    ? { key: places.firstKey(name), isClaimed: () => false, free: () => undefined }
-    : places.claim(name);
+  const claim = isOnePlace ? places.claimCandidacy(name) : places.claim(name);
+  const attempt = { session, name, key: claim.key, value, isRepeated: false };
   try {
-    const createRevision = await createKey(
-      { session, name, key: claim.key, value },
-      signal,
-      conflicts,
-    );
-    return { ...claim, session, prefix: `${name}/`, createRevision };
+    const createRevision = await createKey(attempt, signal, conflicts);
+    return {
+      ...claim,
+      session,
+      prefix: `${name}/`,
+      createRevision,
+      isRepeated: attempt.isRepeated,
+      isCandidacy: isOnePlace,
+    };
   } catch (error) {
+    if (attempt.isRepeated) places.strays.add(claim.key);
     claim.free();
     // A semaphore's queue is `<name>/<limit>`.
     const whole = conflicts === undefined ? name : name.replace(/\/\d+$/, "");
@@ -133,18 +140,15 @@ export async function joinQueue(
   }
 }
 
-/** @returns The create revision of the key. */
+/** Sets `isRepeated` once an outcome is unknown. @returns The create revision of the key. */
 async function createKey(
-  { session, name, key, value }: { session: Session; name: string; key: string; value: Bytes },
+  attempt: { session: Session; name: string; key: string; value: Bytes; isRepeated: boolean },
   signal: AbortSignal | undefined,
   conflicts: Conflicts | undefined,
 ): Promise<number> {
-  const ranges = conflicts?.ranges ?? [];
+  const [{ session, name, key, value }, ranges] = [attempt, conflicts?.ranges ?? []];
   using either = new LinkedSignal(signal, session.lost);
-  let isRepeated = false;
   for (;;) {
-    // Any of the attempts may have created the key, not only the last.
-    if (isRepeated && either.aborted) await leaveQuietly(session.client, key, session.leaseId);
     assertWaiting(session, signal, `queue for "${name}"`);
     try {
       const joined = await session.client
@@ -157,11 +161,11 @@ async function createKey(
       const [pair, ...others] = joined.results.map(({ kvs }) => kvs[0]);
       const conflict = others.find((other) => other !== undefined);
       if (pair === undefined && conflicts && conflict) throw conflicts.toError(conflict);
-      if (!isRepeated) throw new AlreadyQueuedError(key);
+      if (!attempt.isRepeated) throw new AlreadyQueuedError(key);
       if (pair !== undefined) return pair.createRevision;
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
-      if (error.isOutcomeUnknown) isRepeated = true;
+      if (error.isOutcomeUnknown) attempt.isRepeated = true;
       else if (!error.isTransient && !either.aborted) {
         assertWaiting(session, signal, `queue for "${name}"`);
         throw error;
@@ -200,21 +204,41 @@ export async function findPlace(
 /**
  * Waits until the place is at the head of the queue.
  *
- * @throws {@link SessionLostError}, {@link WaitCancelledError} or {@link ForeignKeyError}, after leaving
- *   the queue; or the store's error.
+ * @param isPatient - Otherwise it gives up if there is anybody to wait for.
+ * @throws {@link SessionLostError}, {@link WaitCancelledError} or {@link ForeignKeyError}; or the store's
+ *   error. It leaves the queue first, or in the background once the signal has aborted.
  * @internal
  */
 export function waitForHead(
   place: QueuePlace,
   signal: AbortSignal | undefined,
   admission: Admission = exclusive,
+  isPatient: boolean = true,
 ): Promise<HeadPlace> {
-  return leaveOnError(place, signal, async () => {
+  const { session, prefix } = place;
+  const doing = `wait for "${prefix}"`;
+  let holder: KeyValue | undefined;
+  const wait = async (): Promise<HeadPlace> => {
     for (;;) {
       const { revision, blockers } = await look(place, signal, admission);
       if (blockers.length === 0) return { ...place, revision };
+      using either = new LinkedSignal(signal, session.lost);
+      const oldest = await readHead(session.client, prefix, { signal: either.signal }).catch(
+        () => undefined,
+      );
+      holder =
+        oldest?.head?.keyText() === place.key
+          ? blockers[0]
+          : (oldest?.head ?? holder ?? blockers[0]);
+      if (!isPatient) throw new WaitCancelledError(doing, undefined);
       await waitForChange(place, blockers, revision, signal);
     }
+  };
+  return leaveOnError(place, signal, wait).catch((error: unknown) => {
+    if (!(error instanceof WaitCancelledError) || holder === undefined) throw error;
+    const { holder: named } = parseFields(holder.text());
+    const name = typeof named === "string" ? named : holder.text() || holder.keyText();
+    throw new WaitCancelledError(doing, error.cause, name);
   });
 }
 
@@ -228,7 +252,7 @@ export async function tryForHead(
     look(place, signal, admission),
   );
   if (blockers.length === 0) return { ...place, revision };
-  await abandonPlace(place);
+  await abandonPlace(place, signal);
   return undefined;
 }
 
@@ -266,6 +290,7 @@ export async function leaveQueue(place: QueuePlace): Promise<void> {
       .then(op.delete(key))
       .else(op.get(key, { keysOnly: true }))
       .commit();
+  if (place.isRepeated === true) SessionPlaces.of(session).strays.add(key);
   const left = await remove(place);
   // A restore may have brought back an earlier place with this key, which nobody else would remove.
   const other = left.succeeded ? undefined : left.results[0].kvs[0];
@@ -277,18 +302,27 @@ export async function leaveQueue(place: QueuePlace): Promise<void> {
 /**
  * Leaves the queue where there is no caller to handle an error. Never throws.
  *
- * If the store is unavailable, it goes on trying in the background until the session is lost. A
- * live session keeps its keys, so a forgotten place would block the name for as long as that.
+ * If that fails, it goes on trying in the background until the session is lost. A live session keeps its
+ * keys, so a forgotten place would block the name for as long as that.
+ * @param signal - Ends the wait for the first attempt, but not the attempt.
  * @internal
  */
-export async function abandonPlace(place: QueuePlace): Promise<void> {
+export async function abandonPlace(place: QueuePlace, signal?: AbortSignal): Promise<void> {
   const { client, lost } = place.session;
-  const leave = (): Promise<void> => leaveQueue(place);
-  try {
-    await leave();
-  } catch {
-    inBackground(client.runtime, () => untilAvailable(client, leave, lost).catch(() => undefined));
-  }
+  const { timers } = client.runtime;
+  const leave = (): Promise<boolean> =>
+    leaveQueue(place).then(
+      () => true,
+      () => false,
+    );
+  const first = leave();
+  inBackground(client.runtime, async () => {
+    for (let hasLeft = await first; !hasLeft; hasLeft = await leave())
+      if (!(await sleep(timers, retryPauseMillis, lost))) return;
+  });
+  if (await within(timers, foreverMillis, first, signal)) return;
+  // The session's next candidacy must not find this one's key.
+  if (place.isCandidacy === true) SessionPlaces.of(place.session).strays.add(place.key);
 }
 
 async function leaveOnError<Result>(
@@ -299,7 +333,7 @@ async function leaveOnError<Result>(
   try {
     return await wait();
   } catch (error) {
-    await abandonPlace(place);
+    await abandonPlace(place, signal);
     if (!(error instanceof RecipeError))
       assertWaiting(place.session, signal, `wait for "${place.prefix}"`);
     throw error;
@@ -392,17 +426,4 @@ async function waitForChange(
 function assertWaiting(session: Session, signal: AbortSignal | undefined, doing: string): void {
   if (!session.isAlive()) throw new SessionLostError(doing, session.lost.reason);
   if (signal?.aborted === true) throw new WaitCancelledError(doing, signal.reason);
-}
-
-/** Deletes a key that may or may not have been written under the lease. Ignores errors. */
-async function leaveQuietly(client: Client, key: string, lease: bigint): Promise<void> {
-  try {
-    await client
-      .txn()
-      .if(compare.lease(key, "==", lease))
-      .then(op.delete(key))
-      .commit();
-  } catch {
-    // The key disappears with its lease.
-  }
 }

@@ -1,6 +1,7 @@
 import type { KeyValue } from "@quorate/client";
 
 import type { Session } from "./session.ts";
+import { StrayKeys } from "./stray-keys.ts";
 
 /** A key that one task uses. @internal */
 export interface Claim {
@@ -24,16 +25,20 @@ const bySession = new WeakMap<Session, SessionPlaces>();
  * @internal
  */
 export class SessionPlaces {
+  readonly strays: StrayKeys;
   readonly #session: Session;
   readonly #leaseHex: string;
   readonly #claims = new Map<string, Claim>();
   /** Keys of an earlier process that this one has taken over. */
   readonly #resumed = new Set<string>();
+  /** The keys of candidacies whose first key has become a stray, by the election's name. */
+  readonly #candidacies = new Map<string, string>();
   #tag: string | undefined;
   #count = 0;
 
   private constructor(session: Session) {
     this.#session = session;
+    this.strays = new StrayKeys(session);
     this.#leaseHex = session.leaseId.toString(16);
   }
 
@@ -50,10 +55,16 @@ export class SessionPlaces {
 
   /** Chooses a key in a queue that no other task uses. */
   claim(name: string): Claim {
-    if (!this.#claims.has(this.firstKey(name))) return this.#add(this.firstKey(name));
-    this.#tag ??= (this.#session.client.runtime.random.nextBigUint64() >> 24n).toString(36);
-    this.#count += 1;
-    return this.#add(`${name}/${this.#tag}-${this.#count}@${this.#leaseHex}`);
+    const first = this.firstKey(name);
+    const isFree = !this.#claims.has(first) && !this.strays.has(first);
+    return this.#add(isFree ? first : this.#furtherKey(name));
+  }
+
+  /** The one key of the session's candidacy. All tasks get the same, so the store refuses a second one. */
+  claimCandidacy(name: string): Claim {
+    let key = this.#candidacies.get(name) ?? this.firstKey(name);
+    if (this.strays.has(key)) this.#candidacies.set(name, (key = this.#furtherKey(name)));
+    return { key, isClaimed: () => false, free: () => undefined };
   }
 
   isClaimed(key: string): boolean {
@@ -78,6 +89,12 @@ export class SessionPlaces {
     const key = pair.keyText();
     const tag = /\/(\w+)-\d+@-?[\da-f]+$/.exec(key)?.[1];
     return tag !== undefined && tag !== this.#tag && !this.#resumed.has(key);
+  }
+
+  #furtherKey(name: string): string {
+    this.#tag ??= (this.#session.client.runtime.random.nextBigUint64() >> 24n).toString(36);
+    this.#count += 1;
+    return `${name}/${this.#tag}-${this.#count}@${this.#leaseHex}`;
   }
 
   #add(key: string): Claim {

@@ -193,7 +193,10 @@ export class MemoryStore {
         const grantedTtl = this.#leases.get(id) ?? 0;
         const leftMillis = (this.#deadlines.get(id) ?? 0) - this.#scheduler.nowMillis;
         const ttl = grantedTtl === 0 ? -1 : Math.floor(leftMillis / 1_000);
-        return lease.leaseTimeToLive.encodeResponse({ header, id, grantedTtl, ttl });
+        const keys = [...this.#pairs.values()].flatMap((pair) =>
+          pair.lease === id ? [pair.key] : [],
+        );
+        return lease.leaseTimeToLive.encodeResponse({ header, id, grantedTtl, ttl, keys });
       }
       default:
         return new CallError(12, `unknown method ${path}`);

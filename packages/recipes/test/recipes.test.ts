@@ -84,8 +84,12 @@ test("a lock released during an outage is freed afterwards", async () => {
   client.close();
 });
 
-test("a wait cancelled between two attempts to join the queue leaves no key behind", async () => {
-  const channel = granting(60);
+test("a wait cancelled between two attempts to join the queue leaves no key behind, however late it arrives", async () => {
+  let arrived = 1;
+  const channel = granting(600).on(lease.leaseTimeToLive, () => {
+    const keys = ["own", ...(deeds.length - 2 < arrived ? ["m/5"] : [])];
+    return { header, ttl: 60, grantedTtl: 60, keys: keys.map((key) => Buffer.from(key)) };
+  });
   // The first attempt created the key, but its response was lost.
   const away = new CallError(14, "No connection established");
   const deeds = playTransactions(channel, dropped, away);
@@ -99,6 +103,9 @@ test("a wait cancelled between two attempts to join the queue leaves no key behi
   await scheduler.advanceAndDrain(5_000);
   await refused;
   assert.deepEqual(deeds, ["requestPut", "requestPut", "requestDeleteRange"]);
+  arrived += 1;
+  await scheduler.advanceAndDrain(30_000);
+  assert.deepEqual(deeds.slice(3), ["requestDeleteRange"]);
   client.close();
 });
 
