@@ -74,7 +74,7 @@ export interface RegistrationOptions {
    */
   readonly onConflict?: "replace" | "fail";
   /**
-   * Checks the instance. While it throws, the row is withdrawn. The signal aborts if the check
+   * Checks the instance, also before its first registration. While it throws, there is no row. The signal aborts if the check
    * takes longer than the interval, which counts as a failure. @default always healthy
    */
   readonly health?: (signal: AbortSignal) => void | Promise<void>;
@@ -98,6 +98,8 @@ const firstWriteMillis = 10_000;
 const retryBounds = { firstMillis: 100, lastMillis: 5_000 };
 /** Time between two reads of a row that may disappear with its lease. */
 const lookMillis = 1_000;
+/** The longest time between two checks of an instance that has never been healthy. */
+const startingMillis = 250;
 
 /** An instance that is kept registered. */
 export class Registration implements AsyncDisposable {
@@ -201,7 +203,7 @@ export class Registration implements AsyncDisposable {
     this.#instance = instance;
     if (this.#state === "displaced") throw new InstanceConflictError(this.key);
     const session = this.#session;
-    if (session?.isAlive() === true && this.#isHealthy) await this.#write(session, false);
+    if (session?.isAlive() === true && this.#isHealthy) await this.#write(session);
   }
 
   /**
@@ -236,7 +238,7 @@ export class Registration implements AsyncDisposable {
 
   async #open(): Promise<void> {
     const { runtime, closed } = this.#client;
-    const { deadlineMillis, signal, onConflict } = this.#options;
+    const { deadlineMillis, signal } = this.#options;
     const beginMillis = runtime.clock.monotonicMillis();
     const untilMillis = beginMillis + (deadlineMillis ?? firstWriteMillis);
     const limits = (): CallOptions => {
@@ -246,11 +248,17 @@ export class Registration implements AsyncDisposable {
     const stopWaiting = onAbort(signal, () => this.#closed.abort(signal?.reason));
     if (signal?.aborted === true) this.#closed.abort(signal.reason);
     try {
+      const failure = await this.#checkHealth(
+        deadlineMillis === undefined ? Infinity : deadlineMillis / 2,
+      );
+      this.#isHealthy = failure === undefined;
       for (;;) {
         let session: Session | undefined;
         try {
           const opened = (session = await this.#openSession(limits()));
-          const revision = await this.#compareAndSet(opened, onConflict !== "fail", limits);
+          const revision = await (this.#isHealthy
+            ? this.#compareAndSet(opened, limits)
+            : this.#startUnready(failure, limits));
           return inBackground(runtime, () => {
             return (this.#loops = Promise.all([this.#keep(opened, revision), this.#watchHealth()]));
           });
@@ -270,6 +278,27 @@ export class Registration implements AsyncDisposable {
     } finally {
       stopWaiting();
     }
+  }
+
+  /**
+   * Deletes a predecessor's row that would lead callers to this address. The transaction also shows whether
+   * the store permits the registration.
+   *
+   * @returns A revision from which to watch the row.
+   */
+  async #startUnready(failure: unknown, limits: () => CallOptions): Promise<number> {
+    const { signal } = this.#closed;
+    const row = await this.#client.get(this.key, { ...limits(), signal });
+    if (row !== undefined && this.#options.onConflict === "fail")
+      throw new InstanceConflictError(this.key);
+    const isHere = row?.text().includes(JSON.stringify(this.#instance.address)) === true;
+    const { revision } = await this.#client
+      .txn()
+      .if(compare.modRevision(this.key, "==", isHere ? row.modRevision : 0))
+      .then(op.delete(this.key))
+      .commit({ ...limits(), signal });
+    this.#enter("withdrawn", failure);
+    return revision;
   }
 
   /** Closes a registration whose first write failed. A lease that cannot be revoked now is revoked later. */
@@ -352,9 +381,9 @@ export class Registration implements AsyncDisposable {
         const watcher = this.#client.watch(this.key, { startRevision: revision + 1, signal });
         for await (const event of watcher) {
           if (event.type === "delete") {
-            if (this.#isHealthy) await this.#write(session, false);
+            if (this.#isHealthy) await this.#write(session);
           } else if (!this.#leaseIds.has(event.kv.lease)) {
-            throw new InstanceConflictError(this.key);
+            if (this.#writtenRevision > 0) throw new InstanceConflictError(this.key);
           } else if (event.kv.lease !== session.leaseId) {
             // A delayed write of ours arrived, bound to an old lease that is no longer renewed.
             await this.#restore(session);
@@ -374,7 +403,7 @@ export class Registration implements AsyncDisposable {
    * Writes or deletes the row, as our health requires. Returns a revision from which to watch it.
    */
   async #restore(session: Session): Promise<number> {
-    return this.#isHealthy ? this.#write(session, false) : this.#withdraw(undefined);
+    return this.#isHealthy ? this.#write(session) : this.#withdraw(undefined);
   }
 
   /** Deletes the row if it is ours. Returns the revision at which that was done. */
@@ -390,25 +419,21 @@ export class Registration implements AsyncDisposable {
   }
 
   /**
-   * Writes the row unless another process has it.
+   * Writes the row. Only the first write takes it over from another process.
    *
-   * @param mayReplace - Takes over the row even if another process has it.
    * @returns Revision of the row as written.
    */
-  #write(session: Session, mayReplace: boolean): Promise<number> {
-    const write = this.#lastWrite.then(() => this.#compareAndSet(session, mayReplace));
+  #write(session: Session): Promise<number> {
+    const write = this.#lastWrite.then(() => this.#compareAndSet(session));
     this.#lastWrite = write.catch(() => undefined);
     return write;
   }
 
   /** @param limits - Returns the deadline of the next call. */
-  async #compareAndSet(
-    session: Session,
-    mayReplace: boolean,
-    limits: () => CallOptions = () => ({}),
-  ): Promise<number> {
+  async #compareAndSet(session: Session, limits: () => CallOptions = () => ({})): Promise<number> {
     using linked = new LinkedSignal(session.lost, this.#closed.signal);
     const { signal } = linked;
+    const mayReplace = this.#writtenRevision === 0 && this.#options.onConflict !== "fail";
     const backoff = new Backoff(retryBounds, this.#client.runtime.random);
     for (;;) {
       const row = await this.#client.get(this.key, { ...limits(), signal });
@@ -472,16 +497,14 @@ export class Registration implements AsyncDisposable {
 
   /** Deletes and restores the row according to the health check. */
   async #watchHealth(): Promise<void> {
-    const { health } = this.#options;
-    if (health === undefined) return;
+    if (this.#options.health === undefined) return;
     using linked = new LinkedSignal(this.#closed.signal, this.#client.closed);
     const over = linked.signal;
-    const ttlMillis = (this.#options.ttlSeconds ?? 15) * 1_000;
-    const intervalMillis = this.#options.healthIntervalMillis ?? ttlMillis / 3;
     while (!over.aborted) {
-      await sleep(this.#client.runtime.timers, intervalMillis, over);
+      const limitMillis = this.#writtenRevision === 0 ? startingMillis : Infinity;
+      await sleep(this.#client.runtime.timers, Math.min(this.#intervalMillis, limitMillis), over);
       if (isAborted(over)) return;
-      const failure = await checkHealth(health, intervalMillis, this.#client.runtime.timers);
+      const failure = await this.#checkHealth(Infinity);
       const isHealthy = failure === undefined;
       if (isHealthy === this.#isHealthy) continue;
       this.#isHealthy = isHealthy;
@@ -495,10 +518,23 @@ export class Registration implements AsyncDisposable {
     }
   }
 
+  get #intervalMillis(): number {
+    return this.#options.healthIntervalMillis ?? ((this.#options.ttlSeconds ?? 15) * 1_000) / 3;
+  }
+
+  /** @returns Why the instance is not healthy; undefined if it is. */
+  async #checkHealth(limitMillis: number): Promise<unknown> {
+    const { health } = this.#options;
+    const { timers } = this.#client.runtime;
+    return (
+      health && (await checkHealth(health, Math.min(this.#intervalMillis, limitMillis), timers))
+    );
+  }
+
   async #showHealth(failure: unknown): Promise<void> {
     const session = this.#session;
     if (session?.isAlive() !== true) return;
-    if (this.#isHealthy) await this.#write(session, false);
+    if (this.#isHealthy) await this.#write(session);
     else await this.#withdraw(failure);
   }
 
