@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { Mirror, type Client, type KeyValue, type MirrorUpdate } from "@quorate/client";
 import { type CarriedLeases, catalogParts, FirstRead } from "@quorate/client/internal";
-import { Deadline } from "@quorate/platform";
+import { Deadline, LinkedSignal, sleep } from "@quorate/platform";
 import { CatalogSource } from "./catalog-source.ts";
 import {
   foreignFormats,
@@ -131,6 +131,7 @@ export class Catalog implements Disposable {
   readonly #topics = new Topics();
   readonly #listeners = new Set<CatalogListener>();
   readonly #grace: Grace;
+  readonly #closed = new AbortController();
   /** The pending calls of `start`. */
   readonly #firstReads = new Set<FirstRead>();
   #following: Promise<void> | undefined;
@@ -236,6 +237,7 @@ export class Catalog implements Disposable {
   async #follow(): Promise<void> {
     const { logger } = this.client.runtime;
     const started = this.#source.start();
+    void this.#watchContact();
     for (const [prefix, mirror] of this.#foreign)
       mirror.start({
         onUpdate: (update) => this.#applyForeign(update),
@@ -250,6 +252,26 @@ export class Catalog implements Disposable {
     this.#isRead = true;
     for (const first of this.#firstReads) first.succeed();
     this.#firstReads.clear();
+  }
+
+  /** Tells the grace period when the store is away, which no update shows. */
+  async #watchContact(): Promise<void> {
+    const {
+      runtime: { clock, timers },
+      clusterChoice,
+      closed,
+    } = this.client;
+    using ended = new LinkedSignal(this.#closed.signal, closed);
+    clusterChoice.listen((isReplaced) => {
+      if (isReplaced) this.#grace.noteAbsence(clock.monotonicMillis());
+    }, ended.signal);
+    while (await sleep(timers, 1_000, ended.signal))
+      this.#grace.noteAge(this.#lateMillis, clock.monotonicMillis());
+  }
+
+  /** The age of the rows, apart from what a distant store needs anyway. */
+  get #lateMillis(): number {
+    return this.#source.ageMillis - 2 * this.client.responseMillis;
   }
 
   #failFirstReads(error: unknown): void {
@@ -453,6 +475,7 @@ export class Catalog implements Disposable {
 
   /** Stops following. Idempotent. */
   close(): void {
+    this.#closed.abort();
     this.#source.close();
     for (const [, mirror] of this.#foreign) mirror.close();
     this.#grace.close();
@@ -512,8 +535,7 @@ export class Catalog implements Disposable {
       return changed;
     });
     const { clusterId } = this.client.clusterChoice.known.state;
-    const lateMillis = this.#source.ageMillis - 2 * this.client.responseMillis;
-    const shown = this.#grace.filter(update, { clusterId, lateMillis }, changes);
+    const shown = this.#grace.filter(update, { clusterId, lateMillis: this.#lateMillis }, changes);
     this.#group(shown, topics);
     // The grace period delays only the views of services, so the topics of nodes change now.
     if (shown !== changes) for (const { name } of touched) topics.add("checks").add(`node:${name}`);
@@ -578,7 +600,14 @@ export class Catalog implements Disposable {
     next: Instance | undefined,
     topics: Set<Topic>,
   ): void {
-    this.#group([[previous, next]], topics);
+    const group = this.#services.get(previous?.definition.service.toLowerCase() ?? "");
+    const nowMillis = this.client.runtime.clock.monotonicMillis();
+    const moment = {
+      lateMillis: this.#lateMillis,
+      nowMillis,
+      isLast: (group?.healthyCount ?? 0) <= 1,
+    };
+    this.#group(this.#grace.filterRegistered([previous, next], moment), topics);
     for (const { onRegistryInstance } of this.#listeners) onRegistryInstance?.(previous, next);
   }
 

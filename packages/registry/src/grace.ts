@@ -7,7 +7,8 @@
  * grace period ends.
  *
  * The same goes for statuses that have expired while this catalog was cut off. Their agents may have been
- * cut off with it, and are about to write them again.
+ * cut off with it, and are about to write them again. It also goes for instances that register themselves,
+ * whose rows vanish with their leases.
  */
 import type { MirrorUpdate } from "@quorate/client";
 import type { Timer, Timers } from "@quorate/platform";
@@ -37,6 +38,8 @@ export class Grace {
   #isRestoring = false;
   #revision = 0;
   #clusterId = 0n;
+  /** When the catalog was last seen to be cut off, on the monotonic clock. */
+  #absentMillis = -Infinity;
 
   /** @param onEnd - Receives the changes that are still delayed when the grace period ends. */
   constructor(timers: Timers, onEnd: (changes: readonly Change[]) => void) {
@@ -86,6 +89,42 @@ export class Grace {
       this.#held.set(key, [shown, next]);
       return [];
     });
+  }
+
+  /** Notes the age of the catalog's rows. Call it every second. */
+  noteAge(lateMillis: number, nowMillis: number): void {
+    if (lateMillis > cutOffMillis && lateMillis < Infinity) this.noteAbsence(nowMillis);
+  }
+
+  /** Notes that the store is away, or has just been replaced. */
+  noteAbsence(nowMillis: number): void {
+    this.#absentMillis = nowMillis;
+  }
+
+  /**
+   * Filters the change of an instance that registers itself. Its removal is delayed if the catalog learns of it
+   * late. If that catalog returns before the instance does, it sees the lease expire, which looks like a
+   * deregistration. So for a while it still keeps the last instance of each service.
+   *
+   * @returns The changes to show now.
+   */
+  filterRegistered(
+    [previous, next]: Change,
+    {
+      lateMillis,
+      nowMillis,
+      isLast,
+    }: { readonly lateMillis: number; readonly nowMillis: number; readonly isLast: boolean },
+  ): readonly Change[] {
+    const key = (previous ?? next)?.key ?? "";
+    const shown = this.#held.get(key)?.[0] ?? previous;
+    this.#held.delete(key);
+    const mayReturn =
+      lateMillis > cutOffMillis || (isLast && nowMillis < this.#absentMillis + graceMillis);
+    if (next !== undefined || !isAvailable(shown) || !mayReturn) return [[shown, next]];
+    this.#held.set(key, [shown, next]);
+    this.#timer ??= this.#timers.setTimer(graceMillis, () => this.#end());
+    return [];
   }
 
   close(): void {

@@ -71,7 +71,7 @@ export class Picker {
     return instance;
   }
 
-  /** Reports that an instance could not be reached. It is skipped for a while, unless all others are too. */
+  /** Reports that an instance could not be reached, or could not serve. It is skipped for a while, unless all others are too. */
   reportFailure(instance: Instance): void {
     const nowMillis = this.#clock.monotonicMillis();
     const { count = 0, untilMillis = -Infinity } = this.#failures.get(instance) ?? {};

@@ -34,6 +34,10 @@ export class ServiceGroup {
     return this.#instances.size === 0;
   }
 
+  get healthyCount(): number {
+    return this.#healthyCount;
+  }
+
   /** The service as readers get it. O(n log n) after a change, else constant. */
   get view(): Service {
     if (this.#view !== undefined) return this.#view;
