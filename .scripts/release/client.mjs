@@ -21,7 +21,6 @@ const peers = {
       "trace",
     ],
   },
-  "prom-client": { range: ">=14", names: ["Counter", "Gauge"] },
 };
 
 /** Large packages that few programs need. Each gets a file of its own, which is loaded at the first use. */

@@ -12,7 +12,7 @@ import { Deadline, LinkedSignal, type Logger, messageOf, sleep, within } from "@
 import { type Registration, type RegistrationEvent, Registry } from "@quorate/recipes";
 import { firstAddress } from "@quorate/registry/probes";
 import { Matcher, type MatcherOptions } from "@quorate/rule-store";
-import { Caller } from "./caller.ts";
+import { Caller, type FetchOptions } from "./caller.ts";
 import { AppMetrics } from "./metrics.ts";
 import {
   addressOf,
@@ -22,7 +22,7 @@ import {
   loggerOf,
   type ServiceServer,
 } from "./options.ts";
-import { type LeadOptions, Owners, type Work } from "./owners.ts";
+import { type LeadOptions, type LockOptions, Owners, type Work } from "./owners.ts";
 
 /** Options of {@link App.close}. Its `deadlineMillis` is 10,000 by default. */
 export interface CloseOptions extends CallOptions {
@@ -30,6 +30,7 @@ export interface CloseOptions extends CallOptions {
   readonly server?: ServiceServer;
 }
 
+const processName = `${hostname()}:${process.pid}`;
 const defaultMillis = 10_000;
 /** The time that callers get to learn that an instance has deregistered. */
 const noticeMillis = 1_000;
@@ -69,7 +70,7 @@ export class App implements AsyncDisposable {
     [this.client, this.#options, this.#logger] = [client, options, logger];
     this.#metrics = new AppMetrics(options.metrics);
     this.#owners = new Owners(client, options.ttlSeconds ?? 10, logger, this.#metrics);
-    this.#caller = new Caller(client, this.#metrics);
+    this.#caller = new Caller(client, this.#metrics, options.zone);
   }
 
   /** @internal */
@@ -97,8 +98,8 @@ export class App implements AsyncDisposable {
    * otherwise only for GET, HEAD and OPTIONS. The function can be passed around without `bind`.
    * @throws NoInstanceError if the service has no available instance; what `fetch` throws.
    */
-  readonly fetch = (input: string | URL | Request, init?: RequestInit): Promise<Response> =>
-    this.#caller.fetch(input, init);
+  readonly fetch = (input: string | URL | Request, init?: FetchOptions): Promise<Response> =>
+    this.#caller.fetch(input, init ?? {});
 
   /**
    * Acquires a lock, waiting through store outages, then runs the work and releases the lock. Not re-entrant.
@@ -106,10 +107,12 @@ export class App implements AsyncDisposable {
    * @param options - `deadlineMillis` limits only the wait; `signal` also aborts the signal of the work.
    * @returns The result of the work.
    * @throws What the work throws; OwnershipLostError if the lock was lost before the work ended;
-   *   WaitCancelledError.
+   *   WaitCancelledError, whose `holder` says who had the lock, and is undefined if the store did not respond.
    */
-  withLock<Result>(name: string, work: Work<Result>, options: CallOptions = {}): Promise<Result> {
-    return this.#owners.withLock(name, work, options);
+  withLock<Result>(name: string, work: Work<Result>, options: LockOptions = {}): Promise<Result> {
+    const { service, id } = this.#registration?.instance ?? {};
+    const holder = service === undefined ? processName : `${service}/${id}`;
+    return this.#owners.withLock(name, work, options, holder);
   }
 
   /**
@@ -121,8 +124,7 @@ export class App implements AsyncDisposable {
    * @throws An error of the first campaign that a retry cannot fix, such as a missing permission.
    */
   lead(name: string, work: Work<unknown>, options: LeadOptions = {}): Promise<void> {
-    const value =
-      options.value ?? this.#registration?.instance.id ?? `${hostname()}:${process.pid}`;
+    const value = options.value ?? this.#registration?.instance.id ?? processName;
     return this.#owners.lead(name, work, { ...options, value });
   }
 
@@ -176,14 +178,14 @@ export class App implements AsyncDisposable {
     });
     await Promise.all(calls.map((name) => this.#caller.keep(name, left().deadlineMillis, signal)));
     if (service === undefined) return;
-    const { id, tags = [], metadata = {}, health, ttlSeconds = 10 } = this.#options;
+    const { id, tags = [], metadata = {}, zone, health, ttlSeconds = 10 } = this.#options;
     const address = await this.#addressOf(left());
     const instance = {
       service,
-      id: id ?? address.replaceAll(/[^\w.:-]/g, ""),
+      id: id ?? `${address.replaceAll(/[^\w.:-]/g, "")}${await workerSuffix()}`,
       address,
       tags,
-      metadata,
+      metadata: zone === undefined ? metadata : { ...metadata, zone },
     };
     const onEvent = (event: RegistrationEvent): void => this.#report(service, event);
     const check = async (checked: AbortSignal): Promise<void> => {
@@ -235,6 +237,10 @@ export class App implements AsyncDisposable {
     using drained = new LinkedSignal(drainDeadline.signal, signal);
     const limits = { deadlineMillis: deadlineMillis / 4, signal: over.signal };
     this.#owners.resign();
+    // Callers then close their connections themselves, and none sends a request on one that the server closes.
+    server?.prependListener("request", (_request, response: object) =>
+      Reflect.set(response, "shouldKeepAlive", false),
+    );
     if (this.#registration !== undefined) {
       await this.#registration.close(limits);
       await sleep(timers, Math.min(noticeMillis, limits.deadlineMillis), over.signal);
@@ -260,6 +266,12 @@ export class App implements AsyncDisposable {
     for (const matcher of this.#matchers) matcher.close();
     if (this.#options.client === undefined) this.client.close();
   }
+}
+
+/** The workers of `node:cluster`, and so those of PM2, share a port. Each is an instance of its own. */
+async function workerSuffix(): Promise<string> {
+  const isWorker = process.send !== undefined && (await import("node:cluster")).default.isWorker;
+  return isWorker ? `-${process.pid}` : "";
 }
 
 /** Names the settings that decide where and how the client connects. */

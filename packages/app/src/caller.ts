@@ -1,23 +1,35 @@
 /** A `fetch` that takes service names as hosts. */
 import type { Client } from "@quorate/client";
-import { within } from "@quorate/platform";
+import { codeOf, within } from "@quorate/platform";
 import {
   Catalog,
   CatalogError,
+  hasTags,
   hostPortOf,
   type Instance,
   NoInstanceError,
   Picker,
-  type Service,
 } from "@quorate/registry";
 import { catalogParts } from "@quorate/registry/internal";
 import type { AppMetrics } from "./metrics.ts";
+import { hasStream, optionsOf, redirected, targetOf } from "./requests.ts";
+
+/** The options of the global `fetch`, and which instances may get the request. */
+export interface FetchOptions extends RequestInit {
+  /** The tags that an instance must all have. @default none */
+  readonly tags?: readonly string[];
+}
+
+/** The instances of one service that have certain tags. */
+interface Pool {
+  readonly picker: Picker;
+  /** How long the last response took. */
+  responseMillis: number;
+}
 
 /** How long the first request to a service waits for its instances. */
 const lookUpMillis = 10_000;
-/** The time that instances get to register with a recovered store. */
-const graceMillis = 10_000;
-/** The most instances that one request is sent to, since the request itself may be crashing them. */
+/** The most times that one request is sent, since the request itself may be crashing instances. */
 const maxSent = 3;
 const safeMethods = new Set(["GET", "HEAD", "OPTIONS"]);
 /** The errors which mean that no connection was established, so that nothing was sent. */
@@ -29,28 +41,24 @@ const unsentCodes = new Set([
   "EAI_AGAIN",
   "UND_ERR_CONNECT_TIMEOUT",
 ]);
-const redirectStatuses = new Set([301, 302, 303, 307, 308]);
-const maxRedirects = 20;
+const closedCodes = new Set(["UND_ERR_SOCKET", "ECONNRESET", "EPIPE"]);
+/** The statuses with which an instance, or a proxy before it, says that it cannot serve. */
+const failingStatuses = new Set([502, 503, 504]);
 
 /** Balances requests over the instances in a catalog that holds only the services that are called. */
 export class Caller implements Disposable {
   readonly #client: Client;
   readonly #metrics: AppMetrics;
   readonly #catalog: Catalog;
-  readonly #pickers = new Map<string, Picker>();
-  /** The last view of each service that had an available instance. */
-  readonly #lastViews = new Map<string, Service>();
-  readonly #closed = new AbortController();
-  #replacedMillis = -Infinity;
+  readonly #zone: string | undefined;
+  readonly #pools = new Map<string, Pool>();
   #starting: Promise<true> | undefined;
   #isStarted = false;
 
-  constructor(client: Client, metrics: AppMetrics) {
-    [this.#client, this.#metrics] = [client, metrics];
+  /** @param zone - The zone whose instances are preferred. */
+  constructor(client: Client, metrics: AppMetrics, zone: string | undefined) {
+    [this.#client, this.#metrics, this.#zone] = [client, metrics, zone];
     this.#catalog = new Catalog(client, { isPartial: true });
-    client.clusterChoice.listen((isReplaced) => {
-      if (isReplaced) this.#replacedMillis = client.runtime.clock.monotonicMillis();
-    }, this.#closed.signal);
   }
 
   /** Waits until the instances that have registered so far can be called, or the time is up. */
@@ -64,80 +72,47 @@ export class Caller implements Disposable {
     await this.#lookUp(service, waitMillis, signal);
   }
 
-  async fetch(
-    input: string | URL | Request,
-    init: RequestInit = {},
-    redirects: number = 0,
-  ): Promise<Response> {
-    if (input instanceof Request) {
-      const { url, method, headers, body, signal, redirect } = new Request(input, init);
-      return await this.fetch(url, {
-        ...init,
-        method,
-        headers,
-        body,
-        signal,
-        redirect,
-        duplex: "half",
-      });
-    }
-    const url = new URL(input);
+  /**
+   * Follows redirects itself. Otherwise a refused connection would not prove that the request had no effect,
+   * nor which address has failed.
+   */
+  async fetch(input: string | URL | Request, given: FetchOptions): Promise<Response> {
+    const { tags = [] } = given;
+    if (!Array.isArray(tags) || tags.some((tag) => typeof tag !== "string"))
+      throw new TypeError('Cannot fetch: expected tags to be a list such as ["primary"]');
+    const isRequest = input instanceof Request || given instanceof Request;
+    let [url, init] = isRequest ? await optionsOf(input, given) : [new URL(input), given];
     const [service, part] = [url.hostname, catalogParts.service(url.hostname)];
-    if (service === "")
+    if (service === "" || url.username + url.password !== "")
       throw new TypeError(
-        `Cannot fetch "${url.href}": expected a URL such as http://prices/items/7`,
+        `Cannot fetch "${url.protocol}//${url.host}${url.pathname}": expected a URL such as http://prices/items/7, without credentials`,
       );
     // Acquiring the part on each request keeps it in the catalog.
     if (!this.#isStarted || !this.#catalog.has(part))
       await this.#lookUp(service, lookUpMillis, init.signal ?? undefined);
     else void this.#catalog.acquire(part);
-    const isSafe = init.method === undefined || safeMethods.has(init.method.toUpperCase());
-    if (isSafe || (init.redirect ?? "follow") !== "follow")
-      return await this.#send(url, init, isSafe);
-    // If fetch followed redirects itself, a refused connection would not prove that the request had no
-    // effect.
-    const response = await this.#send(url, { ...init, redirect: "manual" }, false);
-    const location = redirectStatuses.has(response.status)
-      ? response.headers.get("location")
-      : null;
-    if (location === null) return response;
-    await response.body?.cancel();
-    if (redirects >= maxRedirects)
-      throw new TypeError(`Cannot fetch "${url.href}": too many redirects`);
-    const next = new URL(location, response.url);
-    const isSame = next.origin === new URL(response.url).origin;
-    const rest = redirected(init, response.status, isSame);
-    return await (isSame
-      ? this.fetch(new URL(next.pathname + next.search, url), rest, redirects + 1)
-      : fetch(next, rest));
+    for (let redirects = 0, isOfService = true; ; redirects += 1) {
+      // A hash of the result would be checked against a redirect.
+      const once: RequestInit = init.integrity ? init : { ...init, redirect: "manual" };
+      const response: Response = await (isOfService
+        ? this.#send(url, once, tags)
+        : fetch(url, once));
+      const target = targetOf(response, init, redirects);
+      if (target === undefined)
+        return redirects === 0
+          ? response
+          : Object.defineProperty(response, "redirected", { value: true });
+      const isSame: boolean =
+        target.origin === new URL(response.url).origin || target.origin === url.origin;
+      init = redirected(init, response.status, isSame);
+      isOfService &&= isSame;
+      url = isOfService ? new URL(`${url.origin}${target.pathname}${target.search}`) : target;
+    }
   }
 
   /** Stops watching the catalog. Known instances can still be called. */
   [Symbol.dispose](): void {
-    this.#closed.abort();
     this.#catalog.close();
-  }
-
-  /** A recovered store may lack all instances of a service until they have registered again. */
-  #viewOf(service: string): Service {
-    const view = this.#catalog.service(service);
-    if (view.available.length > 0) {
-      this.#lastViews.set(service, view);
-      return view;
-    }
-    const sinceMillis = this.#client.runtime.clock.monotonicMillis() - this.#replacedMillis;
-    return (sinceMillis < graceMillis ? this.#lastViews.get(service) : undefined) ?? view;
-  }
-
-  #createPicker(service: string): Picker {
-    const catalog = this.#catalog;
-    const source = {
-      service: (name: string) => this.#viewOf(name),
-      get ageMillis() {
-        return catalog.ageMillis;
-      },
-    };
-    return new Picker(source, service, { clock: this.#client.runtime.clock });
   }
 
   async #lookUp(
@@ -173,42 +148,66 @@ export class Caller implements Disposable {
     );
   }
 
-  async #send(url: URL, init: RequestInit, isSafe: boolean): Promise<Response> {
+  async #send(url: URL, init: RequestInit, tags: readonly string[]): Promise<Response> {
+    const { clock } = this.#client.runtime;
     const service = url.hostname;
-    const picker = this.#pickers.get(service) ?? this.#createPicker(service);
-    let instance: Instance | undefined = picker.pick();
-    this.#pickers.set(service, picker);
-    const tried = new Set<Instance>();
+    const key = [service, ...tags].join("\0");
+    const pool = this.#pools.get(key) ?? {
+      picker: new Picker(this.#catalog, service, { clock, tags, zone: this.#zone }),
+      responseMillis: 0,
+    };
+    const { picker } = pool;
+    let instance = picker.pick();
+    this.#pools.set(key, pool);
+    const tried = new Set<string>();
     for (let sent = 0; ;) {
       const host = hostPortOf(url.port === "" ? instance : withPort(instance, Number(url.port)));
+      init.signal?.throwIfAborted();
+      const sentMillis = clock.monotonicMillis();
       try {
         const response = await fetch(`${url.protocol}//${host}${url.pathname}${url.search}`, init);
-        picker.reportSuccess(instance);
+        pool.responseMillis = clock.monotonicMillis() - sentMillis;
+        if (failingStatuses.has(response.status)) picker.reportFailure(instance);
+        else picker.reportSuccess(instance);
         this.#metrics.add("quorate_client_requests_total", { service, outcome: "response" });
         return response;
       } catch (error) {
         const { name, message, cause }: Partial<Error> = Object(error);
         const isNetwork = message === "fetch failed";
-        if (!isNetwork && name !== "TimeoutError") throw error;
+        // ky and axios end a request that takes too long as they end one that is no longer wanted.
+        const isOverdue = clock.monotonicMillis() - sentMillis > 2 * pool.responseMillis;
+        const hasHung = name === "TimeoutError" || (init.signal?.aborted === true && isOverdue);
+        if (!isNetwork && !hasHung) throw error;
         picker.reportFailure(instance);
         this.#metrics.add("quorate_client_requests_total", { service, outcome: "failure" });
-        const mayRepeat = isUnsent(cause) || (isSafe && ++sent < maxSent);
-        const isStream = Symbol.asyncIterator in Object(init.body);
-        instance =
-          isNetwork && mayRepeat && !isStream
-            ? this.#pickOther(picker, service, tried.add(instance))
-            : undefined;
-        if (instance === undefined) throw error;
+        if (!isNetwork || hasStream(init)) throw error;
+        const other = this.#pickOther(picker, service, tags, tried.add(hostPortOf(instance)));
+        const isSafe = safeMethods.has(init.method?.toUpperCase() ?? "GET");
+        // A connection that was closed may have been that of one worker among several on the same port.
+        const mayStay = other === undefined && closedCodes.has(String(codeOf(cause)));
+        if (
+          isUnsent(cause)
+            ? other === undefined
+            : !isSafe || ++sent >= maxSent || (other === undefined && !mayStay)
+        )
+          throw error;
+        instance = other ?? instance;
       }
     }
   }
 
-  #pickOther(picker: Picker, service: string, tried: ReadonlySet<Instance>): Instance | undefined {
-    const { available } = this.#viewOf(service);
-    const picked = available.length === 0 ? undefined : picker.pick();
-    return picked !== undefined && !tried.has(picked)
-      ? picked
-      : available.find((each) => !tried.has(each));
+  /** An instance at an address that has not been tried. */
+  #pickOther(
+    picker: Picker,
+    service: string,
+    tags: readonly string[],
+    tried: ReadonlySet<string>,
+  ): Instance | undefined {
+    const isUntried = (each: Instance): boolean =>
+      hasTags(each, tags) && !tried.has(hostPortOf(each));
+    const any = this.#catalog.service(service).available.find(isUntried);
+    const picked = any && picker.pick();
+    return picked !== undefined && isUntried(picked) ? picked : any;
   }
 }
 
@@ -221,17 +220,4 @@ function isUnsent(cause: unknown): boolean {
 
 function withPort(instance: Instance, port: number): Instance {
   return { ...instance, definition: { ...instance.definition, port } };
-}
-
-/** The request that follows a redirect, as in the Fetch standard's "HTTP-redirect fetch". */
-function redirected(init: RequestInit, status: number, isSameOrigin: boolean): RequestInit {
-  const headers = new Headers(init.headers);
-  const becomesGet = status === 303 || (status < 303 && init.method?.toUpperCase() === "POST");
-  const bodyHeaders = ["encoding", "language", "length", "location", "type"].map(
-    (name) => `content-${name}`,
-  );
-  const credentials = ["authorization", "cookie", "proxy-authorization"];
-  for (const name of [...(becomesGet ? bodyHeaders : []), ...(isSameOrigin ? [] : credentials)])
-    headers.delete(name);
-  return { ...init, headers, ...(becomesGet && { method: "GET", body: null }) };
 }

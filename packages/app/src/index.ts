@@ -1,13 +1,16 @@
 export { App, type CloseOptions, join } from "./app.ts";
+export type { FetchOptions } from "./caller.ts";
 export type { JoinOptions } from "./options.ts";
-export type { LeadOptions, Owned, Work } from "./owners.ts";
+export type { LeadOptions, LockOptions, Owned, Work } from "./owners.ts";
 
 export {
   Client,
   connect,
   type CompactOptions,
   type KvClient,
+  /** @deprecated Only Quorate's own programs need it. */
   connectToStore,
+  /** @deprecated Only Quorate's own programs need it. */
   type StoreConnection,
   type AuthOptions,
   type TlsOptions,
@@ -76,13 +79,21 @@ export {
   toBytes,
   toText,
   callOptionsOf,
+  /** @deprecated Only Quorate's own programs need it. */
   onAbort,
+  /** @deprecated Only Quorate's own programs need it. */
   createHttp2Channel,
+  /** @deprecated Only Quorate's own programs need it. */
   WatchAge,
+  /** @deprecated Only Quorate's own programs need it. */
   formatInstance,
+  /** @deprecated Only Quorate's own programs need it. */
   instanceProblems,
+  /** @deprecated Only Quorate's own programs need it. */
   isSameInstance,
+  /** @deprecated Only Quorate's own programs need it. */
   isServiceName,
+  /** @deprecated Only Quorate's own programs need it. */
   parseInstance,
   type Instance,
 } from "@quorate/client";
@@ -101,6 +112,7 @@ export {
   Leadership,
   type Leader,
   Ownership,
+  /** @deprecated Only Quorate's own programs need it. */
   ownerKey,
   AlreadyQueuedError,
   ForeignKeyError,
@@ -113,9 +125,11 @@ export {
   SessionLostError,
   WaitCancelledError,
   type OwnershipLoss,
+  /** @deprecated Only Quorate's own programs need it. */
   defaultRegistryRoot,
   Registry,
   type RegistryOptions,
+  /** @deprecated Only Quorate's own programs need it. */
   toInstance,
   type ForeignRow,
   type InstanceInit,

@@ -1,5 +1,4 @@
-/** An application's metrics, recorded in its own prom-client registry. */
-import { Counter, Gauge } from "prom-client";
+/** An application's metrics, recorded in its own registry. */
 import type { JoinOptions } from "./options.ts";
 
 /** Each metric with its labels. Lock names are not a label, because their cardinality is unbounded. */
@@ -48,33 +47,71 @@ export class AppMetrics {
   }
 
   add(name: CounterName, labels: Labels, value: number = 1): void {
-    if (this.#registry !== undefined) this.#find(name, Counter).inc(labels, value);
+    this.#find(name)?.inc(labels, value);
   }
 
   set(name: GaugeName, labels: Labels, value: number): void {
-    if (this.#registry !== undefined) this.#find(name, Gauge).set(labels, value);
+    this.#find(name)?.set(labels, value);
   }
 
   /** Sets a gauge from `read` at each scrape. */
   follow(name: GaugeName, read: () => number): void {
-    if (this.#registry === undefined) return;
-    const gauge = this.#find(name, Gauge);
-    Object.assign(gauge, { collect: () => gauge.set(read()) });
+    const gauge = this.#find(name);
+    if (gauge !== undefined) gauge.collect = () => gauge.set({}, read());
   }
 
-  #find<Metric extends Counter | Gauge>(
-    name: MetricName,
-    Kind: new (settings: { name: string; help: string; registers: [] }) => Metric,
-  ): Metric {
-    const known = this.#registry?.getSingleMetric(name);
-    if (known !== undefined) return toKind<Metric>(known);
-    const metric = new Kind({ name, ...appCatalogue[name], registers: [] });
-    this.#registry?.registerMetric(metric);
+  #find(name: MetricName): Metric | undefined {
+    if (this.#registry === undefined) return undefined;
+    const known = this.#registry.getSingleMetric(name);
+    if (known !== undefined) return toMetric(known);
+    const metric = new Metric(name);
+    this.#registry.registerMetric(metric);
     return metric;
   }
 }
 
+/** A counter or a gauge, as registries read them. Which package the application's registry is from is unknown. */
+class Metric {
+  name: string;
+  readonly help: string;
+  readonly type: "counter" | "gauge";
+  readonly aggregator = "sum";
+  collect: (() => void) | undefined;
+  readonly #samples = new Map<string, { readonly labels: Labels; readonly value: number }>();
+
+  constructor(name: MetricName) {
+    [this.name, this.help] = [name, appCatalogue[name].help];
+    this.type = name.endsWith("_total") ? "counter" : "gauge";
+  }
+
+  inc(labels: Labels, value: number): void {
+    this.set(labels, value + (this.#samples.get(keyOf(labels))?.value ?? 0));
+  }
+
+  set(labels: Labels, value: number): void {
+    this.#samples.set(keyOf(labels), { labels, value });
+  }
+
+  reset(): void {
+    this.#samples.clear();
+  }
+
+  get(): Promise<object> {
+    this.collect?.();
+    const { name, help, type, aggregator } = this;
+    const values = Array.from(this.#samples.values(), ({ labels, value }) => ({
+      labels: { ...labels },
+      value,
+    }));
+    return Promise.resolve({ name, help, type, aggregator, values });
+  }
+}
+
+function keyOf(labels: Labels): string {
+  return Object.values(labels).join("\0");
+}
+
 /** A registered metric with one of our names was created by us, so its type is known. */
-function toKind<Metric>(known: object): Metric {
+function toMetric(known: unknown): Metric {
   return known as Metric;
 }

@@ -18,7 +18,6 @@ import { optionProblems, type OptionNames } from "@quorate/client/internal";
 import { escapeControls, type Logger, messageOf, noopLogger } from "@quorate/platform";
 import { type Environment, readVariables, storeSettings, text, toValues } from "@quorate/program";
 import { readProfile } from "@quorate/program/file";
-import type { Registry } from "prom-client";
 
 /** A server of `node:http`, as Express' `listen` returns it, or any other of `node:net`. */
 export type ServiceServer = Server &
@@ -37,13 +36,15 @@ export interface JoinOptions extends CallOptions {
    * @default QUORATE_APP_ADDRESS, the server's address, or the host's first IPv4 address
    */
   readonly address?: string;
-  /** Distinguishes this instance from others of the service. @default `address:port` */
+  /** Distinguishes this instance from others of the service. @default `address:port`, and in a worker of `node:cluster` its process id */
   readonly id?: string;
   /** Labels of the instance. @default none */
   readonly tags?: readonly string[];
   /** Free text by key. @default none */
   readonly metadata?: Readonly<Record<string, string>>;
-  /** The instance is withdrawn while this throws, returns false or takes a third of the TTL. @default always healthy */
+  /** The zone of this process. `fetch` prefers instances in it, and the instance has it as metadata. @default none */
+  readonly zone?: string | undefined;
+  /** The instance is not registered while this throws, returns false or takes a third of the TTL. @default always healthy */
   readonly health?: (signal: AbortSignal) => unknown;
   /** How long the registration, locks and leaderships outlive the process. @default 10 */
   readonly ttlSeconds?: number;
@@ -55,8 +56,11 @@ export interface JoinOptions extends CallOptions {
   readonly endpoints?: string | readonly string[];
   /** A client to use in place of those settings. It stays open. @default a new one */
   readonly client?: Client;
-  /** The registry in which metrics are recorded. @default none */
-  readonly metrics?: Pick<Registry, "getSingleMetric" | "registerMetric">;
+  /** A registry of `prom-client` or `@prometheus-io/client`, in which metrics are recorded. @default none */
+  readonly metrics?: {
+    getSingleMetric(name: string): unknown;
+    registerMetric(metric: object): void;
+  };
   /** Creates a span for each call to the store. @default none */
   readonly tracer?: Tracer;
   /** Receives a warning for each problem that no call reports. @default console */
@@ -71,6 +75,7 @@ const optionNames: OptionNames<JoinOptions> = {
   id: true,
   tags: true,
   metadata: true,
+  zone: true,
   health: true,
   ttlSeconds: true,
   calls: true,
@@ -120,6 +125,8 @@ export function checkJoinOptions(options: JoinOptions): void {
     problems.push("server: expected what Express' listen() or Nest's getHttpServer() returns");
   if (!Number.isInteger(ttlSeconds) || ttlSeconds < 1)
     problems.push("ttlSeconds: expected a whole number from 1");
+  if (options.zone !== undefined && typeof options.zone !== "string")
+    problems.push('zone: expected a text such as "eu-west-1a"');
   if (!Array.isArray(calls)) problems.push('calls: expected a list such as ["prices"]');
   if (client !== undefined)
     problems.push(

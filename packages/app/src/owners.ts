@@ -50,6 +50,12 @@ export interface Owned {
 /** The function that runs under a lock or a leadership. */
 export type Work<Result> = (owned: Owned) => Result | Promise<Result>;
 
+/** Options of {@link App.withLock}. */
+export interface LockOptions extends CallOptions {
+  /** Gives up at once if somebody has the lock. `deadlineMillis` is then 10,000 by default. @default false */
+  readonly ifFree?: boolean;
+}
+
 /** Options of {@link App.lead}. */
 export interface LeadOptions {
   /** Ends the campaign and the work. @default none */
@@ -68,6 +74,7 @@ interface Job<Result> {
 }
 
 const foreverMillis = 2 ** 31 - 1;
+const ifFreeMillis = 10_000;
 const pauseMillis = 200;
 /** A release that takes longer continues in the background. */
 const releaseMillis = 1_000;
@@ -99,16 +106,21 @@ export class Owners {
     ];
   }
 
-  async withLock<Result>(name: string, work: Work<Result>, options: CallOptions): Promise<Result> {
+  /** @param holder - The name under which others see this process. */
+  async withLock<Result>(
+    name: string,
+    work: Work<Result>,
+    options: LockOptions,
+    holder: string,
+  ): Promise<Result> {
     const mutex = new Mutex(name);
     this.#check(`take the lock "${name}"`, name, work);
-    checkOptions(`take the lock "${name}"`, options, callOptionNames);
+    checkOptions(`take the lock "${name}"`, options, { ...callOptionNames, ifFree: true });
     const { clock, timers } = this.#client.runtime;
     const askedMillis = clock.monotonicMillis();
+    const { ifFree = false, deadlineMillis = ifFree ? ifFreeMillis : undefined } = options;
     using deadline =
-      options.deadlineMillis === undefined
-        ? undefined
-        : new Deadline(timers, options.deadlineMillis);
+      deadlineMillis === undefined ? undefined : new Deadline(timers, deadlineMillis);
     using ended = new LinkedSignal(options.signal, this.#closed.signal);
     using waiting = new LinkedSignal(ended.signal, deadline?.signal);
     const { signal } = waiting;
@@ -121,15 +133,18 @@ export class Owners {
       if (!lock.isHeld()) throw lock.lost.reason;
       return result;
     };
-    const take = (session: Session) => mutex.lock(session, { signal });
-    const holder = this.#running.get(name);
+    const value = JSON.stringify({ holder, askedAt: new Date(clock.wallMillis()) });
+    const take = (session: Session) => mutex.lockAs(value, session, signal, !ifFree);
+    const running = this.#running.get(name);
+    if (ifFree && running !== undefined)
+      throw new WaitCancelledError(`get the lock "${name}"`, undefined, holder);
     const warn = (): void => {
-      if (this.#running.get(name) === holder)
+      if (this.#running.get(name) === running)
         this.#logger.warn("A lock still waits for work of this process; is withLock nested?", {
           name,
         });
     };
-    const timer = holder && timers.setTimer(this.#ttlSeconds * 1_000, warn);
+    const timer = running && timers.setTimer(this.#ttlSeconds * 1_000, warn);
     return await this.#own({ name, kind: "lock", signal, take, run }).finally(() =>
       timer?.cancel(),
     );
@@ -237,9 +252,11 @@ export class Owners {
     const failures = new FailureLog((error) =>
       this.#logger.warn(`Cannot get a ${kind} so far`, { name, error }),
     );
-    while (!signal.aborted) {
+    let holder: string | undefined;
+    while (!signal.aborted && holder === undefined) {
       const ownership = await this.#take(job).catch(async (error: unknown) => {
-        if (signal.aborted) return;
+        if (error instanceof WaitCancelledError) ({ holder } = error);
+        if (signal.aborted || holder !== undefined) return;
         if (!isPassing(error)) throw error;
         failures.failed(error);
         await sleep(timers, pauseMillis, signal);
@@ -248,11 +265,13 @@ export class Owners {
       const earlier = this.#running.get(name);
       if (earlier !== undefined) await this.#outwait(earlier, ownership, signal);
       if (this.#running.has(name) || !ownership.isHeld() || isAborted(signal))
-        await this.#release(ownership);
+        await this.#release(ownership, signal);
       else return await this.#run(job, ownership);
     }
-    const reason = failures.reason === undefined ? "" : ` (${failures.reason})`;
-    throw new WaitCancelledError(`get the ${kind} "${name}"${reason}`, signal.reason);
+    holder ??= this.#running.has(name) ? "this process" : undefined;
+    const reason =
+      holder === undefined ? ` (${failures.reason ?? "the store has not responded in time"})` : "";
+    throw new WaitCancelledError(`get the ${kind} "${name}"${reason}`, signal.reason, holder);
   }
 
   async #take({ take, signal }: Job<unknown>): Promise<Ownership | undefined> {
@@ -304,9 +323,10 @@ export class Owners {
     }
   }
 
-  async #release(ownership: Ownership): Promise<void> {
+  async #release(ownership: Ownership, signal?: AbortSignal): Promise<void> {
+    using waiting = new LinkedSignal(ownership.session.lost, signal);
     const released = Promise.resolve(ownership[Symbol.asyncDispose]());
-    await within(this.#client.runtime.timers, releaseMillis, released, ownership.session.lost);
+    await within(this.#client.runtime.timers, releaseMillis, released, waiting.signal);
   }
 }
 

@@ -29,7 +29,12 @@ const usual = {
 };
 
 /** Starts instances that respond with their id. Each notes the requests that reach it. */
-async function serve(service: string, ids: string, handle?: RequestListener) {
+async function serve(
+  service: string,
+  ids: string,
+  handle?: RequestListener,
+  more = (_id: string) => ({}),
+) {
   const seen: string[] = [];
   const instances = await Promise.all(
     ids.split("").map(async (id) => {
@@ -38,7 +43,7 @@ async function serve(service: string, ids: string, handle?: RequestListener) {
         if (handle === undefined) void text(request).then((body) => response.end(id + body));
         else handle(request, response);
       }).listen(0, "127.0.0.1");
-      const app = await all.join({ ...usual, service, id, server });
+      const app = await all.join({ ...usual, service, id, server, ...more(id) });
       return { app, server, kill: () => server.close().closeAllConnections() };
     }),
   );
@@ -100,6 +105,56 @@ test("a POST is not repeated when its instance redirects it and then refuses con
   await using app = await all.join(usual);
   const response = await app.fetch("http://orders/new", { method: "POST", body: "1" });
   assert.deepEqual([await response.text(), service.seen], ["thanks", ["POST /new", "GET /done"]]);
+});
+
+test("an instance that responds with 503, or whose request is aborted late, is avoided, but never all", async () => {
+  const ports: number[] = [];
+  let [bad, isHanging]: [readonly number[], boolean] = [[], false];
+  const abort = new AbortController();
+  await using service = await serve("mixed", "ab", ({ socket: { localPort = 0 } }, response) => {
+    ports.push(localPort);
+    if (isHanging) abort.abort();
+    else response.writeHead(bad.includes(localPort) ? 503 : 200).end();
+  });
+  const both = service.instances.map(({ app }) =>
+    Number(app.registration?.instance.address.split(":")[1]),
+  );
+  // The clock stands still, so that no avoidance ends.
+  let nowMillis = performance.now();
+  const clock = { monotonicMillis: () => nowMillis, wallMillis: Date.now };
+  await using client = ofClient.connect({ endpoints: member.endpoint, runtime: { clock } });
+  await using app = await all.join({ client, calls: ["mixed"], deadlineMillis: 60_000 });
+  const reached = async (): Promise<readonly number[]> => {
+    ports.length = 0;
+    for (let count = 0; count < 6; count += 1) await app.fetch("http://mixed/");
+    return both.map((port) => ports.filter((each) => each === port).length);
+  };
+  isHanging = true;
+  abort.signal.addEventListener("abort", () => (nowMillis += 100));
+  await assert.rejects(app.fetch(new Request("http://mixed/", { signal: abort.signal })));
+  const hung = both.indexOf(ports[0] ?? 0);
+  isHanging = false;
+  assert.equal((await reached())[hung], 0);
+  [bad, nowMillis] = [both.slice(0, 1), nowMillis + 1_000];
+  assert.deepEqual(await reached(), [1, 5]);
+  bad = both;
+  assert.ok((await reached()).every((count) => count > 0));
+});
+
+test("fetch chooses by tag, and prefers its own zone while an instance there responds", async () => {
+  const where = (id: string) => ({ tags: id === "c" ? [] : ["primary"], zone: `zone-${id}` });
+  await using service = await serve("placed", "abc", undefined, where);
+  await using app = await all.join({ ...usual, zone: "zone-c" });
+  const call = async (tags?: readonly string[]) => {
+    const bodies = [];
+    for (const _ of "1234")
+      bodies.push(await (await app.fetch("http://placed/", tags && { tags })).text());
+    return [...new Set(bodies)].sort().join();
+  };
+  assert.deepEqual([await call(), await call(["primary"])], ["c", "a,b"]);
+  await assert.rejects(call(["none"]), { code: "no-instance", message: /none/ });
+  service.instances[2]?.kill();
+  assert.match(await call(), /^[ab,]+$/);
 });
 
 test("closing deregisters, and then lets a request finish that takes a lock", async () => {

@@ -1,7 +1,7 @@
 /** Locks, leaders and closing, on virtual time. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { join, type Owned } from "@quorate/app";
+import { type App, join, type Owned } from "@quorate/app";
 import { connect } from "@quorate/client";
 import { deferred } from "@quorate/platform";
 import { SeededRandom, SimClock, SimScheduler, SimTimers } from "@quorate/platform/sim";
@@ -104,6 +104,42 @@ test("work that has lost its lock is told, fails, and never overlaps with the ne
   assert.deepEqual(keys(), []);
 });
 
+test("a wait that ends says who has the lock, or that the store is away; ifFree does not wait", async () => {
+  const { store, pass, open, keys } = start();
+  const [one, other] = [await open({ service: "cart", id: "1", port: 80 }), await open()];
+  const mayEnd = deferred();
+  const held = one.withLock("invoices", () => mayEnd.promise, { ifFree: true });
+  await pass(100);
+  const holderFor = async (app: App, options: object, millis: number) => {
+    let outcome: unknown = "still waits";
+    app.withLock("invoices", assert.fail as never, options).catch((error) => {
+      outcome = error.code === "wait-cancelled" ? error.holder : error;
+    });
+    await pass(millis);
+    return outcome;
+  };
+  assert.equal(await holderFor(other, { deadlineMillis: 500 }, 501), "cart/1");
+  for (const app of [other, one])
+    assert.equal(await holderFor(app, { ifFree: true }, 100), "cart/1");
+  mayEnd.resolve();
+  await Promise.all([held, pass(100)]);
+  assert.ok(!keys().includes("invoices"));
+  store.stop();
+  assert.equal(await holderFor(other, { deadlineMillis: 500 }, 501), undefined);
+});
+
+test("an instance that starts unready is registered only once it is healthy", async () => {
+  const { store, pass, open, keys } = start();
+  let [isWell, revisions] = [false, 0];
+  store.onRevision = () => (revisions += 1);
+  await open({ service: "cart", port: 80, health: () => isWell });
+  await pass(5_000);
+  assert.equal(revisions, 0);
+  isWell = true;
+  await pass(500);
+  assert.equal(keys().length, 1);
+});
+
 test("closing deregisters and resigns first, and waits for work under locks", async () => {
   const { pass, open, keys } = start();
   const [app, mayEnd] = [await open({ service: "cart", port: 80, address: "::1" }), deferred()];
@@ -125,9 +161,9 @@ test("closing deregisters and resigns first, and waits for work under locks", as
 
 test("closing keeps its deadline without a store, and with work that does not stop", async () => {
   const { store, pass, open, warnings } = start();
-  const health = () => new Promise<void>(() => undefined);
-  const app = await open({ service: "cart", port: 80, health });
-  void app.withLock("invoices", health);
+  const [hang, checks] = [() => new Promise<void>(() => undefined), [true]];
+  const app = await open({ service: "cart", port: 80, health: () => checks.pop() ?? hang() });
+  void app.withLock("invoices", hang);
   await pass(4_000);
   store.stop();
   let isClosed = false;
