@@ -1,6 +1,6 @@
 /** `quoratectl app add`, and the library with what it writes. */
 import assert from "node:assert/strict";
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
@@ -52,6 +52,41 @@ async function assertGrants(output: string, asRoot: readonly string[]): Promise<
   await assert.rejects(write, { code: "permission-denied", message: /add cart --write state\/$/ });
 }
 
+/** Names that belong to others are refused. The rights that 0.4.0 gave through them are shown. */
+async function assertOwnRights(list: string, asRoot: readonly string[]): Promise<void> {
+  for (const words of [
+    "user add deploy:secret",
+    "user grant-role deploy root",
+    "role add app-shop",
+    "user grant-role deploy app-shop",
+  ])
+    await run(...words.split(" "), ...asRoot);
+  const before = readFileSync(list, "utf8");
+  for (const [name, why] of [
+    ["deploy", /not an application, with the roles .*root/],
+    ["shop", /belongs to the user "deploy"/],
+    ["app-cart", /init would give it the role "app-cart"/],
+  ] as const) {
+    const { code, stderr } = await quoratectl(["app", "add", name, `--cluster=${list}`]);
+    assert.match(`${code} ${stderr}`, why);
+    assert.ok(!existsSync(join(scratch, "cluster/clients", name)));
+  }
+  assert.equal(readFileSync(list, "utf8"), before);
+
+  writeFileSync(list, `${before}  app-cart: {}\n`);
+  await run("init", list);
+  await run("init", list, "--users");
+  assert.doesNotMatch(await run("user", "get", "app-cart", ...asRoot), /Roles:.*app-cart/);
+  assert.doesNotMatch((await quoratectl(["doctor", ...asRoot])).stdout, /may do more/);
+  await run("user", "grant-role", "cart", "root", ...asRoot);
+  const printed = await run("app", "add", "cart", ...asRoot);
+  assert.match(
+    printed,
+    /may read and write "invoices\/"[^]*may do everything, through the role "root"/,
+  );
+  assert.match((await quoratectl(["doctor", ...asRoot])).stdout, /"cart" has the role "root"/);
+}
+
 test("on a cluster from init, an application gets a certificate, and rights that init keeps", async () => {
   const [client, peer] = await freePorts(2);
   const [list, folder] = [join(scratch, "cluster.yaml"), join(scratch, "cluster")];
@@ -77,6 +112,7 @@ hosts: { one: { address: 127.0.0.1, roles: [member], ports: { client: ${client},
   await run("init", list, "--users");
   await using app = await joinCluster({ ...usual, profile: `${folder}/clients/cart/profile.yaml` });
   await app.withLock("invoices/7", () => undefined);
+  await assertOwnRights(list, asRoot);
   const untrusting = joinCluster({
     endpoints: `https://127.0.0.1:${client}`,
     deadlineMillis: 2_000,

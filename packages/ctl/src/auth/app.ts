@@ -1,7 +1,7 @@
 /** `quoratectl app add`: a user, a role and a profile for an application. */
 import { readFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { type Client, isServiceName, prefixEnd, toBytes } from "@quorate/client";
+import { type Client, isServiceName } from "@quorate/client";
 import { shellWord } from "@quorate/operations/text";
 import { CommandLineError } from "@quorate/program";
 import { defaultRegistryRoot } from "@quorate/recipes";
@@ -11,6 +11,7 @@ import { type Grants, namePattern } from "../init/cluster-file.ts";
 import { createSecret, Folder } from "../init/folder.ts";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
+import { checkName, grant, readRights, roleOf } from "./app-rights.ts";
 
 /** Flags of `quoratectl app add`. */
 export interface AppFlags extends Grants {
@@ -31,24 +32,27 @@ export async function add(
 ): Promise<void> {
   const grants = grantsOf(name, flags);
   const { cluster, out } = flags;
-  const listed =
+  const list =
     cluster === undefined
       ? undefined
-      : await (await import("../init/add-client.ts")).addClient(context, name, cluster, out);
-  await using own = listed?.client;
+      : await (await import("../init/add-client.ts")).openList(context, cluster, out);
+  await using own = list?.client;
   const client = own ?? (await context.client());
   const { auth } = client;
-  let profile = listed?.profile;
+  await checkName(client, name, list?.clients);
+  let profile = await list?.add(name);
+  const role = roleOf(name);
+  if (!(await auth.roleList({})).roles.includes(role)) await auth.roleAdd({ name: role });
   if (!(await auth.userList({})).users.includes(name)) {
-    if (listed === undefined) profile = await addWithPassword(context, client, name, out ?? name);
+    if (list === undefined) profile = await addWithPassword(context, client, name, out ?? name);
     else await auth.userAdd({ name, options: { noPassword: true } });
   }
   await grant(client, name, grants);
+  const { sentences, ...rights } = await readRights(client, name);
   const isEnforced = (await auth.authStatus({}).catch(() => ({ enabled: true }))).enabled;
-  await context.output.print({ user: name, ...grants, profile, isEnforced }, () => {
+  await context.output.print({ user: name, ...rights, profile, isEnforced }, () => {
     const lines = [
-      ...grants.write.map((prefix) => `"${name}" may read and write ${JSON.stringify(prefix)}.`),
-      ...grants.read.map((prefix) => `"${name}" may read ${JSON.stringify(prefix)}.`),
+      ...sentences,
       ...(isEnforced ? [] : ["Authentication is not enabled, so every client may do everything."]),
       ...(profile === undefined
         ? ["Its credentials stay as they are."]
@@ -128,24 +132,4 @@ async function addWithPassword(
   if (globals.cert !== undefined)
     output.note("If the store requires client certificates, add cert and key to the profile.");
   return join(path, "profile.yaml");
-}
-
-/** Uses a separate role, because `init --users` resets the role that it manages. */
-async function grant({ auth }: Client, user: string, { read, write }: Grants): Promise<void> {
-  const role = `app-${user}`;
-  if (!(await auth.roleList({})).roles.includes(role)) await auth.roleAdd({ name: role });
-  const { perm: present } = await auth.roleGet({ role });
-  for (const prefix of [...read, ...write]) {
-    const key = toBytes(prefix);
-    const mayWrite =
-      write.includes(prefix) ||
-      present.some((each) => each.permType !== 0 && Buffer.compare(each.key, key) === 0);
-    // etcd's permission types: 0 is read, 2 is read and write.
-    await auth.roleGrantPermission({
-      name: role,
-      perm: { permType: mayWrite ? 2 : 0, key, rangeEnd: prefixEnd(key) },
-    });
-  }
-  if (!(await auth.userGet({ name: user })).roles.includes(role))
-    await auth.userGrantRole({ user, role });
 }

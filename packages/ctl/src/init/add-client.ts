@@ -11,15 +11,21 @@ import { Folder } from "./folder.ts";
 import { connectAsRoot, folderPathOf } from "./init.ts";
 import { writeFolder } from "./write-folder.ts";
 
-/**
- * Writes only this client's folder. @returns The path of its profile, and a client that is connected as root.
- */
-export async function addClient(
+/** A cluster's list, and a client that is connected to its store as root. */
+export interface ClientList {
+  readonly client: Client;
+  /** The names of the listed clients. */
+  readonly clients: readonly string[];
+  /** Lists a client, and writes only its folder. @returns The path of its profile. */
+  add(name: string): Promise<string>;
+}
+
+/** Reads a cluster's list. Changes nothing. */
+export async function openList(
   context: Context,
-  name: string,
   file: string,
   out: string | undefined,
-): Promise<{ readonly client: Client; readonly profile: string }> {
+): Promise<ClientList> {
   const { text } = await readText(file, context.input);
   const cluster = parseCluster(file, text);
   const folder = new Folder(folderPathOf(file, out));
@@ -28,14 +34,17 @@ export async function addClient(
       "io",
       `Cannot find the folder "${folder.path}" of this list: name it with --out`,
     );
-  const clients = { [name]: { read: [], write: [] }, ...cluster.clients };
-  await writeFolder(context, folder, { ...cluster, clients }, false);
-  if (!Object.hasOwn(cluster.clients, name)) {
-    const document = parseDocument(text);
-    document.setIn(["clients", name], document.createNode({}));
-    await writeFile(file, document.toString({ lineWidth: 0 }));
-  }
-  await folder.save(`clients/${name}/`);
-  const profile = join(folder.path, "clients", name, "profile.yaml");
-  return { client: await connectAsRoot(context, folder), profile };
+  const add = async (name: string): Promise<string> => {
+    const clients = { [name]: { read: [], write: [] }, ...cluster.clients };
+    await writeFolder(context, folder, { ...cluster, clients }, false);
+    if (!Object.hasOwn(cluster.clients, name)) {
+      const document = parseDocument(text);
+      document.setIn(["clients", name], document.createNode({}));
+      await writeFile(file, document.toString({ lineWidth: 0 }));
+    }
+    await folder.save(`clients/${name}/`);
+    return join(folder.path, "clients", name, "profile.yaml");
+  };
+  const client = await connectAsRoot(context, folder);
+  return { client, clients: Object.keys(cluster.clients), add };
 }

@@ -46,14 +46,19 @@ export async function applyUsers(
   const presentRoles = (await auth.roleList({})).roles;
   const roles = rolesOf(cluster);
   for (const { name, users, grants } of roles) {
+    const isTaken = await isOfApplication(client, name, present);
+    if (isTaken && grants !== undefined && grants.read.length + grants.write.length > 0) {
+      const why = `its role would be that of the application "${name.slice(4)}"`;
+      throw new Failure("invalidInput", `Cannot add the client "${name}": ${why}. Rename it.`);
+    }
     if (!presentRoles.includes(name)) await auth.roleAdd({ name });
-    if (grants !== undefined) await alignRole(client, name, grants);
+    if (grants !== undefined && !isTaken) await alignRole(client, name, grants);
     for (const user of users) {
       // The console and agents know root only by its password.
       const login =
         user === "root" ? { password: rootPassword } : { options: { noPassword: true } };
       if (!present.includes(user)) await auth.userAdd({ name: user, ...login });
-      if (!(await auth.userGet({ name: user })).roles.includes(name))
+      if (!isTaken && !(await auth.userGet({ name: user })).roles.includes(name))
         await auth.userGrantRole({ user, role: name });
     }
   }
@@ -66,6 +71,16 @@ export async function applyUsers(
       return /^(agent|aggregator|router)@/.test(user) && !listed.includes(user);
     }),
   };
+}
+
+/** Whether a role is one that `app add` has made, as `app-web` for the application `web`. */
+async function isOfApplication(
+  { auth }: Client,
+  role: string,
+  users: readonly string[],
+): Promise<boolean> {
+  const name = users.find((user) => role === `app-${user}`);
+  return name !== undefined && (await auth.userGet({ name })).roles.includes(role);
 }
 
 /** Whether the store accepts a password for root. */

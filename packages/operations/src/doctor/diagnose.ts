@@ -3,6 +3,7 @@ import { toleranceOfMembers } from "../members/member-tolerance.ts";
 import { oneLine } from "../text/index.ts";
 import { checkAgents } from "./checks/agents.ts";
 import { checkAggregators } from "./checks/aggregators.ts";
+import { checkApplications } from "./checks/applications.ts";
 import { checkBudgets } from "./checks/budgets.ts";
 import { checkCatalog } from "./checks/catalog.ts";
 import { coverageOf } from "./checks/coverage.ts";
@@ -30,6 +31,7 @@ const checks: readonly ((facts: Facts) => readonly Finding[])[] = [
   checkClocks,
   checkBackups,
   checkRefusals,
+  checkApplications,
   checkCatalog,
   checkAgents,
   checkAggregators,

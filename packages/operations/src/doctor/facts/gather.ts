@@ -11,6 +11,7 @@ import {
 } from "../../io/remote-calls.ts";
 import { type ClusterFacts, readMemberFacts } from "../../members/member-facts.ts";
 import { type AggregatorFacts, readAggregatorFacts } from "./aggregators.ts";
+import { type ApplicationFacts, readApplications } from "./applications.ts";
 import { type CatalogFacts, readCatalogFacts } from "./catalog.ts";
 import { type DeletionFacts, readDeletionFacts } from "./deletions.ts";
 import { type ReaderFacts, readReaderFacts } from "./readers.ts";
@@ -49,6 +50,8 @@ export interface Facts {
   readonly hasQuorum: boolean | undefined;
   /** Whether authentication is enabled; undefined if the store does not tell. */
   readonly hasUsers?: boolean | undefined;
+  /** Undefined without users, and unless root asks. */
+  readonly applications?: readonly ApplicationFacts[] | undefined;
   readonly deletions: readonly DeletionFacts[];
   readonly catalog: CatalogFacts | ReadFailure;
   readonly agents: readonly AgentReport[] | ReadFailure;
@@ -90,6 +93,10 @@ export async function gatherFacts(client: Client, options: DoctorOptions): Promi
       store?.auth.authStatus({}, call).catch(() => undefined),
     ],
   );
+  const applications =
+    auth?.enabled === true
+      ? await readApplications(client, call).catch(() => undefined)
+      : undefined;
   // Parsing PromQL holds the event loop, which must not count against the time limits of other reads.
   const readers = await read(() => readReaderFacts(client, call));
   options.signal?.throwIfAborted();
@@ -99,6 +106,7 @@ export async function gatherFacts(client: Client, options: DoctorOptions): Promi
     cluster,
     hasQuorum,
     hasUsers: auth?.enabled,
+    applications,
     deletions,
     catalog,
     agents,
