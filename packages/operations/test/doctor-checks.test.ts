@@ -230,6 +230,7 @@ const cases: readonly (readonly [name: string, facts: Partial<Facts>, codes: str
   ["a client that has just begun to compact", compacted(5 * minute), ""],
   ["a client that has stopped compacting", compacted(2 * day), "no-compaction"],
   ["a history of a tenth of the quota", used(1_000, 2e8), "no-compaction", /999 revisions of 100 keys take 200.* MB; the quota is 2.0 GB/],
+  ["ten minutes of 100 locks a second", used(120_000, 1e7), "no-compaction"],
   ["a small history", used(1_000, 1e8), ""],
   ["large keys that stay", used(110, 9e8), ""],
   ["unused space", one("etcd_mvcc_db_total_size_in_bytes 9e8\netcd_mvcc_db_total_size_in_use_in_bytes 1e8"), "fragmented"],

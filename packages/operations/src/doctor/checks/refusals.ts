@@ -48,8 +48,9 @@ export function checkRefusals(facts: Facts): readonly Finding[] {
       code: "store-refused",
       severity: "critical",
       summary:
-        "Programs refuse the store, because it has lost its users or its history, and no operator has vouched for that.",
+        "Programs say that they refuse the store, because it has lost its users or its history, and no operator has vouched for that.",
       steps: [
+        step("Any client can say so. First look for the reason in those programs' own logs."),
         step(
           "If that was an accident, restore the newest backup; this first shows what would be lost:",
           `${recoverCommand} --backup FILE`,
