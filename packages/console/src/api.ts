@@ -167,6 +167,8 @@ export interface QueueEntry {
   readonly value: string;
   /** The name of a Consul session, the start of its id, and its node. */
   readonly session?: string;
+  /** When the lock was asked for, if its value says so. */
+  readonly askedMillis?: number | undefined;
   readonly fencingToken: number;
   /** The entry's lease; undefined for a Consul session without a TTL. */
   readonly lease: LeaseView | undefined;

@@ -1,6 +1,6 @@
 import type { VNode } from "preact";
 import type { Page, Queue, QueueEntry } from "../api.ts";
-import { numberText } from "./format.ts";
+import { dateText, durationText, numberText } from "./format.ts";
 import { useLive } from "./live.ts";
 import { Badge, Card, Countdown, Empty, Heading, Loaded, Pager, Search, Table } from "./parts.tsx";
 import { linkTo, type Place } from "./place.ts";
@@ -83,6 +83,11 @@ function QueueCard({
             </td>
             <td class="wide">
               <strong>{holderOf(entry)}</strong>
+              {entry.askedMillis !== undefined && (
+                <span class="quiet" title={dateText(entry.askedMillis)}>
+                  {` has held or waited for ${durationText(Date.now() - entry.askedMillis)}`}
+                </span>
+              )}
               {entry.value !== "" && entry.value !== entry.holder && (
                 <code class="cut quiet" title={entry.value}>
                   {entry.value}

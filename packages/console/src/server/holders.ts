@@ -1,4 +1,4 @@
-/** Names the client behind a place in a queue. The key of a lock has no value, but its lease often has other keys. */
+/** Names the client behind a place in a queue. The key of a lock often has no value, but its lease may have other keys. */
 import { isUtf8 } from "node:buffer";
 import { type Client, op, toText } from "@quorate/client";
 import { codeOf, parseFields } from "@quorate/platform";
@@ -8,10 +8,18 @@ const inspectedKeys = 8;
 
 /** The name in an election's value: the value itself, or a field if it is JSON, as that of an aggregator is. */
 export function nameIn(value: string): string {
-  const { id, name, holderIdentity, replica, hostname } = parseFields(value);
+  const { id, name, holder, holderIdentity, replica, hostname } = parseFields(value);
   return (
-    [id, name, holderIdentity, replica, hostname].find((each) => typeof each === "string") ?? value
+    [id, name, holder, holderIdentity, replica, hostname].find(
+      (each) => typeof each === "string",
+    ) ?? value
   );
+}
+
+/** When the lock with this value was asked for, by its holder's clock; undefined unless it is from `withLock`. */
+export function askedMillisIn(value: string): number | undefined {
+  const { askedAt } = parseFields(value);
+  return (typeof askedAt === "string" && Date.parse(askedAt)) || undefined;
 }
 
 /**

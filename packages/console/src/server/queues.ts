@@ -12,7 +12,7 @@ import { keyText } from "@quorate/platform/internal";
 import { defaultHistoryRoot } from "@quorate/registry/internal";
 import type { LeaseView, Page, Queue, QueueEntry } from "../api.ts";
 import { type Endpoints, pageOf, type Query, searchOf } from "./endpoint.ts";
-import { nameIn, ownerOf } from "./holders.ts";
+import { askedMillisIn, nameIn, ownerOf } from "./holders.ts";
 import {
   mayRead,
   rangeOf,
@@ -159,7 +159,7 @@ async function describe(client: Client, name: string, all: readonly KeyValue[]):
   // out.
   const kvs = results
     .flatMap((result) => result.kvs)
-    .filter((kv) => kv.keyText().endsWith(`/${hexOf(kv.lease)}`))
+    .filter((kv) => lastHexOf(kv) === hexOf(kv.lease))
     .filter((kv) => first.some(({ createRevision }) => createRevision === kv.createRevision));
   const values = kvs.map(({ value }) => shownValue(value));
   const kind = kindOf(name, values);
@@ -167,14 +167,18 @@ async function describe(client: Client, name: string, all: readonly KeyValue[]):
     if (place === 0 || values.slice(0, place + 1).every((each) => each === reader)) return "holds";
     return kind === "lock or semaphore" && place < limitOf(name) ? "may hold" : "waits";
   };
-  const entries = kvs.map(async ({ createRevision, lease }, place) => ({
-    role: roleAt(place),
-    holder:
-      kind === "election" && values[place] ? nameIn(values[place]) : await ownerOf(client, lease),
-    value: values[place] ?? "",
-    fencingToken: createRevision,
-    lease: await leaseView(client, lease),
-  }));
+  const entries = kvs.map(async ({ createRevision, lease }, place) => {
+    const value = values[place] ?? "";
+    const askedMillis = askedMillisIn(value);
+    return {
+      role: roleAt(place),
+      holder: value === "" || value === reader ? await ownerOf(client, lease) : nameIn(value),
+      value: askedMillis === undefined ? value : "",
+      askedMillis,
+      fencingToken: createRevision,
+      lease: await leaseView(client, lease),
+    };
+  });
   const total = all.length - first.length + kvs.length;
   return { name, kind, keys: { prefix: `${name}/` }, entries: await Promise.all(entries), total };
 }
@@ -205,7 +209,8 @@ function shownValue(value: Uint8Array): string {
 }
 
 function kindOf(name: string, values: readonly string[]): Queue["kind"] {
-  if (values.some((value) => value !== "" && value !== reader)) return "election";
+  if (values.some((value) => value !== "" && value !== reader && !askedMillisIn(value)))
+    return "election";
   if (values.includes(reader)) return "read-write lock";
   return limitOf(name) > 1 ? "lock or semaphore" : "lock";
 }

@@ -170,6 +170,8 @@ test("a restricted user sees its locks and Consul's semaphores, but no key that 
   await put(`kv/other?acquire=${one.ID}`, {});
   const { id: lease } = await client.lease.grant(600, { id: 0x694d_7a1b_2c3d_4e5fn });
   await client.put(`jobs/nightly/${lease.toString(16)}`, "", { lease });
+  const value = JSON.stringify({ holder: "cart/1", askedAt: new Date(7_000) });
+  await client.put(`jobs/order/a-1@${lease.toString(16)}`, value, { lease });
   await client.put("jobs/build/1fcd208495d565ef", "");
   const { auth } = client;
   for (const name of ["root", "ann"]) {
@@ -194,9 +196,11 @@ test("a restricted user sees its locks and Consul's semaphores, but no key that 
   ]);
   assert.deepEqual(shown, [
     ["jobs/nightly lock", "holds "],
+    ["jobs/order lock", "holds "],
     ["jobs/sem/ Consul semaphore of 1", "holds two", "waits one"],
   ]);
-  assert.equal(total, 2);
+  const { holder, askedMillis } = items[1]?.entries[0] ?? {};
+  assert.deepEqual([total, holder, askedMillis], [3, "cart/1", 7_000]);
 });
 
 test("over TLS the console trusts the CA in the member's file, and without it reports no member as down", async (t) => {
