@@ -26,7 +26,8 @@ export function drawPlan(seed: bigint, focus?: Focus): Plan {
 
 /** The other themes are played only when asked for. */
 const drawnFocuses = focuses.filter(
-  (focus) => !["routers", "disasters", "overload", "apps"].includes(focus),
+  (focus) =>
+    focus !== "routers" && focus !== "disasters" && focus !== "overload" && focus !== "apps",
 );
 
 /** In one plan of five, work takes time and members become slow. The rest of the plan stays as it is. */
