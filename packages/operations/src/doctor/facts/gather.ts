@@ -50,7 +50,7 @@ export interface Facts {
   readonly hasQuorum: boolean | undefined;
   /** Whether authentication is enabled; undefined if the store does not tell. */
   readonly hasUsers?: boolean | undefined;
-  /** Undefined without users, and unless root asks. */
+  /** The applications; undefined without users, and unless root asks. */
   readonly applications?: readonly ApplicationFacts[] | undefined;
   readonly deletions: readonly DeletionFacts[];
   readonly catalog: CatalogFacts | ReadFailure;
