@@ -222,7 +222,7 @@ export class App implements AsyncDisposable {
       const fields = { service, state, reason: messageOf(cause) };
       this.#logger.warn("The instance is not registered", fields);
     } else if (state === "registered" && this.#registration !== undefined)
-      this.#logger.warn("The instance is registered again", { service });
+      this.#logger.warn("The instance is registered now", { service });
   }
 
   /**

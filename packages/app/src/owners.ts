@@ -25,7 +25,6 @@ import {
   sleep,
   within,
 } from "@quorate/platform";
-import { FailureLog } from "@quorate/platform/internal";
 import { inBackground } from "@quorate/platform/tracing";
 import {
   Election,
@@ -96,6 +95,8 @@ export class Owners {
   readonly #elections = new Set<string>();
   #session: Session | undefined;
   #opening: Promise<Session> | undefined;
+  /** The codes of the errors that were logged since the last success. An outage fails every waiting task. */
+  readonly #warned = new Set<unknown>();
 
   constructor(client: Client, ttlSeconds: number, logger: Logger, metrics: AppMetrics) {
     [this.#client, this.#ttlSeconds, this.#logger, this.#metrics] = [
@@ -249,19 +250,21 @@ export class Owners {
   async #own<Result>(job: Job<Result>): Promise<Result> {
     const { name, kind, signal } = job;
     const { timers } = this.#client.runtime;
-    const failures = new FailureLog((error) =>
-      this.#logger.warn(`Cannot get a ${kind} so far`, { name, error }),
-    );
+    let failure = "the store has not responded in time";
     let holder: string | undefined;
     while (!signal.aborted && holder === undefined) {
       const ownership = await this.#take(job).catch(async (error: unknown) => {
         if (error instanceof WaitCancelledError) ({ holder } = error);
         if (signal.aborted || holder !== undefined) return;
         if (!isPassing(error)) throw error;
-        failures.failed(error);
+        failure = messageOf(error);
+        if (!this.#warned.has(codeOf(error)))
+          this.#logger.warn(`Cannot get a ${kind} so far`, { name, error: failure });
+        this.#warned.add(codeOf(error));
         await sleep(timers, pauseMillis, signal);
       });
       if (ownership === undefined) continue;
+      this.#warned.clear();
       const earlier = this.#running.get(name);
       if (earlier !== undefined) await this.#outwait(earlier, ownership, signal);
       if (this.#running.has(name) || !ownership.isHeld() || isAborted(signal))
@@ -269,8 +272,7 @@ export class Owners {
       else return await this.#run(job, ownership);
     }
     holder ??= this.#running.has(name) ? "this process" : undefined;
-    const reason =
-      holder === undefined ? ` (${failures.reason ?? "the store has not responded in time"})` : "";
+    const reason = holder === undefined ? ` (${failure})` : "";
     throw new WaitCancelledError(`get the ${kind} "${name}"${reason}`, signal.reason, holder);
   }
 

@@ -105,7 +105,7 @@ test("work that has lost its lock is told, fails, and never overlaps with the ne
 });
 
 test("a wait that ends says who has the lock, or that the store is away; ifFree does not wait", async () => {
-  const { store, pass, open, keys } = start();
+  const { store, pass, open, keys, warnings } = start();
   const [one, other] = [await open({ service: "cart", id: "1", port: 80 }), await open()];
   const mayEnd = deferred();
   const held = one.withLock("invoices", () => mayEnd.promise, { ifFree: true });
@@ -126,6 +126,9 @@ test("a wait that ends says who has the lock, or that the store is away; ifFree 
   assert.ok(!keys().includes("invoices"));
   store.stop();
   assert.equal(await holderFor(other, { deadlineMillis: 500 }, 501), undefined);
+  for (const _ of "abc") await holderFor(other, { deadlineMillis: 30_000 }, 30_001);
+  const warned = warnings.filter((line) => line.includes("so far"));
+  assert.deepEqual(warned, [...new Set(warned)], "an outage is not logged for each task");
 });
 
 test("an instance that starts unready is registered only once it is healthy", async () => {
@@ -184,7 +187,7 @@ test("a health check that returns false withdraws the instance, and a nested loc
   await pass(4_000);
   assert.match(
     warnings.join(),
-    /not registered.*returned false.*is withLock nested.*registered again/,
+    /not registered.*returned false.*is withLock nested.*registered now/,
   );
 });
 
