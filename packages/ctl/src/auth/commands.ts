@@ -148,8 +148,8 @@ const appCommands: Group<Context> = {
       summary: "give an application its credentials, with just the rights that it needs",
       operands: "NAME",
       details: `If there is no user NAME, it makes one, and a folder with its profile. With --cluster the user has a
-certificate, which init renews, and otherwise a password. If the user exists, it only gets the rights.
-They are in the role app-NAME.`,
+certificate, which init renews, and otherwise a password. An application that exists, or a client in the
+list, only gets the rights. They are in the role app-NAME. The name of any other user is refused.`,
       examples: [
         [
           "app add cart --cluster cluster.yaml --register cart --discover",
