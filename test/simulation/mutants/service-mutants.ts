@@ -350,8 +350,8 @@ export const serviceMutants: readonly Mutant[] = [
     row: "K1",
     fault: "forgets a lock that it could not give back at once, in a session that lives on",
     file: "packages/recipes/src/owner-queue.ts",
-    find: "    inBackground(client.runtime, () => untilAvailable(client, leave, lost).catch(() => undefined));\n",
-    replace: "    if (lost.aborted) await untilAvailable(client, leave, lost);\n",
+    find: "await first; !hasLeft; hasLeft",
+    replace: "await first; !hasLeft && lost.aborted; hasLeft",
   },
   {
     name: "elder-leader-unobserved",
