@@ -568,7 +568,8 @@ export class Catalog implements Disposable {
       const come = row?.kind === "instances" ? row.instances : [];
       const [first] = [...gone, ...come];
       if (first?.source === "registry") {
-        if (!this.#programs.has(first.key)) this.#applyRegistered(gone[0], come[0], topics);
+        if (!this.#programs.has(first.key))
+          this.#applyRegistered([gone[0], come[0]], previous, topics);
         continue;
       }
       this.#group(
@@ -592,12 +593,13 @@ export class Catalog implements Disposable {
     const shown = this.#programs.get(key) ?? registered;
     if (come === undefined) this.#programs.delete(key);
     else this.#programs.set(key, come);
-    this.#applyRegistered(shown, come ?? registered, topics);
+    this.#applyRegistered([shown, come ?? registered], previous, topics);
   }
 
+  /** @param row - The row of the previous instance. */
   #applyRegistered(
-    previous: Instance | undefined,
-    next: Instance | undefined,
+    [previous, next]: Change,
+    row: Row | ForeignRow | undefined,
     topics: Set<Topic>,
   ): void {
     const group = this.#services.get(previous?.definition.service.toLowerCase() ?? "");
@@ -605,6 +607,7 @@ export class Catalog implements Disposable {
     const moment = {
       lateMillis: this.#lateMillis,
       nowMillis,
+      hasLease: row !== undefined && "lease" in row && row.lease !== 0n,
       isLast: (group?.healthyCount ?? 0) <= 1,
     };
     this.#group(this.#grace.filterRegistered([previous, next], moment), topics);

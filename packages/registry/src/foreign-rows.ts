@@ -28,7 +28,7 @@ export interface ForeignSource {
 
 /** A row of another program. */
 export type ForeignRow =
-  | { readonly kind: "instances"; readonly instances: readonly Instance[] }
+  | { readonly kind: "instances"; readonly instances: readonly Instance[]; readonly lease: bigint }
   /** A copy of a catalog instance that an agent wrote for users of `Registry`: see `registry-copies.ts`. */
   | {
       readonly kind: "copy";
@@ -115,10 +115,11 @@ export function parseForeignRow({ format, prefix }: ForeignSource, kv: KeyValue)
     );
     const state = value.includes('"program"') ? programStateOf(kv) : undefined;
     // A row in the registry is healthy as long as it exists.
-    if (state === undefined || state.status === "critical") return { kind: "instances", instances };
+    if (state === undefined || state.status === "critical")
+      return { kind: "instances", instances, lease: kv.lease };
     const toProgram = (each: Instance): Instance =>
       programInstance(prefix, { ...each, state, lease: kv.lease });
-    return { kind: "instances", instances: instances.map(toProgram) };
+    return { kind: "instances", instances: instances.map(toProgram), lease: kv.lease };
   } catch (error) {
     return { kind: "invalid", problem: problemOf(error) };
   }

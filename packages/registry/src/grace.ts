@@ -22,6 +22,17 @@ export type Change = readonly [previous: Instance | undefined, next: Instance | 
 const graceMillis = 10_000;
 /** A quorum confirms the catalog every two seconds, so a catalog older than this was cut off. */
 const cutOffMillis = 4_000;
+
+/** What is known when an instance that registers itself changes. */
+interface Circumstances {
+  /** The age of the catalog's rows. */
+  readonly lateMillis: number;
+  readonly nowMillis: number;
+  /** Whether its row had a lease, without which it cannot have expired. */
+  readonly hasLease: boolean;
+  /** Whether its service has no other healthy instance. */
+  readonly isLast: boolean;
+}
 /** A restore with the usual bump, which may keep the cluster id, raises the revision by more than this. */
 const restoreJump = 500_000_000;
 
@@ -110,18 +121,15 @@ export class Grace {
    */
   filterRegistered(
     [previous, next]: Change,
-    {
-      lateMillis,
-      nowMillis,
-      isLast,
-    }: { readonly lateMillis: number; readonly nowMillis: number; readonly isLast: boolean },
+    { lateMillis, nowMillis, hasLease, isLast }: Circumstances,
   ): readonly Change[] {
     const key = (previous ?? next)?.key ?? "";
     const shown = this.#held.get(key)?.[0] ?? previous;
     this.#held.delete(key);
     const mayReturn =
       lateMillis > cutOffMillis || (isLast && nowMillis < this.#absentMillis + graceMillis);
-    if (next !== undefined || !isAvailable(shown) || !mayReturn) return [[shown, next]];
+    if (next !== undefined || !hasLease || !isAvailable(shown) || !mayReturn)
+      return [[shown, next]];
     this.#held.set(key, [shown, next]);
     this.#timer ??= this.#timers.setTimer(graceMillis, () => this.#end());
     return [];

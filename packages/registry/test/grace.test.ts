@@ -68,7 +68,7 @@ test("an instance that registers itself stays for ten seconds if its lease may h
     const [scheduler, later] = [new SimScheduler(), [] as Change[]];
     const grace = new Grace(new SimTimers(scheduler), (changes) => later.push(...changes));
     grace.noteAge(12_000, 0);
-    const moment = { lateMillis, nowMillis: calmMillis, isLast };
+    const moment = { lateMillis, nowMillis: calmMillis, isLast, hasLease: true };
     const shown = grace.filterRegistered([instance, undefined], moment);
     await scheduler.advanceAndDrain(10_000);
     assert.deepEqual([shown.length, later.length], isHeld ? [0, 1] : [1, 0], name);
