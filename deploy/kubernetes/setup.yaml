@@ -1,4 +1,4 @@
-# The output of deploy/helm (4fff45d57aaf); test/README.md says how to renew it.
+# The output of deploy/helm (db948189da1b); test/README.md says how to renew it.
 ---
 # Source: quorate/templates/setup.yaml
 apiVersion: v1
@@ -77,7 +77,7 @@ subjects:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: quorate-setup-32331146
+  name: quorate-setup-66f00120
 spec:
   # Each attempt waits two minutes for the members.
   backoffLimit: 30

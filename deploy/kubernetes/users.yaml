@@ -1,4 +1,4 @@
-# The output of deploy/helm (4fff45d57aaf); test/README.md says how to renew it.
+# The output of deploy/helm (db948189da1b); test/README.md says how to renew it.
 ---
 # Source: quorate/templates/users.yaml
 apiVersion: v1
@@ -75,7 +75,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: quorate-users-8908ddb1
+  name: quorate-users-f8c09ffb
 spec:
   # Each attempt waits two minutes for the members.
   backoffLimit: 30
