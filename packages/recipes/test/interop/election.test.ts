@@ -136,8 +136,11 @@ test("A candidate that is cancelled leaves the queue", options, async () => {
     cause: "enough",
   });
   await untilKeys(client, "cancelled/", 2);
+  const { revision } = await client.range({ prefix: "cancelled/" });
   controller.abort("enough");
   await waiting;
+  await using changes = client.watch({ prefix: "cancelled/" }, { startRevision: revision + 1 });
+  await changes.batches().next();
   assert.equal((await client.range({ prefix: "cancelled/" }, { countOnly: true })).count, 1);
 });
 
