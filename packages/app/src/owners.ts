@@ -120,6 +120,10 @@ export class Owners {
     const { clock, timers } = this.#client.runtime;
     const askedMillis = clock.monotonicMillis();
     const { ifFree = false, deadlineMillis = ifFree ? ifFreeMillis : undefined } = options;
+    if (typeof ifFree !== "boolean")
+      throw new InvalidArgumentError(
+        `Cannot take the lock "${name}": expected ifFree to be true or false`,
+      );
     using deadline =
       deadlineMillis === undefined ? undefined : new Deadline(timers, deadlineMillis);
     using ended = new LinkedSignal(options.signal, this.#closed.signal);

@@ -119,6 +119,7 @@ test("a wait that ends says who has the lock, or that the store is away; ifFree 
     return outcome;
   };
   assert.equal(await holderFor(other, { deadlineMillis: 500 }, 501), "cart/1");
+  assert.match(String(await holderFor(other, { ifFree: "no" }, 100)), /true or false/);
   for (const app of [other, one])
     assert.equal(await holderFor(app, { ifFree: true }, 100), "cart/1");
   mayEnd.resolve();
