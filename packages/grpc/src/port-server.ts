@@ -95,7 +95,7 @@ export class PortServer {
   readonly #server: Server;
   readonly #tlsServer: TlsAcceptor | undefined;
   readonly #handshakes = new HandshakeQueue();
-  /** How long each handshake in progress has waited, by its peer. */
+  /** How long each connection has waited for its handshake, by its peer. */
   readonly #waitedMillis = new Map<string, number>();
   readonly #sockets = new Set<Socket>();
   /** Created at the start, because listening for the event later could miss it. */
@@ -175,6 +175,13 @@ export class PortServer {
    */
   setSecureContext(tls: TlsOptions): void {
     this.#tlsServer?.setSecureContext(tls);
+  }
+
+  /** @internal How long a connection has waited for its TLS handshake; 0 from the second call on. */
+  takeWaitedMillis(peer: string): number {
+    const millis = this.#waitedMillis.get(peer) ?? 0;
+    this.#waitedMillis.delete(peer);
+    return millis;
   }
 
   /** Stops listening. Existing connections stay with the servers that they were passed to. */

@@ -13,6 +13,7 @@ import { plainSettings } from "@quorate/platform/internal";
 import { RefusalLog } from "@quorate/platform/tls";
 import type { ServerOptions } from "./config/options.ts";
 import { ConsoleProcess } from "./console-process.ts";
+import { noteHandshakeDelay } from "./handshake-delay.ts";
 import { HeldConnections } from "./held-connections.ts";
 import { createHttpServer } from "./http.ts";
 import { openPorts } from "./listen-address.ts";
@@ -50,11 +51,12 @@ export async function openClientListeners(
 ): Promise<ClientListeners> {
   const streams = new OpenStreams(context);
   const { tracing } = runtime;
-  const methods = createMethods(context, streams).map((method) =>
-    tracing === undefined ? method : traceMethod(tracing, method),
-  );
   const { member } = context;
   const onDelay = (millis: number): void => member.saturation.note(millis);
+  const ports: PortServer[] = [];
+  const methods = createMethods(context, streams)
+    .map((method) => noteHandshakeDelay(method, ports, onDelay))
+    .map((method) => (tracing === undefined ? method : traceMethod(tracing, method)));
   const rpc = await createRpcServer(methods, options, { ...runtime, onDelay });
   const held = new HeldConnections(rpc, runtime.timers);
   const { hasConsole, clientTls: tls, dataDirectory } = options.member;
@@ -85,12 +87,11 @@ export async function openClientListeners(
   member.saturation.shedConnections = () => held.shed();
   if (member.hasJoined) held.open();
   else void member.joined.then(() => held.open());
-  const ports: PortServer[] = [];
   const listen = (
     urls: readonly string[],
     handlers: PortServerDependencies,
   ): Promise<readonly string[]> =>
-    openPorts(urls, { certificates, maxConnections }, { ...handlers, onRefused, onDelay }, ports);
+    openPorts(urls, { certificates, maxConnections }, { ...handlers, onRefused }, ports);
   let clientUrls: readonly string[];
   try {
     const { listenClientUrls, listenClientHttpUrls = [], listenMetricsUrls } = options.member;
