@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { isIPv6 } from "node:net";
+import { isIPv6, Server } from "node:net";
 import { hostname } from "node:os";
 import {
   type CallOptions,
@@ -182,7 +182,9 @@ export class App implements AsyncDisposable {
     const address = await this.#addressOf(left());
     const instance = {
       service,
-      id: id ?? `${address.replaceAll(/[^\w.:-]/g, "")}${await workerSuffix()}`,
+      id:
+        id ??
+        `${address.replaceAll(/[^\w.:-]/g, "")}${(await isWorker()) ? `-${process.pid}` : ""}`,
       address,
       tags,
       metadata: zone === undefined ? metadata : { ...metadata, zone },
@@ -245,15 +247,24 @@ export class App implements AsyncDisposable {
       await this.#registration.close(limits);
       await sleep(timers, Math.min(noticeMillis, limits.deadlineMillis), over.signal);
     }
-    if (server !== undefined) await this.#drain(server, drained.signal);
+    if (server !== undefined) await this.#drain(server, deadlineMillis / 2, drained.signal);
     await this.#owners.close(limits);
     this.#disconnect();
   }
 
-  async #drain(server: ServiceServer, signal: AbortSignal): Promise<void> {
+  /**
+   * A worker's address stays in use, so a caller may be sending a request on any of its idle connections.
+   * Those are left to end by their next response or their keep-alive timeout; the `close` of HTTP would cut them.
+   */
+  async #drain(server: ServiceServer, idleMillis: number, signal: AbortSignal): Promise<void> {
+    const { timers } = this.client.runtime;
+    if (await isWorker()) {
+      const unused = new Promise((resolve) => Server.prototype.close.call(server, resolve));
+      await within(timers, idleMillis, unused, signal);
+    }
     const closed = new Promise<true>((resolve) => server.close(() => resolve(true)));
     // Node keeps a connection open after its in-flight response has finished.
-    while (!(await within(this.client.runtime.timers, 50, closed, signal))) {
+    while (!(await within(timers, 50, closed, signal))) {
       server.closeIdleConnections?.();
       if (!signal.aborted) continue;
       this.#logger.warn("Requests have not finished in time, and are cut off");
@@ -269,9 +280,8 @@ export class App implements AsyncDisposable {
 }
 
 /** The workers of `node:cluster`, and so those of PM2, share a port. Each is an instance of its own. */
-async function workerSuffix(): Promise<string> {
-  const isWorker = process.send !== undefined && (await import("node:cluster")).default.isWorker;
-  return isWorker ? `-${process.pid}` : "";
+async function isWorker(): Promise<boolean> {
+  return process.send !== undefined && (await import("node:cluster")).default.isWorker;
 }
 
 /** Names the settings that decide where and how the client connects. */
