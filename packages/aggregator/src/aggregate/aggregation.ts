@@ -36,8 +36,6 @@ export interface AggregationOptions extends BinderOptions, TrackerOptions {
   >;
   /** The most input series that rules may aggregate. Samples of further series are rejected. */
   readonly maxSeries: number;
-  /** Whether the log uses its first version; see `logVersion`. @default false */
-  readonly isFirstVersion?: boolean;
   /** Whether its budget lets a new input series have a row in `index`. @default always */
   admitsInput?(series: SeriesRef, index: SeriesIndex): boolean;
 }
@@ -184,7 +182,7 @@ export class Aggregation {
     this.isScanning = true;
     for (const group of schedule.groups)
       for (const end of endsOf(group, schedule.closedMillis, endMillis)) {
-        const waits = hasSlowSenders && !this.options.isFirstVersion;
+        const waits = hasSlowSenders && this.options.version > 1;
         const lags = yield* findLags(this, group, end, waits);
         yield* this.tracker.carryInto(group, end, lags, this.options.ownership.routedSince(end));
         for (const [output, { lag }] of lags) output.lag = lag;
@@ -266,7 +264,7 @@ export class Aggregation {
       wants,
       emit: ({ plan, totalStartMillis }, key, atMillis, value) =>
         emit(key, atMillis, value, plan, totalStartMillis),
-      cutsGaps: this.options.isFirstVersion === true,
+      cutsGaps: this.options.version === 1,
       feeds: (row, output, endMillis) => this.tracker.feeds(row, output, endMillis - 1),
       lastMillisOf: (row) => this.table.states.lastMillisAt(row),
       leaveOut: ({ name, group }, increase) => {

@@ -35,6 +35,8 @@ import { type Rejection, Sample } from "../model/sample.ts";
 export const rowsPerStep = 20_000;
 
 export interface TrackerOptions {
+  /** The version that the log uses; see `logVersion`. */
+  readonly version: number;
   readonly ownership: Pick<Ownership, "routedSince">;
   /** A series that has had no sample for this long counts as new when it returns. */
   readonly seriesTtlMillis: number;

@@ -21,7 +21,7 @@ import {
   type PassThroughArrival,
   PassThroughWriter,
 } from "../remote-write/pass-through/pass-through-writer.ts";
-import { logVersion, type RequestEntry } from "../storage/entry.ts";
+import type { RequestEntry } from "../storage/entry.ts";
 import { uncompress } from "../storage/state-format.ts";
 import type { Log } from "./log.ts";
 import type { Senders } from "./senders.ts";
@@ -225,7 +225,7 @@ export class Sequencer {
     const { state } = log;
     const isFull = (): boolean =>
       state.aggregation.seriesCount + count > state.aggregation.options.maxSeries;
-    if (!isFull() || !log.isIdle || state.isBusy || state.config?.version !== logVersion) return;
+    if (!isFull() || !log.isIdle || state.isBusy || state.aggregation.options.version < 2) return;
     const closedMillis = state.aggregation.openMillis;
     if (closedMillis === this.#freedMillis) return;
     for (const endedMillis of [closedMillis - lookbackMillis, closedMillis]) {

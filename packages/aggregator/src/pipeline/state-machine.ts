@@ -39,6 +39,7 @@ import { SeriesOrder } from "../remote-write/pass-through/series-order.ts";
 import {
   type Config,
   type Entry,
+  firstLogVersion,
   logVersion,
   type RequestEntry,
   type Sending,
@@ -103,6 +104,7 @@ export class StateMachine {
     const { ownership } = this;
     const options = {
       ...settingsOf(settings),
+      version: logVersion,
       clock,
       ownership,
       rules: () => this.#rules,
@@ -237,9 +239,7 @@ export class StateMachine {
       this.inheritedMillis = Math.max(this.closedMillis, this.closing?.endMillis ?? -Infinity);
     this.#rules = rulesOf(config, this.config, this.#rules);
     [this.config, this.shardSet] = [config, config.shardSet];
-    Object.assign(this.#options, config.settings, {
-      isFirstVersion: config.version !== logVersion,
-    });
+    Object.assign(this.#options, config.settings, { version: config.version ?? firstLogVersion });
     const placement =
       config.placement === undefined ? undefined : decodePlacement(config.placement);
     this.ownership.update(placement, config.shardSet);

@@ -20,11 +20,13 @@ import type { LinesId, Revisions, RoutedPart } from "../model/routed-part.ts";
 import type { SavedPlaces } from "../model/saved-places.ts";
 
 /**
- * The version of the rules by which replicas apply entries. 0.3.0 has version 1. Version 2 spreads gaps, lets
- * outputs wait for slow senders, and frees the rows of ended series. A leader uses it only while all its
- * followers support it.
+ * The version of the rules by which replicas apply entries. A leader uses the newest that all its followers know.
+ *
+ * 1. 0.3.0 leaves out the increases of gaps.
+ * 2. 0.4.0 spreads them, lets outputs wait for slow senders, and frees the rows of ended series.
+ * 3. The present rules.
  */
-export const logVersion = 2;
+export const logVersion = 3;
 export const firstLogVersion = 1;
 
 /** The flags that decide how samples are aggregated. All replicas use their leader's. */

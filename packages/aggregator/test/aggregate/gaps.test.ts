@@ -101,7 +101,7 @@ test("a counter that stays away for more than five minutes has ended, and its ga
 });
 
 test("the first version of the log leaves all but one window's share of a gap out", () => {
-  const it = new Harness(rules, { isFirstVersion: true });
+  const it = new Harness(rules, { version: 1 });
   it.add([...scrapes("a", 5, 135), ...scrapes("b", 5, 35), ...scrapes("b", 105, 135)]);
   it.close(100);
   assert.deepEqual(it.close(140), totals({ 120: 160, 140: 200 }));
