@@ -5,3 +5,16 @@ export { durationOf } from "./expressions/uses.ts";
 export { processLabel, prometheusMetric } from "./suggest/family-rule.ts";
 export { loggedPlace } from "./expressions/policy.ts";
 export { maySelect } from "./expressions/words.ts";
+export {
+  type AlertComparison,
+  type Allowance,
+  compareAlerts,
+  compareValues,
+  type Curve,
+  type Difference,
+  type Episode,
+  type Sides,
+  type Threshold,
+  type Verdict,
+  weightOf,
+} from "./verify/compare.ts";

@@ -1,0 +1,258 @@
+/**
+ * Compares what one query returned on raw and on aggregated data. It knows neither PromQL nor rules.
+ *
+ * Results trail the raw data by up to a window and a scrape interval. They can also lead it, since an event
+ * leaves a range together with the older result before it. So the allowance for delay goes both ways.
+ */
+import { nameLabel } from "../labels.ts";
+
+type Labels = Readonly<Record<string, string>>;
+
+/** One series of a response to `query_range`. Its points are in the order of time. */
+export interface Curve {
+  readonly labels: Labels;
+  readonly points: ReadonlyArray<readonly [millis: number, value: number]>;
+}
+
+/** The responses of both sides to the same query. */
+export interface Sides {
+  readonly raw: readonly Curve[];
+  readonly aggregated: readonly Curve[];
+}
+
+/** The range that both sides were asked for, and how far they may differ. */
+export interface Allowance {
+  readonly startMillis: number;
+  readonly endMillis: number;
+  /** The query's step. Above the scrape interval, it skips raw values that results may show. */
+  readonly stepMillis: number;
+  /** A window plus a scrape interval. This much at each end of the range serves only as context. */
+  readonly delayMillis: number;
+  /** A share from 0 to 1: of the larger of two values, or of an alert's threshold. */
+  readonly tolerance: number;
+}
+
+/** How one series differs. */
+export interface Difference {
+  readonly labels: Labels;
+  /** The first and the last time at which it differs, and for how long in between. */
+  readonly fromMillis: number;
+  readonly toMillis: number;
+  readonly durationMillis: number;
+  /** The worst time, and the closest values then. A side that has no value is undefined. */
+  readonly atMillis: number;
+  readonly raw: number | undefined;
+  readonly aggregated: number | undefined;
+  /** The distance of these values as a share of the larger: 0.5 if one is doubled, and 1 at most. */
+  readonly share: number;
+}
+
+/** `empty` means that there was nothing to compare, which proves nothing. */
+export type Verdict = "agrees" | "differs" | "empty";
+
+/** An alert's comparison with a number, and the values of its left-hand side. */
+export interface Threshold extends Sides {
+  readonly operator: ">" | ">=" | "<" | "<=";
+  readonly value: number;
+}
+
+/** A time during which an alert fires. */
+export interface Episode {
+  readonly labels: Labels;
+  readonly fromMillis: number;
+  readonly toMillis: number;
+}
+
+/** The episodes of an alert, by where they fire. */
+export interface AlertComparison {
+  readonly verdict: Verdict;
+  /** The raw side's episodes that the other has too, and how much later it begins to fire. */
+  readonly both: ReadonlyArray<Episode & { readonly lateMillis: number }>;
+  readonly rawOnly: readonly Episode[];
+  readonly aggregatedOnly: readonly Episode[];
+  /** The episodes of either side during which the other nearly fires. They are no difference. */
+  readonly near: readonly Episode[];
+}
+
+/**
+ * Fewer samples make a burst look shorter and higher: one event in `rate(x[5m])` is 1/285 with samples
+ * 15 s apart, and 1/240 with a minute. So results may be off by this share of the raw curve's own
+ * movement within `movementDelays` delays. A steady curve earns nothing.
+ */
+const movementShare = 0.25;
+const movementDelays = 4;
+
+/**
+ * Finds the series whose aggregated curve shows, at some time, what the raw one does not show within the
+ * delay. Having no value counts as a value, and NaN as none. The worst series is first.
+ */
+export function compareValues(
+  sides: Sides,
+  allowance: Allowance,
+): { readonly verdict: Verdict; readonly differences: readonly Difference[] } {
+  const { startMillis, stepMillis, delayMillis, tolerance } = allowance;
+  const reach = Math.ceil(delayMillis / stepMillis);
+  const [raws, results] = [byLabels(sides.raw), byLabels(sides.aggregated)];
+  const differences: Difference[] = [];
+  let hasCompared = false;
+  for (const [key, { labels }] of new Map([...raws, ...results])) {
+    const [raw, result] = [onGrid(raws.get(key), allowance), onGrid(results.get(key), allowance)];
+    // Results may miss a short appearance of a series, but not every one of many.
+    const isLost = !result.some(isValue) && raw.filter(isValue).length > 2 * reach;
+    const found = [];
+    for (let at = reach; at < raw.length - reach; at++) {
+      const [own, value] = [raw[at] ?? Number.NaN, result[at] ?? Number.NaN];
+      hasCompared ||= isValue(own) && isValue(value);
+      if (Object.is(own, value)) continue;
+      const { least, most, hasHole } = spanAround(raw, at, reach);
+      if (!isValue(value) && hasHole && !isLost) continue;
+      const closest = isValue(value) ? Math.min(most, Math.max(least, value)) : own;
+      if (closest === value) continue;
+      const distance = Math.abs(value - closest);
+      const size = Math.max(Math.abs(value), Math.abs(closest), distance);
+      const share = Number.isFinite(distance) ? distance / size : 1;
+      if (share <= tolerance) continue;
+      const wide = spanAround(raw, at, movementDelays * reach);
+      const noise = movementShare * (wide.most - wide.least);
+      if (Number.isFinite(noise) && distance <= noise) continue;
+      found.push({
+        atMillis: startMillis + at * stepMillis,
+        raw: isValue(closest) ? closest : undefined,
+        aggregated: isValue(value) ? value : undefined,
+        share,
+      });
+    }
+    const [first, last] = [found[0], found.at(-1)];
+    if (!first || !last) continue;
+    differences.push({
+      labels,
+      fromMillis: first.atMillis,
+      toMillis: last.atMillis,
+      durationMillis: found.length * stepMillis,
+      ...found.reduce((worst, each) => (each.share > worst.share ? each : worst)),
+    });
+  }
+  differences.sort((one, other) => weightOf(other) - weightOf(one));
+  return { verdict: verdictOf(differences.length, hasCompared), differences };
+}
+
+/** How bad a difference is, for sorting: its size times its duration. */
+export function weightOf({ share, durationMillis }: Difference): number {
+  return share * durationMillis;
+}
+
+/**
+ * Finds when an alert fires on each side, and matches episodes that overlap within the delay. A side nearly
+ * fires if it would with the threshold moved by the tolerance, or, beside an episode that is shorter than
+ * the delay, with `for` shortened by the delay.
+ *
+ * @param sides - The responses to the alert's whole expression.
+ */
+export function compareAlerts(
+  sides: Sides,
+  { forMillis, threshold }: { forMillis: number; threshold?: Threshold | undefined },
+  { startMillis, endMillis, stepMillis, delayMillis, tolerance }: Allowance,
+): AlertComparison {
+  const both: Array<Episode & { lateMillis: number }> = [];
+  const only = { raw: new Array<Episode>(), aggregated: new Array<Episode>() };
+  const near: Episode[] = [];
+  for (const side of ["raw", "aggregated"] as const) {
+    const other = side === "raw" ? "aggregated" : "raw";
+    const loose = threshold ? loosened(threshold[other], threshold, tolerance) : [];
+    const firing = episodesOf(sides[other], forMillis, stepMillis);
+    const nearInValue = episodesOf(loose, forMillis, stepMillis);
+    const nearInTime = episodesOf(sides[other], forMillis - delayMillis, stepMillis);
+    for (const [key, episodes] of episodesOf(sides[side], forMillis, stepMillis))
+      for (const episode of episodes) {
+        const { fromMillis, toMillis } = episode;
+        const overlaps = (each: Episode): boolean =>
+          each.fromMillis <= toMillis + delayMillis && each.toMillis >= fromMillis - delayMillis;
+        const match = firing.get(key)?.find(overlaps);
+        if (match && side === "raw")
+          both.push({ ...episode, lateMillis: match.fromMillis - fromMillis });
+        if (match || toMillis < startMillis + delayMillis || fromMillis > endMillis - delayMillis)
+          continue;
+        const isNear =
+          nearInValue.get(key)?.some(overlaps) === true ||
+          (toMillis - fromMillis < delayMillis && nearInTime.get(key)?.some(overlaps) === true);
+        (isNear ? near : only[side]).push(episode);
+      }
+  }
+  const { raw, aggregated } = threshold ?? sides;
+  const hasCompared = raw.length > 0 && aggregated.length > 0;
+  const verdict = verdictOf(only.raw.length + only.aggregated.length, hasCompared);
+  return { verdict, both, rawOnly: only.raw, aggregatedOnly: only.aggregated, near };
+}
+
+function verdictOf(differences: number, hasCompared: boolean): Verdict {
+  if (differences > 0) return "differs";
+  return hasCompared ? "agrees" : "empty";
+}
+
+/** Keeps the points that pass a threshold which is moved by the tolerance. */
+function loosened(curves: readonly Curve[], threshold: Threshold, tolerance: number): Curve[] {
+  const { operator, value: limit } = threshold;
+  const passes = (value: number): boolean => {
+    const excess = (operator.startsWith(">") ? 1 : -1) * (value - limit);
+    const margin = excess + tolerance * Math.abs(limit);
+    return operator.endsWith("=") ? margin >= 0 : margin > 0;
+  };
+  return curves.map((each) => ({ ...each, points: each.points.filter(([, y]) => passes(y)) }));
+}
+
+/** An alert's episodes by their labels. As in Prometheus, these do not include the metric's name. */
+function episodesOf(
+  curves: readonly Curve[],
+  forMillis: number,
+  stepMillis: number,
+): ReadonlyMap<string, readonly Episode[]> {
+  const all = new Map<string, Episode[]>();
+  for (const { labels: named, points } of curves) {
+    const labels = Object.fromEntries(Object.entries(named).filter(([name]) => name !== nameLabel));
+    const episodes = all.get(keyOf(labels)) ?? [];
+    all.set(keyOf(labels), episodes);
+    let fromMillis: number | undefined;
+    for (const [index, [toMillis]] of points.entries()) {
+      fromMillis ??= toMillis + Math.max(0, Math.ceil(forMillis / stepMillis)) * stepMillis;
+      if ((points[index + 1]?.[0] ?? Infinity) - toMillis < 1.5 * stepMillis) continue;
+      if (fromMillis <= toMillis) episodes.push({ labels, fromMillis, toMillis });
+      fromMillis = undefined;
+    }
+  }
+  return all;
+}
+
+/** The extremes of the values within `reach` steps, which are NaN if there are none. */
+function spanAround(
+  values: Float64Array,
+  at: number,
+  reach: number,
+): { least: number; most: number; hasHole: boolean } {
+  const span = { least: Number.NaN, most: Number.NaN, hasHole: false };
+  for (const value of values.subarray(Math.max(0, at - reach), at + reach + 1))
+    if (isValue(value)) {
+      if (!(span.least <= value)) span.least = value;
+      if (!(span.most >= value)) span.most = value;
+    } else span.hasHole = true;
+  return span;
+}
+
+/** A curve's value at each step, and NaN where it has none. */
+function onGrid(curve: Curve | undefined, range: Allowance): Float64Array {
+  const stepsTo = (millis: number): number => (millis - range.startMillis) / range.stepMillis;
+  const values = new Float64Array(Math.floor(stepsTo(range.endMillis)) + 1).fill(Number.NaN);
+  for (const [millis, value] of curve?.points ?? []) values[Math.round(stepsTo(millis))] = value;
+  return values;
+}
+
+function byLabels(curves: readonly Curve[]): ReadonlyMap<string, Curve> {
+  return new Map(curves.map((curve) => [keyOf(curve.labels), curve]));
+}
+
+function keyOf(labels: Labels): string {
+  return JSON.stringify(Object.entries(labels).sort(([one], [other]) => (one < other ? -1 : 1)));
+}
+
+function isValue(value: number): boolean {
+  return !Number.isNaN(value);
+}
