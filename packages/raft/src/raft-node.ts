@@ -150,6 +150,7 @@ export class RaftNode {
       this.#stepDownIfOver();
       return;
     }
+    if (this.#leader === undefined && this.#pending.length > 0) return;
     this.#electionElapsed += 1;
     if (this.#electionElapsed < this.#electionTimeout || this.#mustYield()) return;
     if (this.#canCampaign()) this.#campaign(this.#options.preVote, false);

@@ -219,6 +219,20 @@ test("Readys must be persisted in order, each once", () => {
   assert.ok(first.isSyncRequired && !second.isSyncRequired);
 });
 
+test("an election does not time out while its candidate or its voter writes the new term", () => {
+  const cluster = clusterOf(2);
+  for (const id of [1, 2]) cluster.member(id).isDiskSlow = true;
+  cluster.node(1).campaign();
+  for (const id of [1, 2]) {
+    cluster.stabilize();
+    for (let tick = 0; tick < 100; tick++) cluster.node(id).tick();
+    cluster.stabilize();
+    cluster.persist(id);
+  }
+  cluster.stabilize();
+  assert.equal(cluster.node(1).status().role, "leader");
+});
+
 test("a leader whose own disk hangs accepts only a limited backlog, even if others commit", () => {
   const cluster = clusterOf(3, { maxUncommittedBytes: 1_000 });
   cluster.elect(1);
