@@ -183,9 +183,8 @@ async function openLocked(
     );
   }
   // A power cut must not lose the names of new directories, and with them what they contain.
-  for (const path of [memberDirectory, options.dataDirectory, dirname(options.dataDirectory)]) {
-    await fileSystem.syncDirectory(path);
-  }
+  const parents = [memberDirectory, options.dataDirectory, dirname(options.dataDirectory)];
+  await Promise.all(parents.map((path) => fileSystem.syncDirectory(path)));
   const { wal, recovered: found } = await openLog(walDirectory, hasLog, options, dependencies);
   opened.push(wal);
   await new JoinRecord(fileSystem, options.dataDirectory).remove();
