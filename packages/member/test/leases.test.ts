@@ -156,13 +156,13 @@ function createLessor() {
   return { scheduler, leases, lessor, expiries, grant, ask, pause, saturation, run };
 }
 
-test("leases wait for a saturated leader, for four times its delay at most", () => {
+test("leases wait for a saturated leader, as long as a renewal could be on its way", () => {
   for (const [name, standstillMillis, slowMillis, delayMillis, endSeconds] of [
     ["a small delay", 0, 60_000, 200, 10],
     ["a short standstill", 3_000, 0, 0, 14],
     ["a long standstill", 20_000, 0, 0, 38],
-    ["a lasting delay", 0, 600_000, 250, 11],
-    ["a long lasting delay", 0, 600_000, 10_000, 50],
+    ["a lasting delay", 0, 600_000, 2_000, 13],
+    ["a long lasting delay", 0, 600_000, 10_000, 45],
     ["a long delay that ends", 0, 15_000, 10_000, 33],
   ] as const) {
     const { scheduler, lessor, expiries, grant, pause, run } = createLessor();
@@ -176,12 +176,13 @@ test("leases wait for a saturated leader, for four times its delay at most", () 
   }
 });
 
-test("a follower sheds its connections once when it is late by seconds, unless its leader is saturated too", async () => {
+test("a follower sheds its connections once when it is too late for any request, unless its leader is saturated too", async () => {
   for (const [leaderSeconds, lates, expected] of [
-    [0, Array<number>(20).fill(2_000), "3"],
-    [0, [2_000, 2_000, 2_000, ...Array<number>(12).fill(0), 2_000, 2_000, 2_000], "3, 18"],
-    [0, [3_000, 0, 3_000, 0, 3_000, 0, 3_000, 0], "7"],
-    [5, [2_000, 2_000, 2_000, 2_000], ""],
+    [0, Array<number>(20).fill(2_000), ""],
+    [0, Array<number>(20).fill(8_000), "3"],
+    [0, [2_000, 2_000, 8_000, ...Array<number>(12).fill(0), 2_000, 2_000, 8_000], "3, 18"],
+    [0, [8_000, 0, 8_000, 0, 8_000, 0, 8_000, 0], "7"],
+    [5, [8_000, 8_000, 8_000, 8_000], ""],
     [0, [60_000, 0, 0, 0], ""],
     [0, [900, 900, 900, 900], ""],
   ] as const) {
@@ -190,7 +191,7 @@ test("a follower sheds its connections once when it is late by seconds, unless i
     const saturation = new Saturation(
       {
         clock: { monotonicMillis: () => nowMillis },
-        timing: { electionTicks: 10, tickMillis: 100 },
+        timing: { electionTicks: 10, tickMillis: 100, requestTimeoutMillis: 7_000 },
         remoteLeader: () => toMemberId(1n),
         logger: { warn: ignore, info: ignore },
       } as never,
@@ -214,7 +215,7 @@ test("a saturated follower delays only the leases that may be renewed through it
   lessor.tryRenew(0, 1, slow);
   lessor.tryRenew(0, 2, dead);
   run(9_000);
-  saturation.respond(slow, encodeSeconds([10, 1]));
+  saturation.respond(slow, encodeSeconds([10, 2]));
   run(2_000);
   assert.deepEqual(expiries.splice(0), [{ ids: [2n], term: 1 }]);
   run(3_100);
@@ -228,7 +229,7 @@ test("a lease that is handed over waits only for the member through which it was
   lessor.promote(2);
   lessor.inherit({ idHigh: 0, idLow: 1 }, 1_000, slow);
   lessor.inherit({ idHigh: 0, idLow: 2 }, 1_000, well);
-  saturation.respond(slow, encodeSeconds([10, 1]));
+  saturation.respond(slow, encodeSeconds([10, 2]));
   run(3_000);
   assert.deepEqual(expiries, [{ ids: [2n], term: 2 }]);
 });

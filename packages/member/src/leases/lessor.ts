@@ -223,9 +223,9 @@ export class Lessor implements MemberPart {
   }
 
   /** A lease's deadline with the wait for this member's own delay, which its successor does not know. */
-  endMillis({ deadline }: ScheduledLease): number {
+  endMillis({ deadline, record }: ScheduledLease): number {
     const { saturation, memberId } = this.#dependencies;
-    return Math.max(deadline, saturation.graceEndMillis({ deadline, via: memberId }));
+    return Math.max(deadline, saturation.graceEndMillis({ deadline, record, via: memberId }));
   }
 
   /** Takes over the time that a lease had left, and its member, from the previous leader, unless it was renewed since. */

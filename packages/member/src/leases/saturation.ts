@@ -9,12 +9,13 @@
  *     delay        ____|^^^^^^^^|__________
  *     saturated    ____|^^^^^^^^^^^^^^^^^|_
  *
- * A lease waits for a saturated member only as long as a renewal could be on its way: for four times the
+ * A lease waits for a saturated member only as long as a renewal could be on its way, going by the
  * longest recent delay. A member that is dead reports nothing, so the leases of a zone that dies expire on
  * time.
  *
- * etcd's clients keep their streams at a member until it is gone. So a follower that is seconds late while
- * its leader is healthy *sheds* its connections, once. Those who know no other member are served again at once.
+ * etcd's clients keep their streams at a member until it is gone. So a follower that is too late to serve any
+ * request in time, while its leader is healthy, *sheds* its connections, once. It does not do so sooner, because
+ * the handshakes of those who know no other member make it slower still.
  */
 import type { MemberId, SoftState } from "@quorate/raft";
 import { LeaderRequestKind, type LeaderRequests } from "../leader-requests.ts";
@@ -41,13 +42,14 @@ interface Slowness {
 
 const maxCatchUpMillis = 10_000;
 /**
- * A lease waits for this many times the delay. Its renewal has to pass the holder's member and the leader, and
- * the holder may send it only when the response to the previous one has come back through both.
+ * A renewal can be late by this many times the delay. It has to pass the holder's member and the leader, and the
+ * holder may time it by the response to the previous one, which came back through both. Holders renew after half
+ * the TTL at the latest, so the other half makes up for as much.
  */
 const delaysPerRenewal = 4;
 /** The minimum time between two reports to the leader, unless the last report is about to expire. */
 const reportMillis = 1_000;
-/** A member sheds its connections after this many ticks that are late by an election timeout, and by a second. */
+/** A member may shed its connections after this many ticks that are late by an election timeout, and by a second. */
 const sheddingTicks = 3;
 /** The timeout of a report. It is long because the leader may be saturated too. */
 const responseMillis = 60_000;
@@ -103,9 +105,15 @@ export class Saturation implements MemberPart {
   }
 
   /** The monotonic time until which a lease must not expire, although its deadline has passed. */
-  graceEndMillis({ deadline, via }: Pick<ScheduledLease, "deadline" | "via">): number {
-    const endOf = ({ untilMillis, delayMillis }: Slowness): number =>
-      Math.min(untilMillis, deadline + delaysPerRenewal * delayMillis);
+  graceEndMillis({
+    deadline,
+    via,
+    record,
+  }: Pick<ScheduledLease, "deadline" | "via" | "record">): number {
+    const endOf = ({ untilMillis, delayMillis }: Slowness): number => {
+      const lateMillis = delaysPerRenewal * delayMillis - 500 * record.ttlSeconds;
+      return Math.min(untilMillis, deadline + Math.max(delayMillis, lateMillis));
+    };
     let endMillis = endOf(this.#own);
     for (const [peer, slowness] of this.#peers)
       if (via === undefined || via === peer) endMillis = Math.max(endMillis, endOf(slowness));
@@ -175,6 +183,7 @@ export class Saturation implements MemberPart {
     else if (lateMillis < timeoutMillis / 4 && this.#lateTicks > 0) this.#lateTicks -= 0.25;
     if (this.#lateTicks === 0) this.#isLeaderWell = this.#hasShed = false;
     if (this.#hasShed || !this.#isLeaderWell || this.#lateTicks < sheddingTicks) return;
+    if (this.#own.delayMillis < timing.requestTimeoutMillis) return;
     this.#hasShed = true;
     logger.warn(
       "this member is far slower than its leader, so it closes the connections of its clients once",
