@@ -25,8 +25,8 @@
  * lead but does not count itself. When that configuration is committed, it resigns (thesis §4.2.2).
  *
  * **Transfer** (thesis §3.10). The leader accepts no new proposals, brings the target up to date
- * and tells it to campaign at once. It gives the transfer up after one election timeout in any
- * case, so that a dead target cannot block proposals.
+ * and tells it to campaign at once. It gives the transfer up if either step takes an election
+ * timeout, so that a dead target cannot block proposals. A proposal during the campaign would make the target lose.
  */
 import { encodeConfigurationEntry } from "./codec-records.ts";
 import { changeConfiguration, isJoint, isMember, leaveJoint } from "./configuration-change.ts";
@@ -52,6 +52,7 @@ export class Leadership {
   #electionElapsed = 0;
   #transferTarget: MemberId | undefined;
   #transferTicks = 0;
+  #hasToldTarget = false;
   #isOver = false;
 
   /** Appends the empty first entry of the term. */
@@ -134,7 +135,7 @@ export class Leadership {
     }
     if (this.#transferTarget === target) return { kind: "accepted" };
     this.#transferTarget = target;
-    this.#transferTicks = 0;
+    [this.#transferTicks, this.#hasToldTarget] = [0, false];
     this.replication.markDue();
     this.#sendTimeoutNowIfCaughtUp(target);
     return { kind: "accepted" };
@@ -275,6 +276,7 @@ export class Leadership {
     if (member !== this.#transferTarget) return;
     const { log, options, outbox, term } = this.#context;
     if (this.replication.followers.get(member)?.match !== log.lastIndex) return;
+    if (!this.#hasToldTarget) [this.#transferTicks, this.#hasToldTarget] = [0, true];
     outbox.send({ kind: "timeout-now", from: options.id, to: member, term });
   }
 

@@ -233,6 +233,23 @@ test("an election does not time out while its candidate or its voter writes the 
   assert.equal(cluster.node(1).status().role, "leader");
 });
 
+test("a transfer outlasts two slow syncs of its target: that of the last entry, and that of the new term", () => {
+  const cluster = clusterOf(3, { electionTimeoutTicks: 10 });
+  cluster.elect(1);
+  cluster.member(2).isDiskSlow = true;
+  cluster.propose(1, "a");
+  cluster.node(1).transferLeadership(cluster.node(2).status().id);
+  for (const _ of ["entry", "term"]) {
+    cluster.stabilize();
+    for (let tick = 0; tick < 7; tick++) cluster.node(1).tick();
+    cluster.propose(1, "b");
+    cluster.stabilize();
+    cluster.persist(2);
+  }
+  cluster.stabilize();
+  assert.equal(cluster.node(2).status().role, "leader");
+});
+
 test("a leader whose own disk hangs accepts only a limited backlog, even if others commit", () => {
   const cluster = clusterOf(3, { maxUncommittedBytes: 1_000 });
   cluster.elect(1);

@@ -320,7 +320,7 @@ async function transferLeadership(member: Member, timeoutMillis: number): Promis
   const stop = member.onSoftState(({ role }) => {
     if (role !== "leader") resolve();
   });
-  await within(new NodeTimers(), timeoutMillis, hasSteppedDown);
+  await within(new NodeTimers(), 2 * timeoutMillis, hasSteppedDown);
   stop();
   if (!member.isLeader) await within(new NodeTimers(), timeoutMillis, handOverLeases());
 }
