@@ -14,8 +14,8 @@ export interface Reservation {
   readonly sockets: readonly Socket[];
 }
 
-/** A start that takes longer refuses connections again, so that clients try other members at once. */
-const holdMillis = 5_000;
+/** A start that takes longer refuses connections again. gRPC clients have given up connecting by then. */
+const holdMillis = 20_000;
 
 /** The reservations by their addresses. Like the ports, they belong to the process. */
 const reservations = new Map<string, Reservation>();

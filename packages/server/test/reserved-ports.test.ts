@@ -22,7 +22,7 @@ test("a client that connects while a member restarts is served, unless the start
   const closed = new Promise((resolve) =>
     second.on("error", resolve).resume().on("close", resolve),
   );
-  context.mock.timers.tick(5_000);
+  context.mock.timers.tick(20_000);
   assert.match((await first.toArray()).join(""), /hello$/);
   await closed;
   await assert.rejects(once(connect(late, "127.0.0.1"), "connect"), /ECONNREFUSED/);
