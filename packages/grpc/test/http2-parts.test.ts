@@ -642,3 +642,20 @@ describe("Http2Connection in a busy turn", () => {
     assert.equal(await scene.settle(), "a1 a1 lost a closed");
   });
 });
+
+it("LoopBudget reports how long the next deferred work has waited, not the work before it", () => {
+  let [nowMillis, slice] = [0, (): void => undefined];
+  const delays: number[] = [];
+  const budget = new LoopBudget(
+    { sliceMillis: 5, maxHeldBytes: 100, onDelay: (millis) => delays.push(millis) },
+    { now: () => nowMillis, setImmediate: (callback) => (slice = callback) },
+  );
+  const hold = () => budget.hold({ runDeferred: () => void (nowMillis += 1_000) }, 1);
+  budget.isSpent(0);
+  for (const _ of [1, 2]) hold();
+  for (let turn = 0; turn < 8; turn++) {
+    hold();
+    slice();
+  }
+  assert.equal(Math.max(...delays), 1_995);
+});

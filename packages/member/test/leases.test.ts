@@ -215,7 +215,7 @@ test("a saturated follower delays only the leases that may be renewed through it
   lessor.tryRenew(0, 1, slow);
   lessor.tryRenew(0, 2, dead);
   run(9_000);
-  saturation.respond(slow, encodeSeconds([10, 2]));
+  saturation.respond(slow, encodeSeconds([10, 4]));
   run(2_000);
   assert.deepEqual(expiries.splice(0), [{ ids: [2n], term: 1 }]);
   run(3_100);
@@ -229,7 +229,7 @@ test("a lease that is handed over waits only for the member through which it was
   lessor.promote(2);
   lessor.inherit({ idHigh: 0, idLow: 1 }, 1_000, slow);
   lessor.inherit({ idHigh: 0, idLow: 2 }, 1_000, well);
-  saturation.respond(slow, encodeSeconds([10, 2]));
+  saturation.respond(slow, encodeSeconds([10, 4]));
   run(3_000);
   assert.deepEqual(expiries, [{ ids: [2n], term: 2 }]);
 });

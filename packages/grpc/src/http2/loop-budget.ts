@@ -143,13 +143,13 @@ class Backlog {
   #in: DeferredWork[] = [];
   #out: DeferredWork[] = [];
   #next = 0;
-  /** When the first item was added to `#in`, and to `#out`. */
-  #inMillis = 0;
-  #outMillis = 0;
+  /** When each item of `#in`, and of `#out`, was added. */
+  #inMillis: number[] = [];
+  #outMillis: number[] = [];
 
-  /** A lower bound for the time at which the oldest waiting work was added. */
+  /** The time at which the oldest waiting work was added. */
   get sinceMillis(): number {
-    return this.#next < this.#out.length ? this.#outMillis : this.#inMillis;
+    return this.#outMillis[this.#next] ?? this.#inMillis[0] ?? Infinity;
   }
 
   get isEmpty(): boolean {
@@ -157,7 +157,8 @@ class Backlog {
   }
 
   push(taker: DeferredWork, nowMillis: number): void {
-    if (this.#in.push(taker) === 1) this.#inMillis = nowMillis;
+    this.#in.push(taker);
+    this.#inMillis.push(nowMillis);
   }
 
   shift(): DeferredWork | undefined {
@@ -165,6 +166,7 @@ class Backlog {
       this.#out = this.#in;
       this.#outMillis = this.#inMillis;
       this.#in = [];
+      this.#inMillis = [];
       this.#next = 0;
     }
     const taker = this.#out[this.#next];

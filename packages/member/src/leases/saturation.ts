@@ -41,12 +41,6 @@ interface Slowness {
 }
 
 const maxCatchUpMillis = 10_000;
-/**
- * A renewal can be late by this many times the delay. It has to pass the holder's member and the leader, and the
- * holder may time it by the response to the previous one, which came back through both. Holders renew after half
- * the TTL at the latest, so the other half makes up for as much.
- */
-const delaysPerRenewal = 4;
 /** The minimum time between two reports to the leader, unless the last report is about to expire. */
 const reportMillis = 1_000;
 /** A member may shed its connections after this many ticks that are late by an election timeout, and by a second. */
@@ -104,14 +98,20 @@ export class Saturation implements MemberPart {
     this.#notedMillis = Math.max(this.#notedMillis, delayMillis);
   }
 
-  /** The monotonic time until which a lease must not expire, although its deadline has passed. */
+  /**
+   * The monotonic time until which a lease must not expire, although its deadline has passed.
+   *
+   * A renewal passes the holder's member and the leader. The holder may time it by the response to the previous
+   * one, which came back through both. Holders renew after half the TTL at the latest, so the other half is spare.
+   */
   graceEndMillis({
     deadline,
     via,
     record,
   }: Pick<ScheduledLease, "deadline" | "via" | "record">): number {
+    const ownMillis = this.#lookedMillis < this.#untilMillis ? this.#own.delayMillis : 0;
     const endOf = ({ untilMillis, delayMillis }: Slowness): number => {
-      const lateMillis = delaysPerRenewal * delayMillis - 500 * record.ttlSeconds;
+      const lateMillis = 2 * (delayMillis + ownMillis) - 500 * record.ttlSeconds;
       return Math.min(untilMillis, deadline + Math.max(delayMillis, lateMillis));
     };
     let endMillis = endOf(this.#own);
