@@ -15,6 +15,7 @@ test("a client that connects while a member restarts is served, unless the start
   const [first, second] = [connect(served, "127.0.0.1"), connect(late, "127.0.0.1")];
   await Promise.all([once(first, "connect"), once(second, "connect")]);
   first.write("GET / HTTP/1.0\r\n\r\n");
+  context.mock.timers.tick(10_000);
   await tryToListen(urls);
   const ports: PortServer[] = [];
   const http = createServer((_request, response) => response.end("hello"));
@@ -22,8 +23,8 @@ test("a client that connects while a member restarts is served, unless the start
   const closed = new Promise((resolve) =>
     second.on("error", resolve).resume().on("close", resolve),
   );
-  context.mock.timers.tick(20_000);
   assert.match((await first.toArray()).join(""), /hello$/);
+  context.mock.timers.tick(20_000);
   await closed;
   await assert.rejects(once(connect(late, "127.0.0.1"), "connect"), /ECONNREFUSED/);
   assert.equal(await (await fetch(urls[0] ?? "")).text(), "hello");
