@@ -22,7 +22,7 @@ type Parameters = readonly (readonly [string, string])[];
 export const listingComment = "# quoratectl lists series\n";
 
 /** The request timeout is longer than Prometheus' own query timeout of two minutes. */
-const timeoutMillis = 150_000;
+export const timeoutMillis = 150_000;
 const queriesAtOnce = 3;
 const failuresMax = 20;
 /** How far back metric names are listed: longer than any lookback delta in use. */
@@ -108,7 +108,7 @@ async function timeOf(source: RemoteSource): Promise<number> {
 }
 
 /** Prometheus' external labels, which remote write adds but queries do not show. Empty for other servers. */
-async function externalLabelsOf(source: RemoteSource): Promise<readonly Tag[]> {
+export async function externalLabelsOf(source: RemoteSource): Promise<readonly Tag[]> {
   return Object.entries(toFields((await globalSettingsOf(source))["external_labels"]))
     .map(([name, value]) => ({ name, value: String(value) }))
     .filter(({ value }) => value !== "");
@@ -165,7 +165,8 @@ async function readVector(
   noteWarnings(checked(source, head, items.rest), series);
 }
 
-function checked(
+/** The fields of a successful response. @throws {@link OperationError} */
+export function checked(
   source: RemoteSource,
   { status, redirection }: ResponseHead,
   body: string,
