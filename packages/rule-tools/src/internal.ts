@@ -3,8 +3,8 @@ export { rawStream, type Stream } from "./delay/result-age.ts";
 export { type Conflict, ConflictCheck, type RulesByNamespace } from "./expressions/conflicts.ts";
 export { durationOf } from "./expressions/uses.ts";
 export { processLabel, prometheusMetric } from "./suggest/family-rule.ts";
-export { loggedPlace } from "./expressions/policy.ts";
-export { maySelect } from "./expressions/words.ts";
+export { loggedPlace, Policy, waiverOfWhole, waiverTexts } from "./expressions/policy.ts";
+export { maySelect, wordsOf } from "./expressions/words.ts";
 export {
   type AlertComparison,
   type Allowance,
@@ -18,3 +18,11 @@ export {
   type Verdict,
   weightOf,
 } from "./verify/compare.ts";
+export {
+  comparisonOf,
+  hasComparison,
+  lookbackOf,
+  openSelectorsOf,
+  queryOf,
+  withChoices,
+} from "./verify/query-text.ts";

@@ -133,6 +133,11 @@ const queryOffset = duration({
   help: "rule_query_offset of the Prometheus that evaluates alerts (default: ask --prometheus, else 0)",
 });
 
+/** The percent sign is required, since 0.05 could mean either. */
+function parseShare(typed: string): number | undefined {
+  return /^\d\d?(?:\.\d+)? ?%$/.test(typed) ? Number.parseFloat(typed) / 100 : undefined;
+}
+
 /** `quoratectl rules`: aggregation rules, and M3's mapping and rollup rules. */
 export const rulesCommands: Group<Context> = {
   name: "rules",
@@ -368,6 +373,73 @@ export const rulesCommands: Group<Context> = {
         environment,
       },
       load: async () => (await import("./dry-run.ts")).dryRun,
+    }),
+    command({
+      name: "verify",
+      summary: "run dashboards and alerts on raw and on aggregated data, and list what differs",
+      details:
+        "Only reads, and needs no store. The rules that --raw has loaded count as expressions, too.\n" +
+        "The exit code is 1 if something differs, 3 if nothing could be compared, and 4 if a server\n" +
+        "has failed. SigV4 and OAuth 2 sign in at --raw.",
+      examples: [
+        [
+          "rules verify --raw http://127.0.0.1:9090 --aggregated http://127.0.0.1:9091 --expressions dashboards",
+          "over the last hour",
+        ],
+      ],
+      flags: {
+        raw: text({ placeholder: "URL", help: "Prometheus that has the raw data" }),
+        aggregated: text({ placeholder: "URL", help: "Prometheus that the aggregator writes to" }),
+        expressions: texts({
+          placeholder: "PATH",
+          help: "dashboards, rule files and query logs to run; can be repeated",
+        }),
+        ...grafana,
+        stored: toggle({ help: "also run the stored readers, and skip those that are set aside" }),
+        file: text({
+          short: "f",
+          placeholder: "FILE",
+          help: "the aggregator's rules, to name those behind a difference",
+        }),
+        from: parsed(parseInstant, instantForms, {
+          placeholder: "TIME",
+          help: "oldest data to read: a date in UTC, or Unix milliseconds (default: up to 1h before --to)",
+        }),
+        to: parsed(parseInstant, instantForms, {
+          placeholder: "TIME",
+          help: "newest data to read (default: now)",
+        }),
+        tolerance: parsed(parseShare, "a percentage below 100, such as 5%", {
+          default: "5%",
+          placeholder: "PERCENT",
+          help: "by how much values may differ",
+        }),
+        delay: duration({
+          default: "2m",
+          range: ["0", "1d"],
+          help: "how far results may trail: the longest interval of a rule plus that of a scrape",
+        }),
+        "scrape-interval": duration({
+          default: "15s",
+          range: ["1s", "1h"],
+          help: "scrape interval set in Grafana's data source; the step of the queries",
+        }),
+        rate: count({
+          default: "10",
+          placeholder: "COUNT",
+          help: "most queries a second to each server",
+        }),
+        tenant: text({ placeholder: "NAME", help: "X-Scope-OrgID for --raw" }),
+        "token-file": text({ placeholder: "FILE", help: "bearer token for --raw" }),
+        "aggregated-tenant": text({ placeholder: "NAME", help: "X-Scope-OrgID for --aggregated" }),
+        "aggregated-token-file": text({
+          placeholder: "FILE",
+          help: "bearer token for --aggregated",
+        }),
+        ...reachSettings,
+        environment,
+      },
+      load: async () => (await import("./verify.ts")).verify,
     }),
     {
       name: "readers",

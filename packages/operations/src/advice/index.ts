@@ -10,3 +10,4 @@ export { originName, type ReaderOrigin, refreshReaders } from "./refresh-readers
 export { compileFiles, compileStored, type RuleSource } from "./rule-source.ts";
 export { findReaders, suggest, type SuggestRequest } from "./suggest.ts";
 export { describeMetric, type MetricDetails, topMetrics } from "./top.ts";
+export { type VerifiedQuery, verify } from "./verify.ts";

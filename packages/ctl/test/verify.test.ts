@@ -1,0 +1,140 @@
+/** `quoratectl rules verify` on two mocks; rule-tools has the tests of the comparison. */
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { test } from "node:test";
+import { quoratectl } from "./host.ts";
+
+/** A status, or one steady series, or no series. */
+type Reply = number | { value: number; labels?: object; fromSeconds?: number } | undefined;
+
+/** Verifies the first hour of 1970. The expressions are loaded rules, and alerts if they have a `>`. */
+async function verify(
+  expressions: readonly string[],
+  reply: (query: string, isRaw: boolean) => Reply,
+  ...flags: string[]
+) {
+  const seen = new Set<string>();
+  const rules = expressions.map((query, at) => ({
+    name: `r${at}`,
+    query,
+    duration: 300,
+    type: query.includes(">") ? "alerting" : "recording",
+  }));
+  await using server = createServer(({ url = "", method, headers }, response) => {
+    const { pathname, searchParams } = new URL(url, "http://127.0.0.1");
+    const side = pathname.split("/")[1];
+    seen.add(`${method} ${side} ${String(headers["x-scope-orgid"])}`);
+    const query = searchParams.get("query")?.split("\n")[1];
+    const own = query === undefined ? undefined : reply(query, side === "raw");
+    if (typeof own === "number") return void response.writeHead(own).end('{"error":"no"}');
+    const values = [];
+    for (
+      let at = Number(searchParams.get("start"));
+      at <= Number(searchParams.get("end"));
+      at += 15
+    )
+      if (at >= (own?.fromSeconds ?? 0)) values.push([at, String(own?.value)]);
+    const metric = { ...own?.labels, ...(side !== "raw" && { site: "eu" }) };
+    const data = {
+      result: own ? [{ metric, values }] : [],
+      groups: [{ name: "g", rules }],
+      yaml: "global: { external_labels: { site: eu } }",
+    };
+    response.end(JSON.stringify({ status: "success", data }));
+  }).listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const outcome = await quoratectl(
+    [
+      "rules",
+      "verify",
+      `--raw=${url}/raw`,
+      `--aggregated=${url}/other`,
+      "--rate=9999",
+      ...flags.map((each) => each.replace("URL", url)),
+    ],
+    { nowMillis: 3_600_000, input: "rules: [{ match: carts, without: [pod] }]" },
+  );
+  return { ...outcome, seen: [...seen] };
+}
+
+test("rules verify lists what differs, worst first, and what it could not compare", async () => {
+  const values: Record<string, (number | undefined)[]> = {
+    same: [5, 5],
+    "unparsed(x) default 0": [10, 8],
+    "max(carts)": [100, 300],
+    "max(carts) > 150": [undefined, 300],
+  };
+  const { code, stdout, seen } = await verify(
+    ["same", "unparsed(x) default 0", "max(carts) > 150", "gone", "rate(x[6h])", '{job="a"}'],
+    (query, isRaw) => {
+      const value = values[query]?.[isRaw ? 0 : 1];
+      return value === undefined ? undefined : { value };
+    },
+    "--file=-",
+    "--tenant=a",
+  );
+  assert.equal(
+    stdout.replaceAll(/1970-01-01 | \(loaded by Prometheus\)/g, ""),
+    `Different:
+  g, r2
+    max(carts) > 150
+    fires only on aggregated data: {} from 00:05:00Z to 01:00:00Z
+    raw 100, aggregated 300 (67 %): {} from 00:02:00Z to 00:58:00Z
+    rule: carts
+  g, r1
+    unparsed(x) default 0
+    raw 10, aggregated 8 (20 %): {} from 00:02:00Z to 00:58:00Z
+
+Not run:
+  g, r4: it needs more than 364m of data
+  g, r5: it names no metric
+
+No data on either side:
+  g, r3
+
+6 expressions from 00:00:00Z to 01:00:00Z:
+1 in agreement, 2 different, 1 without data, 2 not run, 0 failed.
+`,
+  );
+  assert.equal(code, 1);
+  assert.deepEqual(seen, ["GET raw a", "GET other undefined"]);
+});
+
+test("rules verify finds a lost label that only a variable selects", async () => {
+  const { stdout } = await verify(
+    ['sum(x{pod=~"$pod"})'],
+    (query, isRaw) => {
+      if (query.startsWith("topk")) return { value: 1, labels: { pod: "a" } };
+      return isRaw || query.includes(".*") ? { value: 1 } : undefined;
+    },
+    "--output=json",
+  );
+  const [{ verdict, query }] = JSON.parse(stdout).queries;
+  assert.deepEqual([verdict, query], ["differs", 'sum(x{pod="a"})']);
+});
+
+test("rules verify passes only if something was compared and nothing failed", async () => {
+  const one = { value: 1 };
+  const young = (_: string, isRaw: boolean): Reply => ({ ...one, fromSeconds: isRaw ? 0 : 1_800 });
+  const cases: [Parameters<typeof verify>[1], number, RegExp, ...string[]][] = [
+    [() => one, 0, /Are the rules in force/],
+    [young, 0, /from 1970-01-01 00:32:00Z/],
+    [young, 1, /aggregated nothing/, "--from=0"],
+    [(_, isRaw) => ({ value: isRaw ? 10 : 9 }), 0, /7 in agreement/, "--tolerance=11%"],
+    [() => undefined, 3, /Nothing could be compared/],
+    [(query) => (query === "a" ? 400 : one), 0, /Not run:\n.*refuses the query: no/],
+    [(query, isRaw) => (query === "a" && !isRaw ? 422 : one), 1, /Different:\n.*refuses/],
+    [(query) => (/^[b-g]$/.test(query) ? 403 : one), 4, /r6.*too many queries before it/],
+    [() => one, 128, /are the same/, "--aggregated=URL/raw"],
+    [() => one, 128, /a percentage/, "--tolerance=0.05"],
+    [() => one, 128, /longer than 4m/, "--from=3500000"],
+  ];
+  for (const [reply, expected, message, ...flags] of cases) {
+    const { code, stdout, stderr } = await verify("a b c d e f g".split(" "), reply, ...flags);
+    assert.match(stdout + stderr, message);
+    assert.equal(code, expected, String(message));
+  }
+});
