@@ -17,6 +17,7 @@ import { parseRules, planChanges, prometheusMetric } from "@quorate/rules";
 import { decodeLabels, readInput, unpack } from "@quorate/samples";
 import { startTestCluster } from "@quorate/server/testing";
 import { batchOf, type Given } from "../../packages/aggregator/test/aggregate/harness.ts";
+import { exportOf } from "../../packages/aggregator/test/input/otlp-export.ts";
 import { streamSeries } from "../../packages/operations/src/series/stream-series.ts";
 import { ChildProgram } from "../support/child-program.ts";
 import { until } from "../support/deadline.ts";
@@ -98,7 +99,8 @@ test("a router loses nothing that it has confirmed, and refuses what a shard set
       `--remote-write-url=http://127.0.0.1:${(receiver.address() as AddressInfo).port}`,
     );
   const instances = new Map(running.map((each) => [each.id, start(each)]));
-  await run("--role=router", `--listen-url=${url}`).errorOutput(/"serving"/);
+  const router = run("--role=router", `--listen-url=${url}`);
+  await router.errorOutput(/"serving"/);
   const drops = ["--role=router", "--id=drops", "--down-shard-set=drop"];
   await run(...drops, `--listen-url=${dropping}`).errorOutput(/"serving"/);
   const routes = async () => ((await (await fetch(`${url}/status`)).json()) as RouterStatus).routes;
@@ -169,6 +171,14 @@ test("a router loses nothing that it has confirmed, and refuses what a shard set
     kept.reduce((sum, each) => sum + each),
     2 * shops.length,
   );
+
+  // The router has no --originals of its own, and still warns of pods without an instance id.
+  for (const [at, pod] of ["a", "b", "a"].entries()) {
+    const { bytes: body } = exportOf({ pod }, { seconds: Date.now() / 1_000 + at });
+    const headers = { "content-type": "application/json" };
+    await (await fetch(`${url}/v1/metrics`, { method: "POST", headers, body })).text();
+  }
+  await router.errorOutput(/receivers mix their pass-through samples/);
 });
 
 test("workers share one port and its metrics, and keep out a replica with another number", async (t) => {

@@ -91,7 +91,7 @@ export class AggregatorProcess {
     });
     const inputs = new Inputs(options, {
       ...dependencies,
-      write: (input) => this.#replica.write(input),
+      write: (input, inspect) => this.#replica.write(input, inspect),
       onPrometheus: (host, path) => this.#layout.noteRequest(host, path),
       onDelayed: (source) =>
         instruments.quorate_aggregator_delayed_requests_total.with({ source }).add(),

@@ -61,7 +61,8 @@ export class RouterProcess {
     const instruments = registry.add(routerCatalogue);
     const inputs = new Inputs(options, {
       ...dependencies,
-      write: (input) => router.write(input),
+      write: (input, inspect) => router.write(input, inspect),
+      passesOriginals: () => router.passesOriginals,
       onDelayed: () =>
         instruments.quorate_router_retried_requests_total.with({ cause: "too_fast" }).add(),
     });

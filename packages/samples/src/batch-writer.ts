@@ -6,7 +6,7 @@
  * ```text
  * WriteRequest  1 timeseries  1 labels      first, encoded as in a SeriesKey
  *                             2 samples     3 exemplars     4 histograms
- *                             11 to 16      notes: last, and never sent to receivers
+ *                             11 to 17      notes: last, and never sent to receivers
  *               3 metadata    1 type, 2 name of the family, 4 help, 5 unit
  * ```
  *
@@ -42,6 +42,11 @@ export interface SeriesNotes {
   /** An id that distinguishes series with equal labels, such as those from two OTLP resources. Its bytes must not change. */
   readonly stream?: Uint8Array | undefined;
   /**
+   * Whether the stream's resource has a `service.instance.id`. The labels then identify the series, as in
+   * Prometheus, and only release 0.4.0 and earlier go by the stream. @default false
+   */
+  readonly hasInstance?: boolean;
+  /**
    * Tells apart and orders the OTLP deltas of a series that lie within one millisecond: 2^52, plus the
    * nanoseconds within the millisecond times 2^32, plus the low 32 bits of the start time. It is 1 for a
    * delta without a timestamp, which cannot be recognised when it comes again. @default 0
@@ -57,6 +62,7 @@ export const noteTags = {
   kind: 0x70,
   startMillis: 0x78,
   deltaId: 0x81,
+  hasInstance: 0x88,
 } as const;
 
 /** The types of series. A type is encoded in protobuf as its index in this list, so do not reorder it. */
@@ -221,7 +227,7 @@ export class BatchWriter {
       last.startMillis = startMillis;
       last.stream = stream;
     }
-    this.#reserve(36);
+    this.#reserve(39);
     if (kind !== undefined) this.#integer(noteTags.kind, noteKinds.indexOf(kind));
     if (isChange === true) this.#integer(noteTags.isChange, 1);
     if (startMillis > 0) this.#integer(noteTags.startMillis, startMillis);
@@ -235,6 +241,12 @@ export class BatchWriter {
       this.#view.setFloat64(this.#at, deltaId, true);
       this.#at += 8;
     }
+    if (notes.hasInstance === true)
+      this.#at = writeVarint(
+        this.#bytes,
+        writeVarint(this.#bytes, this.#at, noteTags.hasInstance),
+        1,
+      );
     if (stream !== undefined) this.field(noteTags.stream, stream);
     return mayRepeat;
   }

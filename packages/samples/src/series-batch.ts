@@ -82,6 +82,7 @@ export interface SeriesBatch {
 export class NotesReader implements SeriesNotes {
   kind: SeriesNotes["kind"];
   isChange = false;
+  hasInstance = false;
   startMillis = 0;
   weight = 1;
   deltaId = 0;
@@ -130,13 +131,14 @@ export class NotesReader implements SeriesNotes {
   #decode(begin: number, end: number): void {
     const reader = this.#reader;
     this.kind = undefined;
-    this.isChange = false;
+    this.isChange = this.hasInstance = false;
     this.startMillis = this.deltaId = this.streamBegin = this.streamEnd = 0;
     this.weight = 1;
     for (reader.offset = begin; reader.offset < end;) {
       const tag = reader.tag();
       if (tag === noteTags.kind) this.kind = noteKinds[reader.uint32()];
       else if (tag === noteTags.isChange) this.isChange = reader.bool();
+      else if (tag === noteTags.hasInstance) this.hasInstance = reader.bool();
       else if (tag === noteTags.startMillis) this.startMillis = reader.int64();
       else if (tag === noteTags.stream) {
         this.streamBegin = reader.offset - 1;

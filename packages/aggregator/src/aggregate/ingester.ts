@@ -13,6 +13,7 @@ import type { SeriesType } from "./matching/series-type.ts";
 import { absent, viewOf } from "../series/interner.ts";
 import { maxLabelBytes, SeriesIndex } from "../series/series-index.ts";
 import { fieldEnd, SeriesRef } from "../series/series-ref.ts";
+import { seriesFlags, SeriesState } from "../series/series-state.ts";
 import type { Aggregation } from "./aggregation.ts";
 import { type Rejection, rejections, Sample } from "../model/sample.ts";
 import type { Share } from "../model/routed-part.ts";
@@ -58,6 +59,8 @@ export interface IngestResult {
 
 /** How far a timestamp may be ahead of the aggregator's clock before its sample is rejected. */
 const maxFutureMillis = 600_000;
+/** The most rows of one series that are merged. Each of its samples reads them all until they are forgotten. */
+const maxNamesakes = 100;
 
 /** Ingests batches: looks up each series' row and binding, and hands its samples to the tracker. */
 export class Ingester {
@@ -196,6 +199,7 @@ export class Ingester {
     notes.read(layout[place + seriesLayout.notesBegin] ?? 0, layout[place + seriesLayout.end] ?? 0);
     series.streamBegin = notes.streamBegin;
     series.streamEnd = notes.streamEnd;
+    series.ignoresStream = notes.hasInstance && this.#aggregation.options.version >= 3;
     sample.isChange = notes.isChange;
     sample.startMillis = notes.startMillis;
     sample.weight = notes.weight;
@@ -203,7 +207,45 @@ export class Ingester {
     const isShort = series.end - series.begin <= maxLabelBytes;
     const isLookedUp = isShort && this.#share.use !== "originals";
     this.#row = isLookedUp ? this.#rows.find(batch, index, series) : absent;
+    if (
+      series.ignoresStream &&
+      this.#row !== absent &&
+      this.#aggregation.table.index.nextNamesake(this.#row) !== this.#row
+    )
+      this.#row = this.#mergeNamesakes();
     return isShort;
+  }
+
+  /**
+   * Release 0.4.0 gave a series a row for each collector that it came through. The one with the newest sample
+   * has counted all increases so far, so it goes on and the others end. @returns The row for the current series.
+   */
+  #mergeNamesakes(): number {
+    const { index, states } = this.#aggregation.table;
+    const rows = [this.#row];
+    for (
+      let row = this.#row;
+      rows.length <= maxNamesakes && (row = index.nextNamesake(row)) !== this.#row;
+    )
+      rows.push(row);
+    // Each delta has counted in one row only, and only that row would know it again.
+    if (this.#sample.deltaId !== 0 || rows.length > maxNamesakes) {
+      this.#series.ignoresStream = false;
+      return index.find(this.#series);
+    }
+    const newest = rows.reduce((best, row) => {
+      const millis = states.lastMillisAt(row) - states.lastMillisAt(best);
+      return millis > 0 || (millis === 0 && index.read(row).stream() > index.read(best).stream())
+        ? row
+        : best;
+    });
+    for (const row of rows) {
+      if (row === newest || states.hasEndedAt(row)) continue;
+      const ended = { lastMillis: states.lastMillisAt(row), flags: seriesFlags.hasEnded };
+      states.write(row, Object.assign(new SeriesState(), ended), states.ownerAt(row));
+      this.#isWithoutEffect = false;
+    }
+    return newest;
   }
 
   /**

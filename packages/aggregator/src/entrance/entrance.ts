@@ -39,6 +39,9 @@ export interface Request {
   readonly newestMillis: number;
 }
 
+/** Looks at a request as soon as it is parsed. */
+export type Inspect = (batch: SeriesBatch) => void;
+
 /** An unacknowledged request, with the monotonic times of its arrival and of its oldest sample. */
 interface Held {
   readonly arrivedMillis: number;
@@ -88,7 +91,7 @@ export class Entrance {
    *
    * @throws NotReadyError if the sender should retry later; InputError if the request is malformed.
    */
-  async write(input: PackedInput): Promise<InputCounts> {
+  async write(input: PackedInput, inspect?: Inspect): Promise<InputCounts> {
     const { clock } = this.#dependencies;
     const arrivedMillis = clock.monotonicMillis();
     const held = { arrivedMillis, oldestMillis: arrivedMillis };
@@ -99,7 +102,7 @@ export class Entrance {
     this.#held.add(held);
     try {
       const sizeBytes = (input.compressed ?? input.bytes)?.length ?? 0;
-      return await this.#admission.run(sizeBytes, () => this.#passOn(input, held));
+      return await this.#admission.run(sizeBytes, () => this.#passOn(input, held, inspect));
     } catch (error) {
       if (error instanceof NotReadyError)
         this.#refusals.add(clock.monotonicMillis(), held.oldestMillis);
@@ -109,12 +112,13 @@ export class Entrance {
     }
   }
 
-  #passOn(input: PackedInput, held: Held): Promise<InputCounts> {
+  #passOn(input: PackedInput, held: Held, inspect?: Inspect): Promise<InputCounts> {
     const { clock, counter, passOn } = this.#dependencies;
     const { source, tenant = "" } = input;
     const [beganMillis, canRepeat] = [clock.monotonicMillis(), input.format !== "statsd"];
     const receivedMillis = input.receivedMillis - clock.stepMillis();
     const read = readBatch({ ...input, receivedMillis }, { scratch: this.#scratch });
+    inspect?.(read);
     const batch = counter?.add(tenant, read) ?? read;
     const { oldestMillis, newestMillis } = timesOf(batch);
     // A retry may arrive at another entrance, and only its timestamps show how long it has been delayed.

@@ -12,6 +12,7 @@ import {
   type InputCounts,
   inputPaths,
   readHttpBody,
+  type SeriesBatch,
 } from "@quorate/samples";
 import { NotReadyError } from "../model/not-ready-error.ts";
 import { patienceMillis } from "../model/times.ts";
@@ -32,7 +33,9 @@ export interface InputHandlerDependencies {
   readonly tracer: Tracer | undefined;
   readonly credentials: SenderCredentials;
   /** Ingests a request. Resolves when it may be acknowledged. */
-  write(input: PackedInput): Promise<InputCounts>;
+  write(input: PackedInput, inspect?: (batch: SeriesBatch) => void): Promise<InputCounts>;
+  /** Replaces the option of that name on a router, which learns it from its shard sets. */
+  passesOriginals?(): boolean;
   /** Called for each request that must be retried because its sender exceeds the rate limit. */
   onDelayed(source: string): void;
   /** Called for each request from a Prometheus, with its `Host` header and its path. */
@@ -90,10 +93,12 @@ export class InputHandler {
       const rate = this.#options.maxSenderRate;
       throw new NotReadyError(`${source} sends more than ${rate} a second`);
     }
-    const counts = await this.#dependencies.write(input);
+    const passes = this.#dependencies.passesOriginals?.() ?? passesOriginals;
+    const counts = await this.#dependencies.write(
+      input,
+      isOtlp ? (batch) => this.#mixed.check(input, batch, passes) : undefined,
+    );
     this.#limit.add(source, counts.samples + counts.histograms);
-    const { bytes } = input;
-    if (passesOriginals && bytes !== undefined) this.#mixed.check({ ...input, bytes });
     return counts;
   }
 

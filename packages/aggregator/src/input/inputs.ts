@@ -20,7 +20,7 @@ export interface InputsOptions extends InputHandlerOptions, SenderCredentialFile
 
 export interface InputsDependencies extends Pick<
   InputHandlerDependencies,
-  "write" | "onDelayed" | "onPrometheus"
+  "write" | "onDelayed" | "onPrometheus" | "passesOriginals"
 > {
   readonly client: Client;
   readonly logger: Logger;

@@ -13,7 +13,7 @@ import { type FileSystem, type Logger, sleep, within } from "@quorate/platform";
 import type { Matcher } from "@quorate/rule-store";
 import type { InputCounts, PackedInput, SeriesBatch } from "@quorate/samples";
 import { kinds } from "../budgets/places.ts";
-import { Entrance, type Request } from "../entrance/entrance.ts";
+import { Entrance, type Inspect, type Request } from "../entrance/entrance.ts";
 import { NotReadyError } from "../model/not-ready-error.ts";
 import {
   compressedOf,
@@ -195,9 +195,9 @@ export class Replica {
   }
 
   /** Ingests a sender's request; see {@link Entrance.write}. */
-  async write(input: PackedInput): Promise<InputCounts> {
+  async write(input: PackedInput, inspect?: Inspect): Promise<InputCounts> {
     if (this.log === undefined) throw new NotReadyError(this.watch.problem ?? starting);
-    return await this.#entrance.write(input);
+    return await this.#entrance.write(input, inspect);
   }
 
   /** Ingests a part from a router or a follower, with the guarantees of {@link Replica.write}. */

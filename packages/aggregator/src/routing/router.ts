@@ -14,7 +14,7 @@ import { type Logger, messageOf, parseFields, sleep } from "@quorate/platform";
 import type { Matcher } from "@quorate/rule-store";
 import type { InputCounts, PackedInput, SeriesBatch } from "@quorate/samples";
 import { MetricTypes } from "../aggregate/matching/series-type.ts";
-import { Entrance, type Request } from "../entrance/entrance.ts";
+import { Entrance, type Inspect, type Request } from "../entrance/entrance.ts";
 import { NotReadyError } from "../model/not-ready-error.ts";
 import { compressedOf, countsOf, noSamples, withoutRejected } from "../model/routed-part.ts";
 import {
@@ -148,17 +148,22 @@ export class Router {
   }
 
   /** Ingests a sender's request; see {@link Entrance.write}. */
-  async write(input: PackedInput): Promise<InputCounts> {
+  async write(input: PackedInput, inspect?: Inspect): Promise<InputCounts> {
     try {
       // Windows have stopped waiting for a router that is gone. Its refusals must not delay them when it returns.
       const isGone = this.#clock.monotonicMillis() - this.#readyMillis > goneEntranceMillis;
       const problem = isGone && input.format !== "statsd" ? this.problem : undefined;
       if (problem !== undefined) throw new NotReadyError(problem);
-      return await this.#entrance.write(input);
+      return await this.#entrance.write(input, inspect);
     } catch (error) {
       if (error instanceof NotReadyError) this.tally.retriedRequests += 1;
       throw error;
     }
+  }
+
+  /** Whether some shard set may pass samples through. */
+  get passesOriginals(): boolean {
+    return this.#splitter?.passesOriginals ?? false;
   }
 
   async close(): Promise<void> {

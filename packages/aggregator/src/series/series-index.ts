@@ -10,6 +10,7 @@
  * The stream and the tenant of a series are stored as if they were further labels.
  */
 import { absent, copyBytes, Interner, type InternerImage, viewOf, withRoom } from "./interner.ts";
+import { Namesakes } from "./namesakes.ts";
 import { fieldEnd, labelTag, SeriesRef, textOf } from "./series-ref.ts";
 
 /** A snapshot of all series of a {@link SeriesIndex}, as a checkpoint saves them. */
@@ -25,6 +26,7 @@ export const maxLabelBytes: number = 64 * 1024;
 const maxArenaBytes = 2 ** 30 - 2 * maxLabelBytes;
 /** The prefix that marks a tenant among the interned labels. No protobuf field begins with 0. */
 const tenantMark = "\0\0\0\0";
+const groupKey = viewOf(new Int32Array(maxLabelBytes / 8 + 2));
 
 /** Finds the row number of an input series by its labels, and the labels by the row number. */
 export class SeriesIndex {
@@ -34,6 +36,7 @@ export class SeriesIndex {
   searchedRows = 0;
   readonly #labels: Interner;
   readonly #rows: Interner;
+  readonly #namesakes = new Namesakes();
   /** The number of series that use each label, by label id. */
   #uses: Int32Array;
   /** The label ids of the series that was looked up last. The next series usually shares most of them. */
@@ -87,13 +90,17 @@ export class SeriesIndex {
   find(series: SeriesRef, hint: number = absent): number {
     const guess = hint === absent && this.#guesses ? this.#lastRow + 1 : hint;
     if (guess !== absent && this.#isIn(guess, series)) return (this.#lastRow = guess);
-    const count = (this.#idCount = this.#readIds(series, false));
-    const row = count === absent ? absent : this.#rows.find(this.#idBytes, 0, 4 * count);
+    const row = this.#search(series);
     this.#guesses = row === this.#lastRow + 1;
     if (row === absent) return absent;
     this.#lastRow = row;
     this.searchedRows += 1;
     return row;
+  }
+
+  /** The next of the rows that differ from `row` only in their streams, in a circle. */
+  nextNamesake(row: number): number {
+    return this.#namesakes.next(row);
   }
 
   /**
@@ -187,9 +194,21 @@ export class SeriesIndex {
     return { labels: this.#labels.image(), rows: this.#rows.image() };
   }
 
+  #search(series: SeriesRef): number {
+    if (series.ignoresStream) {
+      const count = this.#readIds(series, false, false);
+      if (count === absent) return (this.#idCount = absent);
+      const row = this.#namesakes.find(this.#idBytes, 4 * count);
+      if (row !== absent) return row;
+    }
+    const count = (this.#idCount = this.#readIds(series, false));
+    return count === absent ? absent : this.#rows.find(this.#idBytes, 0, 4 * count);
+  }
+
   /** Whether a row holds exactly this series. Faster than a lookup: no hash, and sequential reads. */
   // Hot: test/bench/aggregator.
-  #isIn(row: number, { bytes, begin, end, streamBegin, streamEnd, tenant }: SeriesRef): boolean {
+  #isIn(row: number, series: SeriesRef): boolean {
+    const { bytes, begin, end, streamBegin, streamEnd, tenant } = series;
     const labels = this.#labels;
     const { arena } = this.#rows;
     let place = this.#rows.offsetOf(row);
@@ -204,7 +223,10 @@ export class SeriesIndex {
     }
     if (streamEnd > streamBegin) {
       if (place === lastPlace) return false;
-      if (!labels.equals(arena.getInt32(place, true), bytes, streamBegin, streamEnd)) return false;
+      const fits = series.ignoresStream
+        ? this.#namesakes.next(row) !== absent
+        : labels.equals(arena.getInt32(place, true), bytes, streamBegin, streamEnd);
+      if (!fits) return false;
       place += 4;
     }
     if (tenant === "") return place === lastPlace;
@@ -227,7 +249,11 @@ export class SeriesIndex {
    * @returns The number of ids; {@link absent} if a label is unknown and was not added.
    */
   // Hot: test/bench/aggregator.
-  #readIds(series: SeriesRef, adds: boolean): number {
+  #readIds(
+    series: SeriesRef,
+    adds: boolean,
+    withStream = series.streamEnd > series.streamBegin,
+  ): number {
     const { bytes, end, streamBegin, streamEnd, tenant } = series;
     let count = 0;
     for (let at = series.begin; at < end;) {
@@ -236,7 +262,7 @@ export class SeriesIndex {
       at = next;
     }
     this.#labelCount = count;
-    if (streamEnd > streamBegin && !this.#readId(count++, bytes, streamBegin, streamEnd, adds)) {
+    if (withStream && !this.#readId(count++, bytes, streamBegin, streamEnd, adds)) {
       return absent;
     }
     if (tenant === "") return count;
@@ -253,10 +279,29 @@ export class SeriesIndex {
     return true;
   }
 
+  /** Adds a row to its namesakes or removes it, if it has a stream. Its ids lie from `begin` to `end`. */
+  #group(row: number, begin: number, end: number, change: 1 | -1): void {
+    const place = end - (this.#tagAt(end - 4) === 0 ? 8 : 4);
+    if (place <= begin || this.#tagAt(place) === labelTag) return;
+    const { arena } = this.#rows;
+    let length = copyBytes(arena, begin, place, groupKey, 0);
+    if (place + 4 < end) length = copyBytes(arena, place + 4, end, groupKey, length);
+    if (change === 1) this.#namesakes.add(groupKey, length, row);
+    else this.#namesakes.remove(groupKey, length, row);
+  }
+
+  /** The first byte of the label, stream or tenant whose id is at `place` among the rows. */
+  #tagAt(place: number): number {
+    return this.#labels.arena.getUint8(
+      this.#labels.offsetOf(this.#rows.arena.getInt32(place, true)),
+    );
+  }
+
   #countUses(row: number, change: 1 | -1): void {
     const { arena } = this.#rows;
     const begin = this.#rows.offsetOf(row);
     const end = begin + this.#rows.lengthOf(row);
+    if (begin < end) this.#group(row, begin, end, change);
     for (let at = begin; at < end; at += 4) {
       const id = arena.getInt32(at, true);
       const uses = (this.#uses[id] ?? 0) + change;

@@ -16,6 +16,8 @@ export class SeriesRef {
   /** The offsets of the stream id, which tells apart series with the same labels; equal if there is none. */
   streamBegin = 0;
   streamEnd = 0;
+  /** Whether a row with any stream is this series. A row keeps its first stream, by which outputs know it. */
+  ignoresStream = false;
   /** The series' tenant; empty if it has none. */
   tenant = "";
 

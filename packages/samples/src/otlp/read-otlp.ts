@@ -229,7 +229,7 @@ class RequestReader {
       if (point.timeMillis === 0) point.timeMillis = this.#receivedMillis;
       this.#firstMillis = Math.min(this.#firstMillis, point.timeMillis);
       this.#lastMillis = Math.max(this.#lastMillis, point.timeMillis);
-      this.#series.point(point, metric, resource.labels);
+      this.#series.point(point, metric, resource);
       index += 1;
     }
   }

@@ -10,6 +10,8 @@ import * as schema from "./schema.ts";
 export interface Resource {
   /** A hash of all the resource's attributes, independent of their order: 16 bytes in hexadecimal. */
   readonly digest: string;
+  /** Whether the resource has a `service.instance.id` that is not empty. */
+  readonly hasInstance: boolean;
   /** The labels added to every series of the resource: `job`, `instance` and the promoted attributes. */
   readonly labels: readonly Attribute[];
   /** The labels of the resource's `target_info` series; undefined if it gets no such series. */
@@ -17,8 +19,8 @@ export interface Resource {
 }
 
 /**
- * Reads OTLP resources and scopes. Two series with equal labels are still distinct if their resources or
- * scopes differ. A SHA-256 digest tells them apart, so that a sender cannot forge a collision.
+ * Reads OTLP resources and scopes. Without an instance id, series with equal labels are distinct if their
+ * resources or scopes differ. A SHA-256 digest tells them apart, so that a sender cannot forge a collision.
  */
 export class ResourceReader {
   readonly #reader: FieldReader;
@@ -60,6 +62,7 @@ export class ResourceReader {
     const hasInfo = others.length > 0 && identity.some(({ value }) => value.length > 0);
     return {
       digest,
+      hasInstance: identity.some(({ key, value }) => key === this.#instance && value.length > 0),
       labels: [...identity, ...promoted],
       info: hasInfo ? [...others, ...identity] : undefined,
     };

@@ -12,6 +12,7 @@ import { encodeExemplar, type Exemplar } from "./exemplar.ts";
 import { LabelTemplate } from "./label-template.ts";
 import { PointLabels, printBound } from "./point-labels.ts";
 import type { Point } from "./point.ts";
+import type { Resource } from "./resource.ts";
 import type { MetricType } from "./schema.ts";
 
 /** Caches the encoded `__name__` labels of a metric's series: plain, `_sum`, `_count` and `_bucket`. */
@@ -59,11 +60,13 @@ export class SeriesWriter {
     startMillis: number;
     deltaId: number;
     stream: Uint8Array | undefined;
+    hasInstance: boolean;
   } = {
     kind: "gauge",
     startMillis: 0,
     deltaId: 0,
     stream: undefined,
+    hasInstance: false,
   };
   /** The labels of the last point's resource, and their size. */
   #shared: { readonly labels: readonly Attribute[]; readonly bytes: number } = {
@@ -82,7 +85,7 @@ export class SeriesWriter {
    * @param point - The caller must have set its timestamp.
    * @param shared - The labels of its resource.
    */
-  point(point: Point, metric: Metric, shared: readonly Attribute[]): void {
+  point(point: Point, metric: Metric, { labels: shared, hasInstance }: Resource): void {
     const { type, names, kind } = metric;
     let count = 1;
     if (type === "histogram") count = Number(point.hasSum) + 1 + Math.max(1, point.values.length);
@@ -97,6 +100,7 @@ export class SeriesWriter {
     const notes = this.#notes;
     notes.kind = kind;
     notes.stream = metric.stream;
+    notes.hasInstance = hasInstance;
     notes.deltaId = kind === "delta" ? point.deltaId : 0;
     // Ignore a start time that is not before the data point's timestamp: in OTLP it means that the start
     // is unknown.
