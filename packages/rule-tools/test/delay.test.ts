@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { DelayCheck } from "../src/delay/delay-check.ts";
+import { DelayCheck, describeDelay } from "../src/delay/delay-check.ts";
 import { rawStream } from "../src/delay/result-age.ts";
 import { findExpressions } from "../src/expressions/find-expressions.ts";
 import { namesOf } from "../src/expressions/uses.ts";
@@ -75,4 +75,31 @@ test("DelayCheck follows recording rules, and lets a group's offset override Pro
 test("DelayCheck says how far a panel's newest point can be off, whatever the offset of rules", () => {
   const panel = { targets: [{ expr: "sum(rate(a15[$__rate_interval]))" }] };
   assert.equal(verdictOf(panel, 35_000), "needs-range [540s] 40%");
+});
+
+test("DelayCheck says where to set the offset of a rule that ignores rule_query_offset", () => {
+  const query = "sum(rate(a[1m]))";
+  const expr = `${query} < 9`;
+  const grafana = (to: number, expr: string) => ({
+    title: "A",
+    condition: "B",
+    data: [{ relativeTimeRange: { to }, model: { expr } }],
+  });
+  const keda = (query: string) => ({ type: "prometheus", metadata: { query } });
+  for (const [file, expected] of [
+    [grafana(0, expr), /end the query's time range in Grafana at now-35s$/],
+    [grafana(0, query), /at now-35s$/],
+    [grafana(35, query), /^holds/],
+    [{ query_offset: "1s", rules: [{ alert: "A", expr }] }, /group's own offset to 35s$/],
+    [keda(query), /"offset 35s" after each selector$/],
+    [keda("sum(rate(a[1m] offset 35s))"), /^holds/],
+  ] as const) {
+    const expressions = findExpressions("f", JSON.stringify(file));
+    const found = new DelayCheck(expressions).judge(expressions[0] ?? assert.fail(), {
+      queryOffsetMillis: 35_000,
+      scrapeIntervalMillis: 15_000,
+      streamsOf: () => [{ metric: "a", intervalMillis: 15_000, latenessMillis: 15_000 }],
+    });
+    assert.match(describeDelay(found?.delay ?? assert.fail()), expected, JSON.stringify(file));
+  }
 });

@@ -199,6 +199,57 @@ spec: { groups: [{ rules: [expr: b] }, { type: vlogs, rules: [expr: "* | count()
     });
   }
 
+  test("takes the queries of controllers as alerts, and keeps the words of other tools' queries", () => {
+    const finder = new ExpressionFinder();
+    for (const [name, spec] of Object.entries({
+      keda: {
+        triggers: ["prometheus", "mysql"].map((type) => ({ type, metadata: { query: "a" } })),
+      },
+      flagger: { provider: { type: "prometheus" }, query: 'b{pod="{{ target }}"}' },
+      argo: { metrics: [{ provider: { prometheus: { query: "c" } } }] },
+      adapter: { rules: [{ seriesQuery: 'd{pod!=""}' }] },
+    }))
+      finder.read("f", JSON.stringify({ kind: "Some", metadata: { name }, spec }));
+    assert.deepEqual(
+      [...finder.expressions, ...finder.fragments].map(({ rule, text }) => [rule?.name, text]),
+      [
+        ["keda", "a"],
+        ["flagger", 'b{pod="${value}"}'],
+        ["argo", "c"],
+        [undefined, "d pod"],
+      ],
+    );
+  });
+
+  test("tells an alert on logs from one on metrics if its data source has only a uid", () => {
+    const logs = 'sum by (pod) (count_over_time({job="a", level=~"b"} [5m]))';
+    for (const [datasourceUid, expr, expected] of [
+      ["l1", logs, []],
+      ["loki", logs, []],
+      ["p1", logs, ["alert"]],
+      ["unknown", logs, [undefined]],
+      ["unknown", `${logs} / up`, ["alert"]],
+      ["unknown", 'rate({__name__="a"}[5m])', ["alert"]],
+      ["unknown", 'rate({"a.b"}[5m])', ["alert"]],
+      ["unknown", '{job="a"} > 1', ["alert"]],
+    ] as const) {
+      const finder = new ExpressionFinder(
+        undefined,
+        new Map(Object.entries({ l1: "loki", p1: "prometheus" })),
+      );
+      finder.readValue("f", {
+        title: "A",
+        condition: "A",
+        data: [{ datasourceUid, model: { expr } }],
+      });
+      assert.deepEqual(
+        finder.expressions.map(({ rule }) => rule?.kind),
+        expected,
+        `${datasourceUid} ${expr}`,
+      );
+    }
+  });
+
   test("reports a reference to something that none of the files contains", () => {
     const finder = new ExpressionFinder();
     const panels = ["here", "gone"].map((uid) => ({ libraryPanel: { uid } }));

@@ -296,6 +296,10 @@ const expression = z.object({
       kind: z.enum(["alert", "record"]),
       name: z.string(),
       queryOffsetMillis: z.number().describe("The `query_offset` of its group.").exactOptional(),
+      evaluator: z
+        .enum(["grafana", "controller"])
+        .describe("Absent for Prometheus.")
+        .exactOptional(),
     })
     .describe("The alert or recording rule that has the expression.")
     .exactOptional(),

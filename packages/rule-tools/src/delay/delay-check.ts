@@ -47,6 +47,13 @@ export interface Judgement {
 /** The longest chain of recording rules that is followed. */
 const maxRecordingDepth = 8;
 
+/** How to give a query offset to a rule that does not take Prometheus' own, by who evaluates it. */
+const offsetRemedies = {
+  prometheus: (span: string) => `raise the rule group's own offset to ${span}`,
+  grafana: (span: string) => `end the query's time range in Grafana at now-${span}`,
+  controller: (span: string) => `write "offset ${span}" after each selector`,
+};
+
 /** Judges expressions, and follows their selectors into the recording rules that write them. */
 export class DelayCheck {
   /** The alerts and recording rules. */
@@ -107,6 +114,12 @@ export class DelayCheck {
       rule !== undefined &&
       faults.length > 0 &&
       this.#evaluate(expression, settings, offsetMillis).faults.length === 0;
+    const reasons = [...new Set(faults.map(({ reason }) => reason))];
+    const withOffset = { ...settings, queryOffsetMillis: offsetMillis };
+    if (isMendedByOffset && this.#evaluate(expression, withOffset, 0).faults.length > 0) {
+      const remedy = offsetRemedies[rule.evaluator ?? "prometheus"](`${offsetMillis / 1000}s`);
+      reasons.push(`rule_query_offset does not apply here, so ${remedy}`);
+    }
     const rangeMillis = faults.reduce((most, each) => Math.max(most, each.rangeMillis ?? NaN), 0);
     const isMendedByRange = rangeMillis > 0;
     const otherwise = isMendedByRange ? "needs-range" : faults.length > 0 ? "breaks" : "holds";
@@ -125,7 +138,7 @@ export class DelayCheck {
       ...(isMendedByRange && {
         rangeSeconds: Math.ceil(rangeMillis / 1000 / rangeStep) * rangeStep,
       }),
-      reasons: [...new Set(faults.map(({ reason }) => reason))],
+      reasons,
     };
     return { delay, culprits };
   }
@@ -151,7 +164,8 @@ export class DelayCheck {
           : Math.max(leastOffsetMillis, rule.queryOffsetMillis ?? queryOffsetMillis);
       const evaluation = new Evaluation({
         ...parsed,
-        isAlert: rule?.kind === "alert",
+        // A controller acts on the value itself.
+        isAlert: rule?.kind === "alert" && rule.evaluator !== "controller",
         scrapeIntervalMillis,
         faults,
         streamsOf,

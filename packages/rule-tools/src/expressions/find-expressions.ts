@@ -10,6 +10,7 @@
  *
  * So one walk serves them, whatever they are wrapped in: Kubernetes resources, values of Helm, or a
  * response of Grafana's API. A text that holds such a file, as in a ConfigMap, is parsed in turn.
+ * Autoscalers and other controllers have their expressions under `query`.
  */
 import { parseYaml } from "@quorate/rules";
 import { Document, isAlias, isMap, isNode, isScalar, isSeq, type Scalar, type YAMLMap } from "yaml";
@@ -18,6 +19,7 @@ import {
   definitionsOf,
   isLogQuery,
   mayBePromql,
+  seemsToCountLogs,
   textAt,
   variableExpression,
   variantsOf,
@@ -54,6 +56,8 @@ export interface EvaluatedRule {
   readonly name: string;
   /** The query offset of the rule's group, which overrides Prometheus' `rule_query_offset`. */
   readonly queryOffsetMillis?: number;
+  /** Who evaluates it, if not Prometheus. The query of a controller, such as an autoscaler, counts as an alert. */
+  readonly evaluator?: "grafana" | "controller";
 }
 
 /** Collects the PromQL expressions of several files, which may refer to each other. */
@@ -69,12 +73,18 @@ export class ExpressionFinder {
   readonly #defined = new Set<string>();
   readonly #wanted = new Map<string, string>();
   readonly #unpack: ((base64: string) => string) | undefined;
+  readonly #sourceTypes: ReadonlyMap<string, string>;
 
   /**
    * @param unpack - Decodes Base64 and gzip into text, or throws. Without it, compressed dashboards are
    *   reported in `problems`.
+   * @param sourceTypes - The types of Grafana's data sources, by uid and by name.
    */
-  constructor(unpack?: (base64: string) => string) {
+  constructor(
+    unpack?: (base64: string) => string,
+    sourceTypes: ReadonlyMap<string, string> = new Map(),
+  ) {
+    this.#sourceTypes = sourceTypes;
     this.#unpack = unpack;
   }
 
@@ -122,11 +132,12 @@ export class ExpressionFinder {
 
   #walk(key: string, node: unknown, around: Surroundings): void {
     if (isScalar(node) && node.anchor !== undefined) around.anchors.set(node.anchor, node);
-    const scalar = isAlias(node) && key === "expr" ? around.anchors.get(node.source) : node;
+    const scalar =
+      isAlias(node) && /^(?:expr|query)$/.test(key) ? around.anchors.get(node.source) : node;
     if (isScalar(scalar)) this.#readScalar(key, scalar, around);
     if (isSeq(node)) for (const item of node.items) this.#walk("", item, around);
     if (!isMap(node)) return;
-    const inside = surroundingsOf(key, node, around);
+    const inside = surroundingsOf(key, node, around, this.#sourceTypes);
     this.#noteReferences(node, inside);
     for (const pair of node.items) {
       const name = isScalar(pair.key) ? String(pair.key.value) : "";
@@ -149,6 +160,15 @@ export class ExpressionFinder {
       }
     };
     if (key === "expr" || (key === "query" && around.part === "rule")) add(value, ruleOf(around));
+    else if (
+      key === "query" &&
+      around.part === "wrapping" &&
+      around.rule?.evaluator === "controller"
+    )
+      add(value.replace(/\{\{[^{}]*\}\}/g, "$${value}"), around.rule);
+    // Other tools, such as prometheus-adapter and Sloth, have templates of their own.
+    else if (around.part === "wrapping" && /.query$/i.test(key))
+      this.addFragment(around.file, value);
     else if (around.part === "rule") for (const query of templateQueries(value)) add(query);
     else if (around.part === "variable" && /^(?:query|__legacyStringValue)$/.test(key))
       add(variableExpression(value, around.variableRegex));
@@ -229,6 +249,8 @@ interface Surroundings {
   readonly timing: Timing | undefined;
   readonly rule: EvaluatedRule | undefined;
   readonly queryOffsetMillis: number | undefined;
+  /** The name of the enclosing Kubernetes resource. */
+  readonly resource?: string | undefined;
   /** The regular expression with which the enclosing Grafana variable picks its values. */
   readonly variableRegex?: string | undefined;
 }
@@ -246,7 +268,12 @@ const outside: Omit<Surroundings, "file"> = {
   queryOffsetMillis: undefined,
 };
 
-function surroundingsOf(key: string, node: YAMLMap, around: Surroundings): Surroundings {
+function surroundingsOf(
+  key: string,
+  node: YAMLMap,
+  around: Surroundings,
+  sourceTypes: ReadonlyMap<string, string>,
+): Surroundings {
   const own = ["title", "alert", "record", "name"].map((each) => textAt(node, each)).find(Boolean);
   const defined = around.part === "wrapping" ? definitionsOf(node) : undefined;
   const definitions = defined ?? around.definitions;
@@ -255,14 +282,21 @@ function surroundingsOf(key: string, node: YAMLMap, around: Surroundings): Surro
   if (defined !== undefined || key === "model" || node.has("targets")) part = "dashboard";
   else if (type === "query" || type === "QueryVariable") part = "variable";
   else if (node.has("alert") || /^(?:alerting|recording)$/.test(type)) part = "rule";
+  const controller =
+    part === "wrapping" ? controllerAt(key, node, around.resource ?? own) : undefined;
+  const name = controller?.name ?? own;
   return {
     ...around,
-    names: own === undefined ? around.names : [...around.names, shortened(own)],
+    resource: textAt(node, "metadata", "name") ?? around.resource,
+    names: name === undefined ? around.names : [...around.names, shortened(name)],
     part,
-    isPromql: mayBePromql(node, definitions) ?? around.isPromql,
+    isPromql: mayBePromql(node, definitions, sourceTypes) ?? around.isPromql,
     definitions,
     timing: timingOf(node, part, around.timing),
-    rule: ruleAt(node) ?? around.rule,
+    // Outside an alert, a selector without a name causes a warning, and prevents no rule.
+    rule: seemsToCountLogs(node, sourceTypes)
+      ? undefined
+      : (controller ?? ruleAt(node) ?? around.rule),
     queryOffsetMillis: queryOffsetAt(node) ?? around.queryOffsetMillis,
     variableRegex: textAt(node, "regex") ?? around.variableRegex,
   };
@@ -270,10 +304,19 @@ function surroundingsOf(key: string, node: YAMLMap, around: Surroundings): Surro
 
 function ruleAt(node: YAMLMap): EvaluatedRule | undefined {
   const record = textAt(node, "record") ?? textAt(node, "record", "metric");
-  if (record !== undefined) return { kind: "record", name: record };
-  const isOfGrafana = node.has("condition") && node.has("data");
+  const isOfGrafana = node.has("data") && (node.has("condition") || record !== undefined);
+  const own = isOfGrafana && { evaluator: "grafana" as const, queryOffsetMillis: 0 };
+  if (record !== undefined) return { kind: "record", name: record, ...own };
   const name = textAt(node, isOfGrafana ? "title" : "alert");
-  return name === undefined ? undefined : { kind: "alert", name: shortened(name) };
+  return name === undefined ? undefined : { kind: "alert", name: shortened(name), ...own };
+}
+
+/** Recognizes a trigger of KEDA, a metric template of Flagger, and an analysis of Argo Rollouts. */
+function controllerAt(key: string, node: YAMLMap, name = "autoscaler"): EvaluatedRule | undefined {
+  const type = textAt(node, "type") ?? textAt(node, "provider", "type") ?? key;
+  if (type !== "prometheus" || !(textAt(node, "query") || node.hasIn(["metadata", "query"])))
+    return undefined;
+  return { kind: "alert", name: shortened(name), evaluator: "controller", queryOffsetMillis: 0 };
 }
 
 /** Reads a group's offset as Prometheus, Mimir or vmalert spell it, or the end of a Grafana alert's range. */

@@ -1,5 +1,6 @@
 /** Reads the data sources and variables of Grafana dashboards, in the classic schema and in v2. */
 import { isMap, isSeq, type YAMLMap } from "yaml";
+import { parseExpression } from "./uses.ts";
 import { hasVariable, substituteVariables } from "./variables.ts";
 import { withoutStrings } from "./words.ts";
 
@@ -65,23 +66,43 @@ export function definitionsOf(node: YAMLMap): Definitions | undefined {
 }
 
 /** Whether the queries below a node can be PromQL, judging by its data source; undefined if it names none. */
-export function mayBePromql(node: YAMLMap, { sources }: Definitions): boolean | undefined {
+export function mayBePromql(
+  node: YAMLMap,
+  { sources }: Definitions,
+  types: ReadonlyMap<string, string>,
+): boolean | undefined {
   const isQuery = node.has("spec") || node.has("rules");
   const kind = textAt(node, "group") ?? textAt(node, "kind") ?? textAt(node, "type");
   if (isQuery && otherSources.test(kind ?? "")) return false;
   if (kind !== undefined && textAt(node, "kind") === "DataQuery") return true;
+  const stated = textAt(node, "datasource", "type");
   const source =
-    textAt(node, "datasource", "type") ??
+    stated ??
     textAt(node, "datasource", "uid") ??
-    textAt(node, "datasource");
+    textAt(node, "datasource") ??
+    textAt(node, "datasourceUid");
   if (source === undefined) return undefined;
-  const type = hasVariable(source) ? sources.get(/\w+/.exec(source)?.[0] ?? "") : source;
+  const type = hasVariable(source)
+    ? sources.get(/\w+/.exec(source)?.[0] ?? "")
+    : (stated ?? types.get(source) ?? source);
   return !otherSources.test(type ?? "");
 }
 
 /** Whether a query has a pipeline of Loki's LogQL. A data source that has only a uid does not tell. */
 export function isLogQuery(expression: string): boolean {
   return /\}\s*(?:\||![=~]\s*")/.test(withoutStrings(expression));
+}
+
+/** Whether an alert's query has a data source of unknown type, and counts over ranges without any metric name, as LogQL does. */
+export function seemsToCountLogs(query: YAMLMap, types: ReadonlyMap<string, string>): boolean {
+  const uid = textAt(query, "datasourceUid");
+  if (uid === undefined || types.has(uid) || textAt(query, "model", "datasource", "type"))
+    return false;
+  const streams =
+    /\b(?:rate|(?:count|absent)_over_time)\s*\(\s*\{\s*(?:(?!__name__)\w+\s*[=!~]+\s*""[\s,]*)+\}\s*\[[^\]]*\]/g;
+  const text = withoutStrings(textAt(query, "model", "expr") ?? "");
+  const rest = parseExpression(text.replace(streams, "vector(1"));
+  return text.search(streams) >= 0 && "uses" in rest && rest.uses.size === 0;
 }
 
 /** Expands an expression for each combination of its variables' values. Variables inside strings are kept. */
