@@ -31,7 +31,10 @@ const dashboards = new Map<string, unknown>([
 const panels = ["sum(other)", "sum by (zone) (open)"].map((expr, index) => {
   return { uid: `p${index}`, kind: 1, model: { title: "Open", targets: [{ expr }] } };
 });
-const data = [{ relativeTimeRange: { from: 600, to: 0 }, model: { expr: "sum(queued)" } }];
+const data = [
+  { relativeTimeRange: { from: 600, to: 0 }, model: { expr: "sum(queued)" } },
+  { datasourceUid: "l1", model: { expr: 'rate({zone="z1"}[5m])' } },
+];
 const alert = { expr: "", for: "5m", grafana_alert: { title: "Long", condition: "A", data } };
 const rules = [{ name: "Down", type: "alerting", query: "up == 0", duration: 60 }];
 /** Responses that take the place of the usual ones, by path. */
@@ -44,6 +47,7 @@ function respond({ pathname, searchParams }: URL): unknown {
   const elements = panels.slice(page - 1, page);
   const responses: Record<string, unknown> = {
     "/g/api/search": uids.map((uid) => ({ uid, type: "dash-db" })),
+    "/g/api/datasources": [{ uid: "l1", name: "Logs", type: "loki" }],
     "/g/api/library-elements": { result: { totalCount: panels.length, page, elements } },
     "/g/api/ruler/grafana/api/v1/rules": { Team: [{ name: "queues", rules: [alert] }] },
     "/prometheus/api/v1/rules": { status: "success", data: { groups: [{ name: "g", rules }] } },
@@ -57,7 +61,8 @@ const server = createServer((request, response) => {
     url.pathname.startsWith("/g/") && request.headers.authorization !== "Bearer s3cret";
   const [status, body] = isDenied ? [401, {}] : (faults.get(url.pathname) ?? [200, respond(url)]);
   if (status === 0) request.socket.destroy();
-  else response.writeHead(status).end(JSON.stringify(body));
+  // An hour is too long to wait, so a failure is final at once.
+  else response.writeHead(status, { "retry-after": "3600" }).end(JSON.stringify(body));
 }).listen(0, "127.0.0.1");
 await once(server, "listening");
 const host = `127.0.0.1:${Reflect.get(Object(server.address()), "port")}`;
@@ -140,24 +145,43 @@ test("refresh, mend and the doctor name a reader that they cannot check; refresh
   assert.match((await run(refresh)).stderr, /\/g" has 1 expression fewer than before/);
 });
 
-test("a page of Grafana that cannot be read is named, and keeps its former expressions", async () => {
+test("a page of Grafana that cannot be fetched fails the command unless it is set aside, and keeps its expressions", async () => {
   const textsOf = async (): Promise<string[]> =>
     foundOf(await loadReaders(client))
       .expressions.map(({ text }) => text)
       .sort();
   const before = await textsOf();
   const cases = [
-    ["/g/api/dashboards/uid/services", 500, {}, /uid\/services: it responds with 500/],
-    ["/g/api/dashboards/uid/services", 0, {}, /d\/services: .*ECONNRESET/],
-    ["/g/api/ruler/grafana/api/v1/rules", 403, {}, /the role Viewer/],
-    ["/g/api/library-elements", 404, {}, /"p1" is deleted, or hidden/],
+    ["dashboards/uid/services", 500, "d/services", /uid\/services: it responds with 500/],
+    ["ruler/grafana/api/v1/rules", 403, "alerting/list", /the role Viewer/],
+    ["library-elements", 404, "library-panels", /it responds with 404/],
   ] as const;
-  for (const [path, status, body, message] of cases) {
-    faults.set(path, [status, body]);
-    assert.match(await ok(refresh), message);
+  const commands = [
+    refresh,
+    ...["suggest", "dry-run -f -"].map((each) => `rules ${each} ${series} ${grafana}`),
+  ];
+  const input = "rules: [{ match: open, without: [pod] }]";
+  for (const [path, status, page, message] of cases) {
+    faults.set(`/g/api/${path}`, [status, "from a proxy"]);
+    for (const command of commands) {
+      const { code, stderr } = await run(command, { input });
+      assert.equal(code, command === refresh ? 1 : 4, `${command} without ${page}`);
+      assert.match(stderr, message);
+    }
+    const setAside = `rules readers set-aside http://${host}/g/${page}`;
+    await ok(`${setAside} --reason broken`);
+    for (const command of commands) await ok(command, { input });
+    await ok(`${setAside} --undo`);
     faults.clear();
     assert.deepEqual(await textsOf(), before);
   }
+  faults.set("/g/api/dashboards/uid/services", [0, {}]);
+  assert.match((await run(refresh)).stderr, /d\/services: .*ECONNRESET.*Not refreshed/s);
+  for (const path of ["dashboards/uid/services", "library-elements"])
+    faults.set(`/g/api/${path}`, [404, { message: "Not found" }]);
+  assert.match(await ok(refresh), /"p1" is deleted, or hidden/);
+  faults.clear();
+  assert.deepEqual(await textsOf(), before);
   await ok(refresh);
 });
 

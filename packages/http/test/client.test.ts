@@ -141,7 +141,7 @@ test("an issuer may respond with a form, and with 201", async (context) => {
 });
 
 test("send retries as the server asks, and only if the caller allows it", async (context) => {
-  const script = ["429:1", "429:1", "reset", "503", "200", "429:3600", "404"];
+  const script = ["429:1", "429:1", "reset", "503", "200", "429:3600", "500", "404"];
   const url = await serve(context, ({ socket }, response) => {
     const [status, seconds] = script.shift()?.split(":") ?? [];
     if (status === "reset") socket.destroy();
@@ -157,7 +157,7 @@ test("send retries as the server asks, and only if the caller allows it", async 
   assert.equal((await send(request)).status, 200);
   assert.equal((await send(request)).status, 429, "an hour is too long to wait");
   assert.equal((await send(request)).status, 404);
-  assert.deepEqual(waits, [1_000, 500, 1_000]);
+  assert.deepEqual(waits, [1_000, 500, 1_000, 250]);
 });
 
 test("a redirect to another origin does not get the credentials", async (context) => {

@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { createServer as createHttpServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
+import { loadedRules } from "../src/advice/loaded-rules.ts";
 import { ask } from "../src/series/prometheus.ts";
 
 test("an error names the target of a redirect, and says why a token is refused", async (context) => {
@@ -27,4 +28,19 @@ test("an error names the target of a redirect, and says why a token is refused",
     const asked = ask({ url: base + path, reach, signal: context.signal }, "query", []);
     await assert.rejects(asked, { message: `Cannot read from ${base}${expected}` });
   }
+});
+
+test("a response that breaks off is fetched again, and a partial list of rules is an error", async (context) => {
+  let requests = 0;
+  const server = createHttpServer(({ socket }, response) => {
+    if (requests++ === 0) response.write("{", () => socket.end());
+    else response.end('{"status":"success","warnings":["a ruler is away"]}');
+  }).listen(0, "127.0.0.1");
+  context.after(() => server.close());
+  await once(server, "listening");
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  await assert.rejects(
+    loadedRules({ url, signal: context.signal }),
+    /Cannot read all rules .* is away/,
+  );
 });

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { mkdir, mkdtemp, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -32,6 +32,16 @@ test("readExpressions reads query logs and what is compressed, and names what it
     ["cut.json.gz:", "query.log.1.gz:2:"],
   );
   assert.match(warnings.join(), /^No expression was taken from \S+README.md, \S+scaler.yaml\.$/);
+});
+
+test("a file that cannot be opened fails the reading, unless it may be lacking", async (t) => {
+  const folder = await mkdtemp(join(tmpdir(), "quorate-expressions-"));
+  t.after(() => rm(folder, { recursive: true }));
+  await mkdir(join(folder, "a.rules"));
+  await symlink("nowhere", join(folder, "b.yaml"));
+  await assert.rejects(readExpressions([folder]), /b\.yaml: .*\n.*set-aside/);
+  const { problems } = await readExpressions([folder], (file) => file.endsWith("b.yaml"));
+  assert.match(problems.join(), /b\.yaml: /);
 });
 
 test("the logs of query frontends are read among their other lines, the most frequent query first", async () => {

@@ -69,7 +69,7 @@ const change = {
 };
 
 const ignoreUnreadable = toggle({
-  help: "deprecated: what cannot be read never stops the command",
+  help: "go on if a file of --expressions cannot be opened",
 });
 
 const sources = {

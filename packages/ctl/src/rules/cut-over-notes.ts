@@ -17,7 +17,8 @@ export async function noteCutOver(
 ): Promise<readonly CutOverEffect[]> {
   // The PromQL parser is slow to load.
   const advice = paths.length > 0 ? await import("@quorate/operations/advice") : undefined;
-  const found = await advice?.readExpressions(paths);
+  // These readers decide nothing, so one that cannot be opened is only named.
+  const found = await advice?.readExpressions(paths, () => true);
   for (const problem of found?.problems ?? []) output.note(`Not checked: ${problem}`);
   const effects = await cutOverEffectsOnAlerts(store, differences, found?.expressions);
   for (const { message } of effects) output.note(message);

@@ -43,6 +43,7 @@ export interface ReaderFlags
   readonly expressions: readonly string[];
   readonly grafana?: string | undefined;
   readonly "grafana-token-file"?: string | undefined;
+  readonly "ignore-unreadable"?: boolean;
   readonly environment: string | undefined;
 }
 
@@ -58,7 +59,13 @@ export async function refresh(context: Context, flags: ReaderFlags): Promise<voi
   const before = await loadReaders(store);
   for (const origin of origins) {
     try {
-      await refreshReaders(store, origin, before.sources, context.now());
+      await refreshReaders(
+        store,
+        origin,
+        before.sources,
+        context.now(),
+        mayLack(before, origin.kind === "files" && flags["ignore-unreadable"]),
+      );
     } catch (error) {
       if (!(error instanceof OperationError) || context.signal.aborted) throw error;
       context.output.note(describeError(error).message);
@@ -176,9 +183,12 @@ export async function readersOf(
   flags: ReaderFlags & { readonly "ignore-stored"?: boolean },
 ): Promise<{ readonly found: FoundExpressions | undefined; readonly ages: readonly string[] }> {
   const grafana = await grafanaOf(context, flags);
-  const parts = flags.expressions.length > 0 ? [await readExpressions(flags.expressions)] : [];
+  const stored = flags["ignore-stored"] ? noReaders : await storedReaders(context, flags);
+  const mayLackFile = mayLack(stored, flags["ignore-unreadable"]);
+  const parts =
+    flags.expressions.length > 0 ? [await readExpressions(flags.expressions, mayLackFile)] : [];
   if (grafana !== undefined) {
-    const fetched = await readGrafana(grafana);
+    const fetched = await readGrafana(grafana, mayLack(stored));
     const warnings = fetched.expressions.length > 0 ? [] : ["The token sees no PromQL in Grafana."];
     parts.push({ ...fetched, warnings });
   }
@@ -186,7 +196,6 @@ export async function readersOf(
   if (url !== undefined) checkSourceUrl("prometheus", url, 9090);
   const live = url === undefined ? undefined : { url, tenant, signal: context.signal };
   const given = new Set(originsFrom(flags, grafana, live).map(originName));
-  const stored = flags["ignore-stored"] ? noReaders : await storedReaders(context, flags);
   // The rules of `--prometheus` are loaded later, in place of the stored ones.
   const sources = stored.sources.filter(({ name }) => !given.has(name));
   const found = foundOf({ ...stored, sources }, ...parts);
@@ -195,6 +204,14 @@ export async function readersOf(
       `Stored readers: ${counted(expressions.length, "expression")} of ${name}, read ${ageText(context, readMillis)}.`,
   );
   return { found: parts.length + stored.sources.length === 0 ? undefined : found, ages };
+}
+
+/** A command goes on without a reader that it cannot fetch only if that is set aside, or if all are ignored. */
+function mayLack({ setAside }: StoredReaders, ignoresAll = false): (file: string) => boolean {
+  const names = setAside.map(({ name }) => name);
+  return (file) =>
+    ignoresAll ||
+    withSetAside([{ file, line: 0, place: "", text: "" }], names).some((each) => each.setAside);
 }
 
 const noReaders = { sources: [], setAside: [] };

@@ -53,7 +53,7 @@ export async function send(request: HttpRequest): Promise<HttpResponse> {
     const waitMillis = Math.max(asked, backoff);
     if (response !== undefined) {
       const patience = asked > 0 || response.status === 429 ? "limited" : "failing";
-      const isPassing = [429, 502, 503, 504].includes(response.status);
+      const isPassing = [429, 500, 502, 503, 504].includes(response.status);
       if (!isPassing || waited + waitMillis > patienceMillis[patience]) return response;
       response.body.destroy();
     }

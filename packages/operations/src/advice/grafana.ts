@@ -1,14 +1,17 @@
 /** Fetches dashboards, library panels and alert rules through Grafana's HTTP API. The role Viewer is enough. */
-import { toFields } from "@quorate/platform";
+import { parseFields, toFields } from "@quorate/platform";
 import { ExpressionFinder } from "@quorate/rule-tools";
 import { OperationError, request } from "../io/index.ts";
+import { listOf } from "../series/prometheus-forms.ts";
 import { type RemoteSource, requestTo } from "../series/remote-source.ts";
-import type { FoundExpressions } from "./read-expressions.ts";
+import { type FoundExpressions, type MayLack, unfetchedError } from "./read-expressions.ts";
 
 const timeoutMillis = 60_000;
 const requestsAtOnce = 4;
 const progressStep = 500;
-const unreachedMax = 8;
+/** Reading ends once this many pages have failed, since Grafana itself then seems to be away. */
+const missingMax = 8;
+const optionalPaths = /^api\/(?:dashboards|library-elements|ruler)\b/;
 const maxPages = 1_000;
 /** The lists, each with the name and the value of its parameter for the size of a page. */
 const lists = {
@@ -18,14 +21,18 @@ const lists = {
 
 /**
  * Reads all that the token may see. The `file` of an expression is the URL of its page in Grafana. A page that
- * cannot be read becomes a problem that begins with its URL.
+ * Grafana does not have, or that may be lacking, becomes a problem that begins with its URL.
  *
- * @throws {@link OperationError} if Grafana cannot be reached, or gives no list of dashboards, or none of them.
+ * @throws {@link OperationError} if any other page cannot be fetched in spite of retries.
  */
-export async function readGrafana(source: RemoteSource): Promise<FoundExpressions> {
+export async function readGrafana(
+  source: RemoteSource,
+  mayLack?: MayLack,
+): Promise<FoundExpressions> {
   const base = publicUrl(source.url);
-  const finder = new ExpressionFinder();
-  let unreached = 0;
+  const uids = [...(await list(source, lists.dashboards)).keys()].map(encodeURIComponent);
+  const finder = new ExpressionFinder(undefined, await sourceTypesOf(source));
+  const missing: string[] = [];
   const failures = new Map<string, OperationError>();
   /** Fetches the contents of one page, and returns a function that reads them. */
   const fetchPage = async (
@@ -34,14 +41,14 @@ export async function readGrafana(source: RemoteSource): Promise<FoundExpression
   ): Promise<() => void> => {
     const values = await fetchAll().catch((error: unknown) => {
       if (!(error instanceof OperationError) || source.signal.aborted) throw error;
-      // One dashboard can break a connection. If many do, Grafana itself is away.
-      if (error.code === "unreachable" && (unreached += 1) > unreachedMax) throw error;
+      if (error.code !== "not-found" && !mayLack?.(`${base}/${page}`))
+        missing.push(`${base}/${page}: ${error.message}`);
+      if (missing.length >= missingMax) throw unfetchedError(error.code, missing);
       failures.set(page, error);
       return [];
     });
     return () => values.forEach((value) => finder.readValue(`${base}/${page}`, value));
   };
-  const uids = [...(await list(source, lists.dashboards)).keys()].map(encodeURIComponent);
   for (let first = 0; first < uids.length; first += requestsAtOnce) {
     const batch = uids
       .slice(first, first + requestsAtOnce)
@@ -50,12 +57,15 @@ export async function readGrafana(source: RemoteSource): Promise<FoundExpression
     if (first > 0 && first % progressStep === 0)
       source.onProgress?.(`${first} of ${uids.length} dashboards so far`);
   }
-  const [firstFailure] = failures.values();
-  if (firstFailure !== undefined && failures.size === uids.length) throw firstFailure;
+  // A Grafana that has none of its listed dashboards has not just deleted them.
+  const gone = [...failures].filter(([page]) => !mayLack?.(`${base}/${page}`));
+  if (missing.length === 0 && gone.length === uids.length)
+    missing.push(...gone.slice(0, 1).map(([, { message }]) => message));
   const panels = async (): Promise<unknown[]> =>
     Array.from(await list(source, lists.panels), ([uid, { model }]) => ({ uid, model }));
   (await fetchPage("library-panels", panels))();
   (await fetchPage("alerting/list", () => ruleGroupsOf(source)))();
+  if (missing.length > 0) throw unfetchedError("bad-response", missing);
   const problems = [
     ...Array.from(failures, ([page, { message }]) => `${base}/${page}: ${message}`),
     ...finder.problems.map((problem) =>
@@ -65,6 +75,16 @@ export async function readGrafana(source: RemoteSource): Promise<FoundExpression
     ),
   ];
   return { expressions: [...finder.expressions, ...finder.fragments], problems, warnings: [] };
+}
+
+/** The type of each data source, by uid and by name. Older versions of Grafana do not tell a Viewer. */
+async function sourceTypesOf(source: RemoteSource): Promise<ReadonlyMap<string, string>> {
+  const all = listOf(await get(source, "api/datasources").catch(() => [])).map(toFields);
+  return new Map(
+    ["name", "uid"].flatMap((key) =>
+      all.map((each) => [String(each[key]), String(each["type"])] as const),
+    ),
+  );
 }
 
 /** For a dashboard in schema v2, Grafana 12 responds with 406, and names the path in its newer API. */
@@ -128,6 +148,10 @@ async function get(
       source,
       path + redirection,
       `it responds with ${status}${status >= 429 ? "" : `, expected ${expected}`}`,
+      // Grafana's own 404 is for a dashboard that was just deleted, or a feature that is off. A proxy's is no JSON.
+      status === 404 && optionalPaths.test(path) && "message" in parseFields(body)
+        ? "not-found"
+        : undefined,
     );
   try {
     return JSON.parse(body);
@@ -136,6 +160,11 @@ async function get(
   }
 }
 
-function failure({ url }: RemoteSource, path: string, problem: string): OperationError {
-  return new OperationError("bad-response", `Cannot read ${publicUrl(url)}/${path}: ${problem}`);
+function failure(
+  { url }: RemoteSource,
+  path: string,
+  problem: string,
+  code: OperationError["code"] = "bad-response",
+): OperationError {
+  return new OperationError(code, `Cannot read ${publicUrl(url)}/${path}: ${problem}`);
 }

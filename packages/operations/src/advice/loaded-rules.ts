@@ -18,13 +18,14 @@ export async function loadedQueryOffset(source: RemoteSource | undefined): Promi
  *
  * @param given - Expressions from files. Prometheus' API omits a group's `query_offset`, so a loaded rule
  *   takes it from the rule with the same group and name among these.
+ * @throws {@link OperationError} if the server fails, or warns of a partial response.
  */
 export async function loadedRules(
   source: RemoteSource | undefined,
   given: readonly PlacedExpression[] = [],
 ): Promise<readonly PlacedExpression[]> {
   if (source === undefined) return [];
-  const { groups } = toFields(await askIfServed(source, "rules"));
+  const groups = groupsOf(await askIfServed(source, "rules"), new URL(source.url).origin);
   return expressionsOf(groups, "loaded by Prometheus", given);
 }
 
@@ -37,9 +38,13 @@ export async function readRuler(
   source: RemoteSource,
   name: string,
 ): Promise<readonly PlacedExpression[]> {
-  const { data, warnings } = await ask(source, "rules", [["exclude_alerts", "true"]]);
+  const response = await ask(source, "rules", [["exclude_alerts", "true"]]);
+  return expressionsOf(groupsOf(response, name), name, []);
+}
+
+function groupsOf({ data, warnings }: ReturnType<typeof toFields>, name: string): unknown {
   const [warning] = listOf(warnings);
-  if (warning === undefined) return expressionsOf(toFields(data)["groups"], name, []);
+  if (warning === undefined) return toFields(data)["groups"];
   const problem = `it warns: ${JSON.stringify(warning)}`;
   throw new OperationError("bad-response", `Cannot read all rules of ${name}: ${problem}`);
 }

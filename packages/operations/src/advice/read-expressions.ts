@@ -2,7 +2,7 @@ import { readdir, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { pipeline, Readable } from "node:stream";
 import { createGunzip, gunzipSync } from "node:zlib";
-import { decodeText } from "@quorate/platform";
+import { decodeText, toFields } from "@quorate/platform";
 import { ExpressionFinder, type PlacedExpression } from "@quorate/rule-tools";
 import { OperationError, reasonOf } from "../io/index.ts";
 import { fileSource, type TextSource } from "../series/read-series.ts";
@@ -19,6 +19,20 @@ export interface FoundExpressions {
   readonly setAside?: readonly string[] | undefined;
 }
 
+/** Whether a command may go on without a reader that cannot be fetched. It gets the reader's URL or file. */
+export type MayLack = (name: string) => boolean;
+
+/** The failure for readers that cannot be fetched. Unlike a text that cannot be parsed, they protect no metric. */
+export function unfetchedError(
+  code: OperationError["code"],
+  problems: readonly string[],
+): OperationError {
+  const advice =
+    "Rules could break what was not read. Try again, or if it does not matter: " +
+    "quoratectl rules readers set-aside URL_OR_FILE --reason TEXT";
+  return new OperationError(code, [...problems, advice].join("\n"));
+}
+
 /** The size limit of a file that is parsed as a whole. A query log is streamed, and has no limit. */
 const maxFileBytes = 32 * 1024 * 1024;
 const shownFiles = 20;
@@ -29,13 +43,16 @@ const knownFiles = /\.(?:ya?ml|json|jsonl|ndjson|jsonnet|rules?|log(?:[.-]\d+)?)
  * Reads dashboards, rule files and query logs in and below folders.
  *
  * @param paths - Folders or files.
- * @throws {@link OperationError} if a path does not exist, or a folder has no such files.
+ * @throws {@link OperationError} if a path does not exist, a file cannot be opened, or a folder has no such files.
  */
-export async function readExpressions(paths: readonly string[]): Promise<FoundExpressions> {
+export async function readExpressions(
+  paths: readonly string[],
+  mayLack?: MayLack,
+): Promise<FoundExpressions> {
   const listed = await Promise.all(paths.map(filesOf));
   const files = new Set(listed.flatMap(({ known }) => known));
   const skipped = listed.flatMap(({ others }) => others).filter((file) => !files.has(file));
-  return await findExpressions([...files].map(fileSource), skipped);
+  return await findExpressions([...files].map(fileSource), skipped, mayLack);
 }
 
 /** Finds the expressions in dashboards, rule files and query logs that are in memory. Opens no file. */
@@ -52,6 +69,7 @@ export function parseExpressions(
 async function findExpressions(
   sources: readonly TextSource[],
   skipped: readonly string[],
+  mayLack?: MayLack,
 ): Promise<FoundExpressions> {
   const finder = new ExpressionFinder((base64) =>
     gunzipSync(Buffer.from(base64, "base64"), { maxOutputLength: maxFileBytes }).toString(),
@@ -71,6 +89,9 @@ async function findExpressions(
       else if (finder.expressions.length + logged.count === before) empty.push(file);
     } catch (error) {
       problems.push(`${file}: ${reasonOf(error)}`);
+      const { syscall, code } = toFields(error);
+      if (syscall !== undefined && code !== "EISDIR" && !mayLack?.(file))
+        throw unfetchedError("io", problems.slice(-1));
     } finally {
       stream?.destroy();
     }

@@ -6,7 +6,7 @@ import { type ReaderSource, saveReaders } from "../readers/index.ts";
 import type { RemoteSource } from "../series/remote-source.ts";
 import { publicUrl, readGrafana } from "./grafana.ts";
 import { readRuler } from "./loaded-rules.ts";
-import { type FoundExpressions, readExpressions } from "./read-expressions.ts";
+import { type FoundExpressions, type MayLack, readExpressions } from "./read-expressions.ts";
 
 /** Where readers come from: Grafana, the API of Prometheus or a ruler, or a file or folder. */
 export type ReaderOrigin =
@@ -23,19 +23,20 @@ export function originName(origin: ReaderOrigin): string {
 /**
  * Reads an origin and replaces its stored readers. The query logs among files become a source of their own.
  *
- * A dashboard or file that cannot be read now keeps the expressions that were stored for it.
+ * A dashboard or file that cannot be parsed now, or that may be lacking, keeps the expressions that were stored for it.
  *
  * @param before - The stored sources.
- * @throws {@link OperationError} if the origin cannot be read or has no PromQL. What was stored then stays.
+ * @throws {@link OperationError} if a part of the origin cannot be fetched, or it has no PromQL. What was stored then stays.
  */
 export async function refreshReaders(
   store: RuleStore,
   origin: ReaderOrigin,
   before: readonly ReaderSource[],
   nowMillis: number,
+  mayLack?: MayLack,
 ): Promise<readonly ReaderSource[]> {
   const name = originName(origin);
-  const { expressions: fresh, problems } = await read(origin, name);
+  const { expressions: fresh, problems } = await read(origin, name, mayLack);
   const readFiles = new Set(fresh.flatMap(({ file, isFragment }) => (isFragment ? [] : file)));
   // An empty result more often means a token without permissions than that nobody reads.
   if (readFiles.size === 0)
@@ -64,8 +65,9 @@ export async function refreshReaders(
 async function read(
   origin: ReaderOrigin,
   name: string,
+  mayLack?: MayLack,
 ): Promise<Omit<FoundExpressions, "warnings">> {
-  if (origin.kind === "files") return await readExpressions([name]);
-  if (origin.kind === "grafana") return await readGrafana(origin.server);
+  if (origin.kind === "files") return await readExpressions([name], mayLack);
+  if (origin.kind === "grafana") return await readGrafana(origin.server, mayLack);
   return { expressions: await readRuler(origin.server, name), problems: [] };
 }

@@ -22,8 +22,16 @@ export type ResponseHead = Pick<client.HttpResponse, "status" | "redirection">;
 export async function request(
   options: HttpRequest,
 ): Promise<ResponseHead & { readonly body: string }> {
-  const { text, ...head } = await openRequest(options);
-  return { ...head, body: await readBody(text, options.url) };
+  for (let { onRetry } = options; ; onRetry = undefined) {
+    const { text, ...head } = await openRequest(options);
+    try {
+      return { ...head, body: await readBody(text, options.url) };
+    } catch (error) {
+      const isCut = error instanceof OperationError && error.code === "unreachable";
+      if (!isCut || onRetry === undefined || options.signal?.aborted) throw error;
+      onRetry("broke off its response", 0);
+    }
+  }
 }
 
 /** Sends a request and streams the response. Reading the stream may throw an {@link OperationError} as well. */

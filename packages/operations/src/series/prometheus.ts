@@ -36,7 +36,7 @@ const heldCharactersMax = 64 * 1024 * 1024;
  */
 export async function readPrometheus(source: RemoteSource, series: SeriesCollector): Promise<void> {
   const seconds = await timeOf(source);
-  const metadata = toFields(await askIfServed(source, "metadata"));
+  const metadata = toFields((await askIfServed(source, "metadata"))["data"]);
   for (const [family, entries] of Object.entries(metadata))
     for (const entry of Array.isArray(entries) ? entries : [])
       series.types.declare(family, String(toFields(entry)["type"]));
@@ -77,15 +77,13 @@ export async function readPrometheus(source: RemoteSource, series: SeriesCollect
 }
 
 /**
- * The `data` of a path below `/api/v1`; undefined if the server does not have the path.
+ * The response for a path below `/api/v1`; empty if the server does not have the path.
  *
  * @throws {@link OperationError}
  */
-export async function askIfServed(source: RemoteSource, path: string): Promise<unknown> {
+export async function askIfServed(source: RemoteSource, path: string): Promise<Fields> {
   const { body, ...head } = await request(requestTo(source, `api/v1/${path}`, [], timeoutMillis));
-  return head.status === 404 || head.status === 501
-    ? undefined
-    : checked(source, head, body)["data"];
+  return head.status === 404 || head.status === 501 ? {} : checked(source, head, body);
 }
 
 /** The response for a path below `/api/v1`. @throws {@link OperationError} */
