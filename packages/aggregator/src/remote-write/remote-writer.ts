@@ -12,10 +12,12 @@ import { searchRejected, splitsPerSearch } from "./rejection-search.ts";
 import { encodePoints, isSample, metadataOf, type Point } from "./request-points.ts";
 import {
   type Delivery,
+  fewSamples,
   type ReceiverHealth,
   RequestSender,
   type RequestSenderDependencies,
   type Retrying,
+  stuckMillis,
 } from "./request-sender.ts";
 import { SizeLimit, splitRequest } from "./request-size.ts";
 import { isRepetition, type RefusalCause, type Rejected, rejectedSamples } from "./response.ts";
@@ -79,6 +81,8 @@ export class RemoteWriter {
   readonly #sender: RequestSender;
   readonly #total = new Tally();
   readonly #sizeLimit: SizeLimit;
+  /** The limits of the tenants whose requests were stuck. Each tenant has its own rate limit. */
+  readonly #tenantLimits = new Map<string, SizeLimit>();
   /**
    * Until this monotonic time, requests rejected for an unknown cause are not split; only single samples
    * are tried. Such a cause, like a series limit, may last. A search that delivered nothing begins the
@@ -196,10 +200,23 @@ export class RemoteWriter {
   }
 
   async #deliver(outgoing: Outgoing, sending: Sending): Promise<void> {
-    const { request } = outgoing;
-    const parts = this.#sizeLimit.partsFor(plainSizeOf(request));
+    const [{ request, tenant }, { clock }] = [outgoing, this.#dependencies];
+    const [sizeBytes, own] = [plainSizeOf(request), this.#tenantLimits.get(tenant)];
+    const parts = Math.max(this.#sizeLimit.partsFor(sizeBytes), own?.partsFor(sizeBytes) ?? 1);
     if (parts > 1 && (await this.#deliverInParts(outgoing, parts, sending))) return;
+    const beganMillis = clock.monotonicMillis();
     const delivery = await this.#sender.send(outgoing, sending);
+    const tookMillis = clock.monotonicMillis() - beganMillis;
+    if (delivery.isStuck === true) {
+      const limit = this.#tenantLimits.get(tenant) ?? new SizeLimit(clock);
+      // The limit is a guess, so a twentieth of the time goes to trying larger requests again.
+      limit.lower(sizeBytes, 20 * tookMillis);
+      this.#tenantLimits.set(tenant, limit);
+      return await this.#deliver(outgoing, sending);
+    }
+    // If a small request was held up too, size was not the cause.
+    if (outgoing.samples <= fewSamples && tookMillis >= stuckMillis)
+      this.#tenantLimits.delete(tenant);
     const { rejected } = delivery;
     if (rejected === undefined || rejected.scope === "all" || rejected.counts !== undefined)
       return await this.#finish(outgoing, delivery, sending);

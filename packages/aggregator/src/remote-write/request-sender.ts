@@ -51,6 +51,8 @@ export interface Delivery {
   readonly rejected: Rejected | undefined;
   /** Whether the receiver has discarded it as a copy of another scraper's samples. */
   readonly isCopy?: boolean | undefined;
+  /** Whether the request has kept failing while single samples got through. The caller must send it in parts. */
+  readonly isStuck?: boolean;
 }
 
 /** The conditions that stop the retries of a request. */
@@ -61,6 +63,10 @@ export interface Retrying {
    */
   readonly isInTheWay?: (() => boolean) | undefined;
 }
+
+/** The size of a request is suspected once it has failed for this long, if it has more than a few samples. */
+export const stuckMillis = 2_000;
+export const fewSamples = 100;
 
 type Attempt = readonly [Outcome, Protocol];
 
@@ -111,7 +117,7 @@ export class RequestSender {
   }
 
   /**
-   * Posts a request, and retries until it is accepted or rejected for good.
+   * Posts a request, and retries until it is accepted, rejected for good, or stuck.
    *
    * @param isPart - Whether it is part of a rejected request, so that the receiver is known to work.
    * @throws The signal's reason when it aborts.
@@ -123,7 +129,7 @@ export class RequestSender {
   ): Promise<Delivery> {
     const { random, timers, clock } = this.#dependencies;
     const beganMillis = clock.monotonicMillis();
-    for (let attempt = 0; ; attempt += 1) {
+    for (let attempt = 0, overtaken = 0; ; attempt += 1) {
       // Drop the request now, since the queue needs room sooner than the receiver would respond.
       if (isInTheWay?.() === true) return this.#giveUp(request);
       const [first, protocol] = await this.#attempt(request, attempt, signal, !isPart);
@@ -143,6 +149,11 @@ export class RequestSender {
         return { protocol, rejected: undefined, isCopy: outcome.isCopy };
       if (outcome.kind === "rejected") return { protocol, rejected: outcome };
       this.#retries += 1;
+      // A 500 has been examined already.
+      const isSuspect =
+        outcome.kind === "failed" && outcome.status !== 500 && !isPart && !isInTheWay?.();
+      if (isSuspect && clock.monotonicMillis() - beganMillis >= stuckMillis)
+        overtaken = (await this.#isOvertaken(request, signal)) ? overtaken + 1 : 0;
       const atLeast = outcome.kind === "failed" ? outcome.waitMillis : 0;
       const millis = backoffMillis(
         attempt,
@@ -150,6 +161,8 @@ export class RequestSender {
         random,
       );
       await sleep(timers, Math.max(millis, atLeast), signal);
+      // Once is no evidence, since the receiver may just have recovered.
+      if (overtaken > 1) return { protocol, rejected: undefined, isStuck: true };
     }
   }
 
@@ -260,6 +273,17 @@ export class RequestSender {
       if (kind === "accepted") return true;
     }
     return false;
+  }
+
+  /**
+   * Whether one sample of a large, failing request gets through. A request above the burst of a rate limit gets
+   * 429 for ever, and one that is too large for a proxy or a slow link may never get a response.
+   */
+  async #isOvertaken(request: Outgoing, signal: AbortSignal): Promise<boolean> {
+    const sample = request.samples > fewSamples ? request.oneSeries(this.#retries) : undefined;
+    if (sample === undefined) return false;
+    const [{ kind }] = await this.#attempt(sample, 0, signal, false);
+    return kind === "accepted" || kind === "rejected";
   }
 
   async #probe(tenant: string, signal: AbortSignal): Promise<Outcome> {

@@ -1,4 +1,4 @@
-/** Keeps requests within a receiver's size limit, which can only be learnt from its rejections. */
+/** Keeps requests within a receiver's size limit, which can only be learnt from its rejections and failures. */
 import { Reader } from "@quorate/api";
 import type { Clock } from "@quorate/platform";
 import { encodePoints, groupsOf, metadataOf, pointsOf } from "./request-points.ts";
@@ -8,6 +8,7 @@ export class SizeLimit {
   readonly #clock: Clock;
   #bytes = Infinity;
   #changedMillis = 0;
+  #keptMillis = raiseMillis;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -16,13 +17,14 @@ export class SizeLimit {
   /** The number of parts to split a request into; 1 if it can be sent whole. */
   partsFor(sizeBytes: number): number {
     // Double the limit from time to time, in case the receiver's limit was raised.
-    if (this.#clock.monotonicMillis() - this.#changedMillis >= raiseMillis)
+    if (this.#clock.monotonicMillis() - this.#changedMillis >= this.#keptMillis)
       this.#set(2 * this.#bytes);
     return Math.min(Math.ceil(sizeBytes / this.#bytes), partsMax);
   }
 
   /** Lowers the limit after a request was too large: to a bit over half its size, as halves are uneven. */
-  lower(sizeBytes: number): void {
+  lower(sizeBytes: number, keptMillis: number = raiseMillis): void {
+    this.#keptMillis = Math.min(keptMillis, raiseMillis);
     this.#set(Math.min(this.#bytes, 0.6 * sizeBytes));
   }
 

@@ -9,7 +9,7 @@ import { decodeQueued, encodeQueued } from "../../src/model/queued-request.ts";
 import { RemoteWriter } from "../../src/remote-write/remote-writer.ts";
 import { until, within } from "../../../../test/support/deadline.ts";
 import { observe } from "../../../samples/test/observe.ts";
-import { dependencies, flushOf, key, minute, MockReceiver } from "./harness.ts";
+import { dependencies, flushOf, key, minute, MockReceiver, type Row } from "./harness.ts";
 
 const never = new AbortController().signal;
 const end = 1_800_000_000_000;
@@ -172,6 +172,43 @@ describe("RemoteWriter", () => {
       const huge = new Map([["x".repeat(5_000), 1], ...values(300)]);
       const { accepted, refused } = await writer.send(flushOf(2 * end, huge), never);
       assert.deepEqual([accepted, refused.other], [300, 1]);
+      writer.close();
+    }
+  });
+
+  test("a request that keeps failing for its size is split, and an outage leaves the size alone", async () => {
+    const cases: readonly [
+      string,
+      number,
+      (rows: readonly Row[], millis: number) => boolean,
+      number,
+    ][] = [
+      ["a burst limit", 429, (rows) => rows.length > 300, 4],
+      ["a proxy's timeout", 504, (rows) => rows.length > 300, 4],
+      ["an outage", 503, (_, millis) => millis < 9_000, 1],
+      ["an outage that ends before a probe", 503, (_, millis) => millis < 10_000, 1],
+      [
+        "an outage of one shard",
+        503,
+        (rows, millis) => millis < 50_000 && rows.some(([series]) => series === key("m7")),
+        1,
+      ],
+    ];
+    for (const [name, status, fails, requests] of cases) {
+      let nowMillis = 0;
+      const clock = { wallMillis: () => end, monotonicMillis: () => nowMillis };
+      const writer = new RemoteWriter({ url }, { ...dependencies(), clock });
+      receiver.series.clear();
+      receiver.judge = (rows) => (fails(rows, (nowMillis += 1_000)) ? [status, ""] : undefined);
+      const { accepted } = await within(
+        60_000,
+        name,
+        writer.send(flushOf(end, values(1_000)), never),
+      );
+      receiver.requests = 0;
+      assert.deepEqual([accepted, receiver.series.size], [1_000, 1_000], name);
+      await writer.send(flushOf(end + 1, values(1_000)), never);
+      assert.equal(receiver.requests, requests, name);
       writer.close();
     }
   });
