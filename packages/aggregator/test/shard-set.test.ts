@@ -44,6 +44,29 @@ test("a follower that is in sync takes over from a dead leader, and the total go
   assert.ok((totals.at(-1) ?? 0) >= 16, String(totals));
 });
 
+test("results do not pause after a clean stop of a replica that senders wrote to", async () => {
+  for (const [stopped, other] of [
+    ["a", "b"],
+    ["b", "a"],
+  ] as const) {
+    const { world, ...pair } = await createPair();
+    const ages = [];
+    for (let second = 0; second < 80; second++) {
+      if (second === 60) await world.settle(pair[stopped].replica.close());
+      const now = Math.floor(pair.a.clock.wallMillis() / 1_000);
+      await world.settle(
+        pair[second < 60 ? stopped : other].write([['x_total{pod="1"}', now, now]]),
+      );
+      await world.wait(1);
+      ages.push(now - Math.max(...(world.received.get("x_total")?.keys() ?? [])) / 1_000);
+    }
+    assert.ok(
+      Math.max(...ages.slice(60)) <= 12,
+      `after ${stopped} stops: ${ages.slice(50).join()}`,
+    );
+  }
+});
+
 test("without the store a pair goes on, also after restarts, and its total stays exact", async () => {
   for (const stops of [false, true]) {
     const { world, feed, ...pair } = await createPair();

@@ -30,6 +30,8 @@ export interface EntranceView {
   readonly silentMillis: number;
   /** The age of the oldest request that the entrance had not yet forwarded at that time. */
   readonly heldMillis: number;
+  /** Whether the entrance has announced a clean stop. */
+  readonly isStopping?: boolean | undefined;
 }
 
 export interface OutageView {
@@ -72,7 +74,8 @@ export function closingOf(view: ClosingView, delayMillis?: number): Closing {
   const isComplete = delayMillis !== undefined;
   const waitMillis = Math.min(latenessMillis, delayMillis ?? Infinity);
   const nowMillis = sendersTimeOf(view, isComplete);
-  const ages = awaited(view.entrances).map(({ name, silentMillis, heldMillis }) => ({
+  const all = awaited(view.entrances);
+  const ages = (isComplete ? staying(all) : all).map(({ name, silentMillis, heldMillis }) => ({
     ageMillis: silentMillis + heldMillis,
     reason: `${name} ${silentMillis > heldMillis ? "is silent" : "has not passed samples on"}`,
   }));
@@ -102,6 +105,15 @@ export function awaited<Entrance extends EntranceView>(
 ): readonly Entrance[] {
   const freshest = Math.min(...entrances.map((each) => each.silentMillis + each.heldMillis));
   return entrances.filter(({ silentMillis }) => silentMillis <= freshest + goneEntranceMillis);
+}
+
+/**
+ * The entrances that a complete window waits for. After a clean stop that left no request behind, such a window
+ * shows that the senders have moved to another entrance.
+ */
+export function staying(entrances: readonly EntranceView[]): readonly EntranceView[] {
+  const rest = entrances.filter((each) => !each.isStopping || each.heldMillis >= usualMillis);
+  return rest.length > 0 ? rest : entrances;
 }
 
 /**

@@ -51,6 +51,7 @@ interface Held {
 export class Entrance {
   /** Whether a sender has ever written here. */
   isUsed = false;
+  isStopping = false;
   readonly #name: string;
   readonly #dependencies: EntranceDependencies;
   readonly #admission: Admission;
@@ -80,6 +81,7 @@ export class Entrance {
       entrance: this.#name,
       sentMillis: nowMillis,
       heldMillis: nowMillis - Math.min(arrivedMillis, this.#refusals.oldestMillis(nowMillis)),
+      ...(this.isStopping && { isStopping: true }),
       isOverloaded:
         nowMillis - arrivedMillis > horizonMillis || this.#work.share > 0.5 || undefined,
     };

@@ -45,6 +45,8 @@ export interface Watermark {
   readonly heldMillis: number;
   /** Whether senders offer more than the entrance can ingest. */
   readonly isOverloaded?: boolean | undefined;
+  /** Whether the process is stopping cleanly, so that its silence will hide no request. */
+  readonly isStopping?: boolean | undefined;
 }
 
 /** The store's revisions at the last changes of the rules and of the placement that a process knows. */

@@ -1,6 +1,6 @@
 /** The leader's record of each entrance's last watermark, and of outages in which no sender could write. */
 import type { Clock } from "@quorate/platform";
-import { awaited, type ClosingView, type EntranceView } from "../decide/closing.ts";
+import { awaited, type ClosingView, type EntranceView, staying } from "../decide/closing.ts";
 import type { Watermark } from "../model/routed-part.ts";
 import {
   heartbeatMillis,
@@ -117,9 +117,10 @@ export class Watermarks {
     this.#entrances = new Map(entrances.map(({ heard }) => [heard.entrance, heard]));
     const passedMillis = Math.min(nowMillis, this.#oldestMillis());
     if (passedMillis >= (this.#outage?.untilMillis ?? 0)) this.#outage = undefined;
+    const ages = staying(entrances).map((each) => each.silentMillis + each.heldMillis);
     const outage = this.#outage && {
       ageMillis: nowMillis - this.#outage.fromMillis,
-      isRecent: passedMillis < this.#outage.soonMillis,
+      isRecent: nowMillis - Math.max(0, ...ages) < this.#outage.soonMillis,
     };
     if (outage !== undefined || nowMillis - passedMillis > behindMillis)
       this.blockedMillis = nowMillis;
@@ -175,7 +176,7 @@ export class Watermarks {
 }
 
 function viewOf(heard: Heard, nowMillis: number): EntranceView & { readonly heard: Heard } {
-  const { entrance, heardMillis, heldMillis } = heard;
+  const { entrance, heardMillis, heldMillis, isStopping } = heard;
   const name = entrance.slice(0, entrance.lastIndexOf("/")) || "some process";
-  return { name, silentMillis: nowMillis - heardMillis, heldMillis, heard };
+  return { name, silentMillis: nowMillis - heardMillis, heldMillis, isStopping, heard };
 }

@@ -172,6 +172,14 @@ export class Leader implements Term {
     if (known.term > this.term || known.leader !== this.#set.leader) this.end();
   }
 
+  /** Sends the followers a heartbeat now, with the present watermarks. */
+  beat(): void {
+    for (const follower of this.#followers) {
+      follower.isHeartbeatDue = true;
+      follower.woken?.resolve();
+    }
+  }
+
   end(): void {
     if (this.signal.aborted) return;
     const { log } = this.#dependencies;

@@ -250,12 +250,24 @@ export class Replica {
     this.#closed.abort();
     await this.#tasks.catch(() => undefined);
     await this.#joined;
+    await this.#announceStop();
     const { keys } = this.shardSet ?? {};
     await this.#leave(true);
     await this.#setFile.idle();
     // A leader that could not hand over will resume, and its followers may lack its last entries.
     const { leader, members = [] } = keys?.kept ?? {};
     await this.log?.close(leader === this.log.replica && members.length > 1);
+  }
+
+  /** Tells the present and the next leader that this entrance stops. If that fails, they wait as after a crash. */
+  async #announceStop(): Promise<void> {
+    this.#entrance.isStopping = true;
+    const watermark = this.#watermark();
+    if (watermark === undefined) return;
+    const part = { shardSet: this.#place.shardSet, watermark, compressed: noSamples };
+    const sent = this.#submit(part, tickMillis).catch(() => undefined);
+    await within(this.#dependencies.client.runtime.timers, tickMillis, sent);
+    this.leadership?.leader.beat();
   }
 
   /** Passes a whole request to this replica's shard set. */

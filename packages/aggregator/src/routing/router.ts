@@ -10,7 +10,7 @@
 import { type Client, type KeyValue, Mirror } from "@quorate/client";
 import type { Placement } from "@quorate/placement";
 import { presencePrefix, type RouteStatus } from "@quorate/placement/internal";
-import { type Logger, messageOf, parseFields, sleep } from "@quorate/platform";
+import { type Logger, messageOf, parseFields, sleep, within } from "@quorate/platform";
 import type { Matcher } from "@quorate/rule-store";
 import type { InputCounts, PackedInput, SeriesBatch } from "@quorate/samples";
 import { MetricTypes } from "../aggregate/matching/series-type.ts";
@@ -167,8 +167,21 @@ export class Router {
   }
 
   async close(): Promise<void> {
+    const wasReady = this.problem === undefined;
     this.#closed.abort();
     await Promise.all(this.#tasks);
+    this.#entrance.isStopping = true;
+    if (wasReady) {
+      const last = {
+        watermark: this.#entrance.watermark,
+        revisions: this.watch.revisions,
+        compressed: noSamples,
+      };
+      const sent = [...this.#routes()].map(({ link }) =>
+        link.send({ ...last, shardSet: link.target.shardSet }),
+      );
+      await within(this.#dependencies.client.runtime.timers, tickMillis, Promise.allSettled(sent));
+    }
     for (const { link } of this.#routes()) link.close();
   }
 

@@ -5,7 +5,9 @@ import { closingOf, type ClosingView, type SendersView } from "../../src/decide/
 /** Times are in seconds before now. The lateness is 15. */
 interface Given {
   /** The entrances, each with how long it has been silent, and what it held then. */
-  readonly entrances?: Readonly<Record<string, readonly [silent: number, held: number]>>;
+  readonly entrances?: Readonly<
+    Record<string, readonly [silent: number, held: number, isStopping?: true]>
+  >;
   readonly outage?: readonly [age: number, isRecent: boolean];
   /** The age of the newest timestamp, and the time since it arrived. */
   readonly senders?: readonly [age: number, since: number, pace?: SendersView["pace"]];
@@ -26,6 +28,9 @@ const table: readonly (readonly [string, Given, number, number, RegExp?])[] = [
   ["a heartbeat is on its way", { entrances: { a: [0, 0], b: [0.5, 0] } }, 15.5, 2.5],
   ["an entrance holds a request", { entrances: { a: [0, 0], b: [0.5, 8] } }, 23.5, 10.5, /^b has not passed/],
   ["an entrance is silent", { entrances: { a: [0, 0], b: [10, 1] } }, 26, 13, /^b is silent/],
+  ["one has stopped cleanly", { entrances: { a: [0, 0], b: [8, 0, true] } }, 23, 2, /^b is silent/],
+  ["it had refused requests", { entrances: { a: [0, 0], b: [8, 3, true] } }, 26, 13, /^b is silent/],
+  ["it was the only one", { entrances: { b: [8, 0, true] } }, 23, 10, /^b is silent/],
   ["its senders have moved", { entrances: { a: [0, 0], b: [11, 1] } }, 15, 2],
   ["they have moved to one that refuses them", { entrances: { a: [0, 25], b: [30, 1] } }, 46, 33, /^b is silent/],
   ["all entrances are silent", { entrances: { a: [95, 0], b: [100, 0] } }, 115, 102, /^b is silent/],
@@ -44,8 +49,8 @@ for (const [name, given, behind, completeBehind, reason] of table) {
     } = given;
     const view: ClosingView = {
       ...{ clockMillis: 0, latenessMillis: 15_000 },
-      entrances: Object.entries(entrances).map(([id, [silent, held]]) => {
-        return { name: id, silentMillis: 1_000 * silent, heldMillis: 1_000 * held };
+      entrances: Object.entries(entrances).map(([id, [silent, held, isStopping]]) => {
+        return { name: id, silentMillis: 1_000 * silent, heldMillis: 1_000 * held, isStopping };
       }),
       outage: outage && { ageMillis: 1_000 * outage[0], isRecent: outage[1] },
       senders: {

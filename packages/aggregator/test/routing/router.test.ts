@@ -57,6 +57,25 @@ test("an idle router holds a window back for at most half a second", async () =>
   assert.equal(Math.max(...pauses), 500);
 });
 
+test("a router announces its stop, and stops even if nobody responds", async () => {
+  const world = new Replicas();
+  const { client } = world;
+  const messages = new PassThrough({ objectMode: true });
+  let announced = 0;
+  const write = ({ watermark }: RoutedPart): void => {
+    if (watermark?.isStopping) announced += 1;
+    else messages.write({ isLeading: true, isReplicated: true });
+  };
+  const router = new Router(
+    { id: "r", prefix: "p/", fixedPlacement: workerPlacement([{ id: "a", url: "http://a" }]) },
+    { client, logger, matcher: new Matcher(client), connect: async () => ({ messages, write }) },
+  );
+  await world.settle(router.start());
+  await world.wait(3);
+  await world.settle(router.close());
+  assert.equal(announced, 1);
+});
+
 for (const [awaySeconds, heldMillis] of [
   [5, 1_500],
   [60, 0],
