@@ -32,6 +32,8 @@ test("compareValues tells faults from delay and noise", () => {
     "a spike between two results": [burst(30, 31, 9), () => 0, "agrees"],
     "a series that begins later": [burst(30, 60, 9, none), burst(34, 64, 9, none), "agrees"],
     infinite: [burst(30, 60, Infinity), burst(32, 62, Infinity), "agrees"],
+    "a much higher burst of the same area": [burst(30, 41, 2), burst(33, 40, 3), "agrees"],
+    "half of a jagged curve": [(step) => step % 3, (step) => (step % 3) / 2, "differs"],
     "too late": [burst(30, 60, 9), burst(35, 65, 9), "differs"],
     doubled: [() => 100, () => 200, "differs"],
     swinging: [() => 100, (step) => (step % 2 ? 67 : 133), "differs"],

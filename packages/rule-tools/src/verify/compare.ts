@@ -39,7 +39,7 @@ export interface Difference {
   readonly fromMillis: number;
   readonly toMillis: number;
   readonly durationMillis: number;
-  /** The worst time, and the closest values then. A side that has no value is undefined. */
+  /** The worst time and the closest values then, or the means if only those differ. A side that has no value is undefined. */
   readonly atMillis: number;
   readonly raw: number | undefined;
   readonly aggregated: number | undefined;
@@ -77,7 +77,8 @@ export interface AlertComparison {
 /**
  * Fewer samples make a burst look shorter and higher: one event in `rate(x[5m])` is 1/285 with samples
  * 15 s apart, and 1/240 with a minute. So results may be off by this share of the raw curve's own
- * movement within `movementDelays` delays. A steady curve earns nothing.
+ * movement within `movementDelays` delays, and by three times as much if their mean over that time is
+ * right. A steady curve earns nothing.
  */
 const movementShare = 0.25;
 const movementDelays = 4;
@@ -114,7 +115,11 @@ export function compareValues(
       if (share <= tolerance) continue;
       const wide = spanAround(raw, at, movementDelays * reach);
       const noise = movementShare * (wide.most - wide.least);
-      if (Number.isFinite(noise) && distance <= noise) continue;
+      if (Number.isFinite(noise) && distance <= 3 * noise) {
+        if (distance <= noise) continue;
+        const around = [at - movementDelays * reach, at + movementDelays * reach] as const;
+        if (closestMeans(raw, result, around, reach).distance <= noise / 4) continue;
+      }
       found.push({
         atMillis: startMillis + at * stepMillis,
         raw: isValue(closest) ? closest : undefined,
@@ -123,7 +128,11 @@ export function compareValues(
       });
     }
     const [first, last] = [found[0], found.at(-1)];
-    if (!first || !last) continue;
+    if (!first || !last) {
+      const bias = biasOf(raw, result, allowance);
+      if (bias) differences.push({ labels, ...bias });
+      continue;
+    }
     differences.push({
       labels,
       fromMillis: first.atMillis,
@@ -182,6 +191,59 @@ export function compareAlerts(
   const hasCompared = raw.length > 0 && aggregated.length > 0;
   const verdict = verdictOf(only.raw.length + only.aggregated.length, hasCompared);
   return { verdict, both, rawOnly: only.raw, aggregatedOnly: only.aggregated, near };
+}
+
+/** A jagged curve's range also holds wrong values. So its mean is compared, if chance cannot explain that. */
+function biasOf(
+  raw: Float64Array,
+  result: Float64Array,
+  { startMillis, stepMillis, delayMillis, tolerance }: Allowance,
+): Omit<Difference, "labels"> | undefined {
+  const reach = Math.ceil(delayMillis / stepMillis);
+  const { distance, error, ...means } = closestMeans(raw, result, [0, raw.length], reach);
+  const share = distance / Math.max(Math.abs(means.raw), Math.abs(means.aggregated), distance);
+  if (!(share > tolerance && distance > 3 * error)) return undefined;
+  const fromMillis = startMillis + reach * stepMillis;
+  const durationMillis = (raw.length - 1 - 2 * reach) * stepMillis;
+  return {
+    fromMillis,
+    toMillis: fromMillis + durationMillis,
+    durationMillis,
+    atMillis: fromMillis,
+    ...means,
+    share,
+  };
+}
+
+/**
+ * The means of both sides over some steps, with the raw side shifted so that they are closest. The standard
+ * error of their distance counts the steps of one delay as one observation, and is infinite with too few.
+ */
+function closestMeans(
+  raw: Float64Array,
+  result: Float64Array,
+  [first, last]: readonly [number, number],
+  reach: number,
+): Record<"raw" | "aggregated" | "distance" | "error", number> {
+  let best = { raw: 0, aggregated: 0, distance: Infinity };
+  let error = Infinity;
+  for (let shift = -reach; shift <= reach; shift++) {
+    let [count, rawSum, sum, squares] = [0, 0, 0, 0];
+    for (let at = Math.max(first, reach); at <= last && at < raw.length - reach; at++) {
+      const [own, value] = [raw[at + shift] ?? Number.NaN, result[at] ?? Number.NaN];
+      if (!Number.isFinite(value - own)) continue;
+      count += 1;
+      rawSum += own;
+      sum += value;
+      squares += (value - own) ** 2;
+    }
+    const distance = Math.abs(sum - rawSum) / count;
+    const variance = Math.max(0, squares / count - distance ** 2);
+    if (count > movementDelays * reach)
+      error = Math.min(error, Math.sqrt((variance * reach) / count));
+    if (distance < best.distance) best = { raw: rawSum / count, aggregated: sum / count, distance };
+  }
+  return { ...best, error };
 }
 
 function verdictOf(differences: number, hasCompared: boolean): Verdict {
