@@ -46,7 +46,7 @@ interface VerifyRequest extends Record<keyof Sides, RemoteSource> {
 }
 
 interface Outcome {
-  /** With `not-run` the query is the reason, and with `failed` a server. */
+  /** The cause of `not-run` is the query, and that of `failed` is a server. */
   readonly verdict: Verdict | "not-run" | "failed";
   readonly query: string;
   readonly reason?: string;
