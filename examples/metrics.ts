@@ -1,7 +1,7 @@
 /**
  * Metrics by pod become metrics by route, while everything runs: a shop with three pods, a Prometheus
  * that scrapes it, two aggregators, a Prometheus that stores what they send, and a rule that is added,
- * changed and rolled back.
+ * changed and rolled back. At the end, `quoratectl rules verify` runs a dashboard on both servers.
  */
 import { spawn } from "node:child_process";
 import { writeFile } from "node:fs/promises";
@@ -16,6 +16,9 @@ import { patienceMillis, Program, runDemo, temporaryDirectory } from "./programs
 const waitMillis = 180_000;
 const pods = ["shop-0", "shop-1", "shop-2"];
 const author = "examples/metrics.ts";
+const panel = "sum(carts_open)";
+const cartsRule =
+  "rules: [{ match: carts_open, without: [instance, pod], outputs: [sum], interval: 2s }]";
 const began = performance.now();
 
 const directory = temporaryDirectory();
@@ -44,7 +47,7 @@ async function play(): Promise<void> {
   const rules = new RuleStore(client, { propagationDelayMillis: 1_000 });
   await rules.createNamespace("default", { author });
   const change = async (tags: readonly string[], reason: string): Promise<number> => {
-    const [document = {}] = parseRules(ruleFor(tags));
+    const [document = {}] = parseRules(cartsRule + ruleFor(tags));
     const options = { author, reason };
     return (await rules.change("default", (present) => planChanges(present, document), options))
       .version;
@@ -54,6 +57,7 @@ async function play(): Promise<void> {
   say("Six series pass through, and more with each pod. A rule aggregates them by route.");
   const first = await change(["route"], "dashboards show routes, not pods");
   await show("requests_total:rollup", 2);
+  const inForceMillis = Date.now();
   say("Somebody changes the rule: one series for the whole shop.");
   await change([], "one number is enough");
   await show("requests_total:rollup", 1);
@@ -61,6 +65,9 @@ async function play(): Promise<void> {
   await rules.rollback("default", { version: first }, { author, reason: "routes are missed" });
   await show("requests_total:rollup", 2);
   for (const { version, reason } of await rules.history("default")) tell(`${version}: ${reason}`);
+  say(`Another rule has summed carts_open all along. Does the panel ${panel} still say the same?`);
+  await verify(`http://127.0.0.1:${scraperPort}`, storageUrl, inForceMillis);
+  tell("To do this with your own dashboards, see deploy/manual/beside-production.md.");
   say("Done: the shop, Prometheus and the aggregators have run all the time.");
 
   /** Waits until the storage has so many series that still get samples, and prints their rates. */
@@ -82,6 +89,23 @@ async function play(): Promise<void> {
       await new Promise((resolve) => setTimeout(resolve, 500));
     }
   }
+}
+
+async function verify(raw: string, aggregated: string, from: number): Promise<void> {
+  const expressions = join(directory, "shop.json");
+  const panels = [{ title: "Open carts", targets: [{ expr: panel }] }];
+  await writeFile(expressions, JSON.stringify({ title: "Shop", panels }));
+  const path = fileURLToPath(new URL("../packages/ctl/bin/quoratectl.js", import.meta.url));
+  const flags = { raw, aggregated, expressions, from, delay: "3s", "scrape-interval": "1s" };
+  const words = [
+    "rules",
+    "verify",
+    ...Object.entries(flags).map(([name, value]) => `--${name}=${value}`),
+  ];
+  tell(`quoratectl ${words.join(" ")}`);
+  // On a busy machine, scrapes fail and the sides may really differ. The demo shows either verdict.
+  const output = await new Program("verify", [path, ...words], {}).output().catch(String);
+  for (const line of output.split("\n")) tell(line);
 }
 
 function ruleFor(tags: readonly string[]): string {

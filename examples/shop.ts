@@ -1,6 +1,6 @@
 /** One pod of a web shop, with metrics as prom-client makes them. */
 import { createServer } from "node:http";
-import { Counter, register } from "prom-client";
+import { Counter, Gauge, register } from "prom-client";
 
 const [pod = "shop-0", port = "8080"] = process.argv.slice(2);
 /** Requests a second: customers look more often than they buy. */
@@ -15,6 +15,12 @@ const requests: Counter = new Counter({
     for (const [route, rate] of Object.entries(rates))
       requests.inc({ route, pod }, Math.floor(rate * process.uptime()));
   },
+});
+const carts: Gauge = new Gauge({
+  name: "carts_open",
+  help: "Carts that customers are filling, by pod.",
+  labelNames: ["pod"],
+  collect: () => carts.set({ pod }, Math.round(100 + 20 * Math.sin(process.uptime() / 5))),
 });
 
 const server = createServer((_request, response) => {

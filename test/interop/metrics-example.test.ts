@@ -12,5 +12,6 @@ test("npm run demo metrics: a rule is added, changed and rolled back while all r
     { timeoutMillis: 600_000 },
   );
   assert.equal(code, 0, stderr);
+  assert.match(stdout, /rules verify .* 0 without data, 0 not run, 0 failed\./s);
   assert.match(stdout, /Done: the shop, Prometheus and the aggregators have run all the time\.$/m);
 });

@@ -10,6 +10,8 @@ test("npm run demo metrics prints the rates of the shop's steady load", async ()
   const { stdout, stderr } = await ChildProgram.run(process.execPath, [...sourceArguments, path], {
     timeoutMillis: 600_000,
   });
+  assert.match(stdout, /1 in agreement, 0 different/);
+  assert.doesNotMatch(stdout, /Warning/);
   const rates = stdout.match(/\d+(?= a second$)/gm)?.map(Number) ?? [];
   const expected = [20, 20, 20, 60, 60, 60, 60, 60, 180, 180, 240];
   assert.equal(rates.length, expected.length, stdout + stderr);
