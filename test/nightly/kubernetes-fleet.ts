@@ -176,13 +176,11 @@ function workloadOf(side: string, service: number): Labels {
 export function fleetReadBy(expressions: readonly PlacedExpression[]): Fleet {
   const wanted = new Map<string, { labels: Set<string>; selections: Map<string, Labels> }>();
   for (const { use } of new Readers(expressions).all) {
-    const pairs = use.matchers.flatMap(
-      (each) =>
-        each
-          .literals()
-          ?.values.slice(0, 1)
-          .map((value) => [each.label, value]) ?? [],
-    );
+    const pairs = use.matchers.flatMap((each) => {
+      const inner = each.operator === "=~" ? /^\.\*([\w-]+)\.\*$/.exec(each.value)?.[1] : undefined;
+      const value = each.literals()?.values[0] ?? inner;
+      return value === undefined ? [] : [[each.label, value]];
+    });
     const {
       __name__: _name,
       pod: _pod,

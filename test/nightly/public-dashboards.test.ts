@@ -9,20 +9,20 @@
  * rules of many authors.
  *
  * Then Prometheus judges the rules on a small part of that cluster. One server has the raw series, another
- * what the aggregator makes of them, and both evaluate every expression.
+ * what the aggregator makes of them, and `quoratectl rules verify` runs every expression on both.
  */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test, type TestContext } from "node:test";
-import { readExpressions } from "@quorate/operations/advice";
-import type { PlacedExpression } from "@quorate/rule-tools";
+import { readExpressions, type VerifiedQuery } from "@quorate/operations/advice";
+import { analyzeExpression, type PlacedExpression } from "@quorate/rule-tools";
 import { ConflictCheck } from "@quorate/rule-tools/internal";
 import { parseMetric, parseRules } from "@quorate/rules";
 import { Harness } from "../../packages/aggregator/test/aggregate/harness.ts";
 import { quoratectl } from "../../packages/ctl/test/host.ts";
-import { type Matrix, Prometheus, prometheusBinaries, remoteWrite } from "../support/prometheus.ts";
+import { Prometheus, prometheusBinaries, remoteWrite } from "../support/prometheus.ts";
 import { encodeSamples, type Labels, type Sample } from "../support/traffic/write-request.ts";
 import { type Fleet, fleetOf, fleetReadBy, type FleetSeries } from "./kubernetes-fleet.ts";
 
@@ -33,9 +33,40 @@ const scratch = mkdtempSync(join(tmpdir(), "quorate-public-"));
 after(() => rmSync(scratch, { recursive: true }));
 
 const scrapeMillis = 15_000;
-const scrapeCount = 28;
-/** The ends of the last two minutes. No range of five minutes then reaches back to the first results. */
-const steps = { firstMillis: 360_001, lastMillis: 420_001, stepMillis: 60_000 };
+const scrapeCount = 48;
+
+/** MetricsQL would need another server. Prometheus runs this, but it is nested too deeply for our parser. */
+const unparsable = (query: string): string => `${"(".repeat(600)}${query}${")".repeat(600)}`;
+const hiddenReaders = ["max(mails_waiting)", 'sum(rate(mails_total{pod=~"$pod"}[5m]))'];
+/** Rules that harm a public reader, or one of `hiddenReaders`. */
+const harmful = Object.entries({
+  "a lost label of a legend": { match: "node_load1", without: ["instance", "pod"] },
+  "a dropped metric": { match: "node_memory_MemAvailable_bytes", outputs: [] },
+  "a renamed metric": {
+    match: "etcd_mvcc_db_total_size_in_bytes",
+    without: [],
+    record: "db_bytes",
+    dropInputs: true,
+  },
+  "a lost label of a matcher": { match: "node_cpu_seconds_total", without: ["mode"] },
+  "a maximum for a sum": {
+    match: "kubelet_running_pods",
+    without: ["instance", "pod"],
+    outputs: ["max"],
+  },
+  "an interval as long as the range": {
+    match: "coredns_dns_requests_total",
+    without: [],
+    interval: "5m",
+  },
+  "a dropped bucket": {
+    match: 'etcd_disk_wal_fsync_duration_seconds_bucket{le="10"}',
+    outputs: [],
+  },
+  "a dropped part of a sum": { match: 'grpc_server_started_total{pod=~"p[0-2]"}', outputs: [] },
+  "a sum for a maximum, unparsed": { match: "mails_waiting", without: ["instance", "pod"] },
+  "a lost label of a variable, unparsed": { match: "mails_total", without: ["instance", "pod"] },
+}).map(([name, rule]) => ({ name, ...rule }));
 
 interface Advice {
   readonly series: number;
@@ -64,7 +95,7 @@ test(
 
     const { expressions } = await readExpressions([join(folder, "expressions")]);
     const part = fleetOf(join(folder, "pages"), { services: 3, podsPerService: 3, nodes: 2 });
-    await compare(context, part, advice, queriesOn(advice, expressions));
+    await assertAgreement(context, part, advice, expressions, [join(folder, "expressions")]);
   },
 );
 
@@ -104,13 +135,6 @@ test(
       "sum(rate(ordres_total[5m])",
     ];
     const once = ["sum by (pod) (carts_open)", "sum(carts_open"];
-    const logOf = (name: string, queries: readonly string[]): string => {
-      writeFileSync(
-        join(scratch, name),
-        queries.map((query) => `${JSON.stringify({ params: { query } })}\n`).join(""),
-      );
-      return join(scratch, name);
-    };
     const tidy = logOf("tidy.log", [...own, ...own]);
     const paths = [mixins, tidy, logOf("untidy.log", [...untidy, ...untidy, ...once])];
     const fleet = fleetReadBy((await readExpressions([mixins, tidy])).expressions);
@@ -132,47 +156,115 @@ test(
       [],
     );
     const announced = advice.suggestions.flatMap(({ changes = [] }) => changes).join("\n");
-    const isAnnounced = ({ file, line }: PlacedExpression): boolean =>
-      announced.includes(`${file}:${line})`);
-    const queries = queriesOn(
-      advice,
-      expressions.filter((each) => !isAnnounced(each)),
-    );
     assert.match(announced, /untidy\.log:7\): it was logged only once/);
-    await compare(context, fleet, advice, queries, { skipsInvalid: true });
+    await assertAgreement(context, fleet, advice, expressions, paths);
   },
 );
 
-/** Has Prometheus evaluate the queries over the raw series, and over what the rules make of them. */
-async function compare(
+test(
+  "verify finds each of ten harmful rules among hundreds of dashboards",
+  { skip: mixins === "" && "PUBLIC_MIXINS names no folder" },
+  async (context) => {
+    const hidden = hiddenReaders.map(unparsable);
+    assert.ok(hidden.every((text) => "problem" in analyzeExpression(text)));
+    const { expressions } = await readExpressions([mixins, dashboardOf(hiddenReaders)]);
+    const names = new Set(harmful.map(({ match }) => match.replace(/\{.*/, "")));
+    const fleet = partOf(fleetReadBy(expressions), textsOn(names, expressions));
+    const [queries = []] = await verify(context, fleet, harmful, [
+      throughout([mixins, dashboardOf(hidden)]),
+    ]);
+    const blamed = queries.filter(({ verdict }) => verdict === "differs").map(({ rules }) => rules);
+    assert.ok(
+      blamed.every((rules) => rules.length > 0),
+      "each difference names a rule",
+    );
+    const missed = harmful.filter(({ name }) => !blamed.some((rules) => rules.join() === name));
+    assert.deepEqual(missed, []);
+  },
+);
+
+async function assertAgreement(
   context: TestContext,
   fleet: Fleet,
-  advice: Advice,
-  queries: readonly string[],
-  { skipsInvalid = false } = {},
+  { suggestions }: Advice,
+  expressions: readonly PlacedExpression[],
+  paths: readonly string[],
 ): Promise<void> {
+  const names = new Set(suggestions.flatMap((each) => each.names));
+  const texts = textsOn(
+    names,
+    expressions.filter(({ isLoggedOnce }) => isLoggedOnce !== true),
+  );
+  // Where windows end, results have no delay, so nothing is allowed for. The data covers only minutes.
+  const shortened = texts.map((text) =>
+    text
+      .replace(/\[\$\{?__rate_interval\}?\]/g, "[1m]")
+      .replace(/\[(?:\$[^\]]+|\d+[hdw]|\d\d+m)\]/g, "[5m]"),
+  );
+  const atEnds = ["--scrape-interval=1m", "--delay=0", "--tolerance=2%"];
+  const runs = [throughout(paths), [...atEnds, `--expressions=${dashboardOf(shortened)}`]];
+  const rules = suggestions.map(({ rule }) => rule);
+  for (const queries of await verify(context, partOf(fleet, texts), rules, runs)) {
+    const agreeing = queries.flatMap(({ verdict, query }) =>
+      verdict === "agrees" ? { text: query } : [],
+    );
+    const proofs = textsOn(names, agreeing).length;
+    context.diagnostic(
+      `${rules.length} rules; ${proofs} queries that agree name a metric with a rule`,
+    );
+    assert.deepEqual(
+      queries.filter(({ verdict }) => verdict === "differs" || verdict === "failed"),
+      [],
+    );
+    assert.ok(proofs >= 50);
+  }
+}
+
+/** The flags that compare readers at every scrape, with the default tolerance. */
+function throughout(paths: readonly string[]): readonly string[] {
+  return ["--delay=75s", ...paths.map((path) => `--expressions=${path}`)];
+}
+
+/** Runs `rules verify` with each list of flags, over the raw series and what the rules make of them. */
+async function verify(
+  context: TestContext,
+  fleet: Fleet,
+  rules: readonly object[],
+  runs: readonly (readonly string[])[],
+): Promise<readonly VerifiedQuery[][]> {
   const options = { binary: prometheusBinaries.at(-1) ?? "prometheus" };
   await using raw = await Prometheus.start({}, options);
   await using aggregated = await Prometheus.start({}, options);
-  await fill(fleet, advice, queries.join(), { raw, aggregated });
-  let [withValues, worst] = [0, 0];
-  const failures: string[] = [];
-  for (const query of queries) {
-    // Some queries have variables that only Grafana can fill in, or join series that are not unique.
-    const expected = await raw.evaluate(query, steps).catch((error: unknown) => {
-      if (!skipsInvalid) throw error;
-    });
-    if (expected === undefined) continue;
-    const difference = differenceOf(await aggregated.evaluate(query, steps), expected);
-    if (difference > 0.02) failures.push(`${query} differs by ${difference}`);
-    withValues += Number(expected.size > 0);
-    worst = Math.max(worst, difference);
+  const input = JSON.stringify({ rules });
+  await fill(fleet, input, { raw, aggregated });
+  const command = [
+    ...["rules", "verify", `--raw=${raw.url}`, `--aggregated=${aggregated.url}`, "--file=-"],
+    ...["--from=60000", `--to=${scrapeCount * scrapeMillis}`, "--rate=10000", "--output=json"],
+  ];
+  const results = [];
+  for (const flags of runs) {
+    const { code, stdout, stderr } = await quoratectl([...command, ...flags], { input });
+    assert.ok(code <= 1 && stdout !== "", stderr);
+    const { queries } = JSON.parse(stdout) as { queries: VerifiedQuery[] };
+    for (const verdict of new Set(queries.map((each) => each.verdict)))
+      context.diagnostic(
+        `${verdict}: ${queries.filter((each) => each.verdict === verdict).length}`,
+      );
+    results.push(queries);
   }
-  context.diagnostic(
-    `${queries.length} queries name a metric with a rule, ${withValues} have values, the worst is ${(100 * worst).toFixed(3)} % off`,
-  );
-  assert.deepEqual(failures, []);
-  assert.ok(withValues >= 50);
+  return results;
+}
+
+function logOf(name: string, queries: readonly string[]): string {
+  const lines = queries.map((query) => `${JSON.stringify({ params: { query } })}\n`);
+  writeFileSync(join(scratch, name), lines.join(""));
+  return join(scratch, name);
+}
+
+function dashboardOf(queries: readonly string[]): string {
+  const panels = [{ targets: queries.map((expr) => ({ expr })) }];
+  writeFileSync(join(scratch, "own.json"), JSON.stringify({ panels }));
+  return join(scratch, "own.json");
 }
 
 async function suggest(
@@ -205,37 +297,29 @@ function report(context: TestContext, { series }: Fleet, advice: Advice): void {
   }
 }
 
-/** The expressions that name a metric with a rule, with all variables set to "All", and their left sides. */
-function queriesOn(
-  { suggestions }: Advice,
-  expressions: readonly PlacedExpression[],
+/** The expressions that name one of these metrics. */
+function textsOn(
+  names: ReadonlySet<string>,
+  expressions: readonly { readonly text: string }[],
 ): readonly string[] {
-  const names = new Set(suggestions.flatMap((each) => each.names));
-  const queries = expressions
-    .map(({ text }) =>
-      text
-        .trim()
-        .replace(/=~?\s*"[^"]*\$[a-z{][^"]*"/gi, '=~".*"')
-        .replace(/\[\$\{?__rate_interval\}?\]/g, "[1m]")
-        .replace(/\[(?:\$[^\]]+|\d+[hdw]|\d\d+m)\]/g, "[5m]"),
-    )
-    .filter((text) => text.match(/[\w:]+/g)?.some((word) => names.has(word)));
-  // An alert that does not fire has no value, so what it compares is evaluated as well.
-  return [...new Set(queries.flatMap((each) => [each, each.replace(/\s[<>=]=?\s*[\d.]+$/, "")]))];
+  const texts = [...new Set(expressions.map(({ text }) => text))];
+  return texts.filter((text) => text.match(/[\w:]+/g)?.some((word) => names.has(word)));
 }
 
-/** Scrapes the series that the queries name, each target at its own time within the interval. */
+/** Keeps the series that the expressions name. */
+function partOf({ series, types }: Fleet, texts: readonly string[]): Fleet {
+  const named = new Set(texts.join().match(/[\w:]+/g));
+  return { types, series: series.filter(({ labels }) => named.has(labels["__name__"] ?? "")) };
+}
+
+/** Scrapes the series, each target at its own time within the interval. */
 async function fill(
-  fleet: Fleet,
-  advice: Advice,
-  queries: string,
+  { series, types }: Fleet,
+  rules: string,
   { raw, aggregated }: Record<"raw" | "aggregated", Prometheus>,
 ): Promise<void> {
-  const named = new Set(queries.match(/[\w:]+/g));
-  const series = fleet.series.filter(({ labels }) => named.has(labels["__name__"] ?? ""));
   const targets = [...new Set(series.map(({ labels }) => labels["instance"]))];
-  const counters = new Set(fleet.types.flatMap((line) => /(\S+) counter$/.exec(line)?.[1] ?? []));
-  const rules = JSON.stringify({ rules: advice.suggestions.map(({ rule }) => rule) });
+  const counters = new Set(types.flatMap((line) => /(\S+) counter$/.exec(line)?.[1] ?? []));
   const aggregator = new Harness(rules, { passesOriginals: true, maxSeries: 1e6 });
   const sampleOf = ({ labels, value }: FleetSeries, scrape: number): Sample => {
     const [name = "", target] = [labels["__name__"], targets.indexOf(labels["instance"])];
@@ -261,7 +345,9 @@ async function fill(
       ...aggregator.close(((scrape + 1) * scrapeMillis) / 1_000),
     };
     for (const key of Object.keys(aggregator.passed)) delete aggregator.passed[key];
-    const results = Object.entries(sent).map(([key, value]): Sample => {
+    // The rules begin at time 0, so inputs get staleness markers. As plain NaN, those would spoil sums.
+    const values = Object.entries(sent).filter(([, value]) => value !== "stale");
+    const results = values.map(([key, value]): Sample => {
       const [id = "", seconds] = key.split(" @");
       const { name, labels } = parseMetric(id.replace(/([{,]\w+)=(.*?)(?=,\w+=|\}$)/g, '$1="$2"'));
       const pairs = labels.map((label) => [label.name, label.value]);
@@ -284,18 +370,4 @@ function textOf({ __name__: name, ...labels }: Labels): string {
   return `${name}{${Object.entries(labels)
     .map(([label, value]) => `${label}=${JSON.stringify(value)}`)
     .join()}}`;
-}
-
-/** The greatest relative difference; Infinity if the series or their times differ. */
-function differenceOf(actual: Matrix, expected: Matrix): number {
-  if (actual.size !== expected.size) return Infinity;
-  const all = [...expected].flatMap(([labels, values]) =>
-    [...values].map(([millis, value]) => {
-      const got = actual.get(labels)?.get(millis);
-      if (Object.is(got, value)) return 0;
-      const difference = Math.abs((got ?? Number.NaN) / value - 1);
-      return Number.isNaN(difference) ? Infinity : difference;
-    }),
-  );
-  return all.reduce((most, each) => Math.max(most, each), 0);
 }
