@@ -119,7 +119,11 @@ export class BatchScanner implements SampleConsumer {
         if (tag === 0x0a) this.budget.check("labels in one series", ++otherLabels);
         if (tag === 0x1a) exemplars += 1;
         else if (this.#labels !== undefined) this.needsRewrite = true;
-        else if (tag >= noteTags.isChange && at < notesBegin) notesBegin = at;
+        else if (tag >= noteTags.isChange) {
+          // The normal form has nothing after its notes.
+          notesBegin = at;
+          break;
+        }
         reader.skipUnknown(tag, tag >>> 3 <= 4 && (tag & 7) !== 2);
       }
     }
