@@ -29,6 +29,8 @@ export interface Envelope {
   readonly round?: number;
   /** Whether this pass-through request has a sample older than one that its series had earlier. */
   readonly isLate?: boolean;
+  /** How long this pass-through request waits for older ones that it seems to have overtaken. */
+  readonly waitMillis?: number | undefined;
   /**
    * Whether all samples of this pass-through request arrived too late to be sent before their series' newer
    * ones.

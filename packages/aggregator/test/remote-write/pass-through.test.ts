@@ -247,3 +247,47 @@ test("filterFlush keeps the destinations of the remaining series", async () => {
     ["shop"],
   );
 });
+
+/** A series that has had a sample every 10 s, until second 30. */
+async function afterSteadySamples() {
+  const { rounds, pass, add } = await createSetting();
+  const send = (...all: number[]) =>
+    all.forEach((seconds) => add([sample("a", 1.8e12 + 1_000 * seconds)]));
+  const sent = () =>
+    rounds
+      .splice(0)
+      .flatMap(({ requests }) =>
+        rowsOf(requests).map(([, time]) => (Number(time) - 1.8e12) / 1_000),
+      );
+  for (const seconds of [0, 10, 20, 30]) {
+    send(seconds);
+    await pass(10_000);
+  }
+  sent();
+  return { send, sent, pass };
+}
+
+test("a backlog that has overtaken its oldest requests waits for them, once in a while", async () => {
+  const { send, sent, pass } = await afterSteadySamples();
+  await pass(40_000);
+  send(60, 70, 80);
+  await pass(2_000);
+  send(50);
+  await pass(43_000);
+  send(40);
+  await pass(26_000);
+  assert.deepEqual(sent(), [40, 50, 60, 70, 80]);
+  send(90, 120);
+  await pass(latenessMillis + 500);
+  assert.deepEqual(sent(), [90, 120]);
+});
+
+test("neither a backlog in order nor a sender's restart delays pass-through samples", async () => {
+  for (const times of [[40, 50, 60, 70, 80], [80]]) {
+    const { send, sent, pass } = await afterSteadySamples();
+    await pass(40_000);
+    send(...times);
+    await pass(1_000);
+    assert.deepEqual(sent(), times);
+  }
+});

@@ -7,6 +7,7 @@
  * - Usually the rounds are those assigned on arrival, and no request is decompressed.
  * - Each flush waits for a short delay. If an out-of-order request arrives meanwhile, everything up to
  *   it is sorted. The delay then becomes the lateness, until no request has been late for ten minutes.
+ * - After an outage, a request may ask for a longer delay; see `overtaking.ts`.
  * - Samples that come too late for that are sent in requests of their own, after any that were sorted.
  * - A backlog of small rounds is merged into one, since each round costs a round trip to the receiver.
  */
@@ -101,6 +102,8 @@ export class PassThroughFeed {
   #sortedMillis = 0;
   /** The `endMillis` of the last flush with an out-of-order request, and when that flush was read. */
   #late = { endMillis: -Infinity, readMillis: -Infinity };
+  /** The flush that waits longest for requests that it has overtaken. */
+  #ahead = { endMillis: 0, readMillis: 0, waitMillis: 0 };
 
   /** @param afterMillis - Flushes that end at or before this time are skipped. */
   constructor(
@@ -191,6 +194,9 @@ export class PassThroughFeed {
     this.#waitingBytes += sizeBytes;
     this.#readEndMillis = endMillis;
     if (requests.some(({ isLate }) => isLate)) this.#late = { endMillis, readMillis };
+    for (const { waitMillis = -Infinity } of requests)
+      if (endMillis + waitMillis > this.#ahead.endMillis + this.#ahead.waitMillis)
+        this.#ahead = { endMillis, readMillis, waitMillis };
   }
 
   #takeDue(samplesMax: number): readonly Waiting[] {
@@ -209,7 +215,7 @@ export class PassThroughFeed {
   }
 
   /** How long a flush has waited. A backward step of the wall clock does not shorten it. */
-  #ageOf({ endMillis, readMillis }: Waiting): number {
+  #ageOf({ endMillis, readMillis }: Pick<Waiting, "endMillis" | "readMillis">): number {
     return Math.max(this.#clock.monotonicMillis() - readMillis, this.#readEndMillis - endMillis);
   }
 
@@ -219,7 +225,9 @@ export class PassThroughFeed {
       this.#expectsDisorder?.() === true ? latenessMillis : Math.min(500, latenessMillis);
     const { originalsDelayMillis = usualMillis } = this.#delays;
     const isDisordered = this.#clock.monotonicMillis() - this.#late.readMillis < patienceMillis;
-    return Math.max(originalsDelayMillis, isDisordered ? latenessMillis : 0);
+    const { waitMillis } = this.#ahead;
+    const aheadMillis = this.#ageOf(this.#ahead) < waitMillis ? waitMillis : 0;
+    return Math.max(originalsDelayMillis, aheadMillis, isDisordered ? latenessMillis : 0);
   }
 
   #isFull(): boolean {

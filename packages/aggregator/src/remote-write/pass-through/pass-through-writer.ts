@@ -4,6 +4,7 @@ import { type Flush, passThroughWindow } from "../../model/flush.ts";
 import { spreadOfLabels } from "../../model/ownership.ts";
 import { compressedBody, encodeQueued, type Envelope } from "../../model/queued-request.ts";
 import { type Extras, findExtras } from "../../model/write-request.ts";
+import { Overtaking } from "./overtaking.ts";
 import { type SeriesOrder, verdicts } from "./series-order.ts";
 
 /** The circumstances in which pass-through samples arrived. */
@@ -25,13 +26,13 @@ const stepMillis = 2 ** -8;
 /** Turns the pass-through samples of each request into a flush, leaving out duplicates. */
 export class PassThroughWriter {
   readonly #order: SeriesOrder;
-  readonly #heldMillis: number;
+  readonly #overtaking: Overtaking;
   #round = 0;
 
-  /** @param heldMillis - The longest that samples are held back for older ones. */
+  /** @param heldMillis - The longest that samples are held back for older ones, except after an outage. */
   constructor(order: SeriesOrder, heldMillis: number) {
     this.#order = order;
-    this.#heldMillis = heldMillis;
+    this.#overtaking = new Overtaking(heldMillis);
     order.endRound();
   }
 
@@ -62,12 +63,18 @@ export class PassThroughWriter {
     };
     for (const [movedMillis, part] of byMove(batch, arrival)) {
       if (part === undefined) continue;
-      const found = this.#order.add(tenant, part, nowMillis, this.#heldMillis);
+      const found = this.#order.add(
+        tenant,
+        part,
+        nowMillis,
+        this.#overtaking.heldMillis(nowMillis),
+      );
       // The number of a round is derived from the time, so that it differs from those of earlier leaders.
       if (found.beginsRound) this.#round = Math.max(this.#round + 1, Math.ceil(endMillis * 1_000));
       const { isLate, verdicts: all } = found;
       add(all === undefined ? part : select(part, all, verdicts.send, true), {
         isLate,
+        waitMillis: this.#overtaking.waitFor(part, found, nowMillis),
         movedMillis,
       });
       if (all?.includes(verdicts.old) === true)

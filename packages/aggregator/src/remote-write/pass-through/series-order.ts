@@ -43,6 +43,9 @@ export interface Position {
   beginsRound: boolean;
   /** Whether a sample to send is older than one that its series had earlier. */
   isLate: boolean;
+  /** How many samples skip a step of their series' run, and the oldest timestamp before such a hole. */
+  holes: number;
+  holeMillis: number;
   /** One of {@link verdicts} for each sample; undefined if all are to be sent. */
   verdicts: Uint8Array | undefined;
 }
@@ -109,7 +112,13 @@ export class SeriesOrder {
     let seed = this.#seed;
     for (let i = 0; i < tenant.length; i += 1) seed = mix(seed ^ tenant.charCodeAt(i));
     const layout = hashedLayoutOf(request);
-    const found: Position = { beginsRound: false, isLate: false, verdicts: undefined };
+    const found: Position = {
+      beginsRound: false,
+      isLate: false,
+      holes: 0,
+      holeMillis: Infinity,
+      verdicts: undefined,
+    };
     for (let first = 0; first < request.seriesCount; first += scanSeriesMax) {
       const count = Math.min(request.seriesCount - first, scanSeriesMax);
       this.#hash(layout, first, count, seed);
@@ -178,7 +187,7 @@ export class SeriesOrder {
         const checksum = (value ^ (value >>> 16)) & 0xffff;
         const millis = atMillis - (times[(at + word.newest) >> 1] ?? 0);
         if (millis > 0) {
-          this.#extendRun(at, millis, checksum);
+          this.#extendRun(at, millis, checksum, found);
           times[(at + word.newest) >> 1] = atMillis;
           words[at + word.second] = second;
           isSent = true;
@@ -196,12 +205,16 @@ export class SeriesOrder {
   }
 
   /** Adds a step of `millis` to a series' run, or begins another run with it. */
-  #extendRun(at: number, millis: number, checksum: number): void {
+  #extendRun(at: number, millis: number, checksum: number, found: Position): void {
     const words = this.#words;
     const signed = words[at + word.span] ?? 0;
     const span = Math.abs(signed);
     const steps = (words[at + word.steps] ?? 0) >>> 16;
     const fits = 4 * Math.abs(millis * steps - span) < span && steps < 0xffff;
+    if (!fits && steps > 1 && millis * steps > 1.5 * span) {
+      found.holes += 1;
+      found.holeMillis = Math.min(found.holeMillis, this.#times[(at + word.newest) >> 1] ?? 0);
+    }
     const next = fits ? span + millis : millis;
     const isKept = next < 2 ** 31;
     const isUneven = fits && (signed < 0 || 50 * Math.abs(millis * steps - span) >= span);
