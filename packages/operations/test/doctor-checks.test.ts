@@ -269,6 +269,7 @@ const cases: readonly (readonly [name: string, facts: Partial<Facts>, codes: str
   ["results within two windows", aggregator({ windows: [{ window: "1h", sentUntil: null, lagSeconds: 121 }] }), ""],
   ["a failing receiver", aggregator({ receivers: [{ url: "http://p", isFailing: true }] }), "receiver-failing"],
   ["rejected results", rejecting(minute), "results-rejected", /3 of 10/],
+  ["a reordered backlog", aggregator({ settings: { originals: "send", latenessSeconds: 15, storagePolicies: [] }, receivers: [{ url: "http://p", isFailing: false, refused: { "out-of-order": 3 }, lastError: { atMillis: now, reason: "400" } }] }), "results-rejected sender-reorders", /num_consumers.*remoteWrite.queues=1/],
   ["results rejected yesterday", rejecting(day), ""],
   ["a budget that is used up", aggregator({ budgets: [{ budget: "jobs", pool: "web", share: 5, series: 7, isEnforced: true, rejectedSamples: 3, exceeded: { lastMillis: now, metric: "visits", label: "user" } }] }), "budget-exceeded", /jobs.* for .*web.* has 7 series.*visits by user/],
   ["a budget that was used up", aggregator({ budgets: [{ budget: "jobs", pool: "", share: 5, series: 5, isEnforced: true, rejectedSamples: 3, exceeded: { lastMillis: now - 2 * minute, metric: "visits", label: "pod" } }] }), "budget-exceeded", /rejected visits by pod until 120 s ago/],

@@ -15,6 +15,7 @@ import { checkOverload } from "./checks/overload.ts";
 import { checkReaders } from "./checks/readers.ts";
 import { checkRefusals } from "./checks/refusals.ts";
 import { checkRouters } from "./checks/routers.ts";
+import { checkSenderQueues } from "./checks/sender-queues.ts";
 import { checkRuleChanges } from "./checks/rule-changes.ts";
 import { checkSettings } from "./checks/settings.ts";
 import { type DoctorOptions, type Facts, gatherFacts } from "./facts/gather.ts";
@@ -36,6 +37,7 @@ const checks: readonly ((facts: Facts) => readonly Finding[])[] = [
   checkAgents,
   checkAggregators,
   checkRouters,
+  checkSenderQueues,
   checkExplosions,
   checkBudgets,
   checkReaders,
