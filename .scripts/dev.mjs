@@ -75,6 +75,7 @@ const commands = {
   soak: (given) => program("test/soak/main.ts", given),
   "bad-day": (given) => program("test/bad-day/main.ts", given),
   "ordinary-days": (given) => program("test/bad-day/ordinary/main.ts", given),
+  "metric-days": (given) => program("test/agreement/main.ts", given),
   build: () => build(),
   release: async (given) => {
     await install();

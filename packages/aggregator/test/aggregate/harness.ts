@@ -58,7 +58,7 @@ export class Harness {
   aggregation: Aggregation;
   /** The pass-through samples so far, in the same form as the results of `close`. */
   readonly passed: Record<string, Value> = {};
-  #ingester: Ingester;
+  ingester: Ingester;
 
   constructor(rules: string | CompiledRules, options: Partial<AggregationOptions> = {}) {
     this.rules = typeof rules === "string" ? rulesOf(rules) : rules;
@@ -79,7 +79,7 @@ export class Harness {
       settlingMillis: 300_000,
       ...options,
     });
-    this.#ingester = new Ingester(this.aggregation);
+    this.ingester = new Ingester(this.aggregation);
     // Pretend that ingestion began at time 0. Otherwise the window of the first sample would have no
     // results.
     this.aggregation.tracker.beganMillis = 0;
@@ -98,7 +98,7 @@ export class Harness {
 
   ingest(batch: SeriesBatch, arrival: Arrival, share?: Share) {
     const { receivedMillis } = arrival;
-    const { rejected, passThrough } = this.#ingester.ingest(batch, arrival, share);
+    const { rejected, passThrough } = this.ingester.ingest(batch, arrival, share);
     let key = "";
     const note = (millis: number, value: number | NativeHistogram) =>
       put(this.passed, key, millis, value);
@@ -139,7 +139,7 @@ export class Harness {
     for (const part of parts)
       restorer.add(decodeState(Buffer.concat(encodeStateChunks(part))) as SavedState);
     this.aggregation = restorer.finish();
-    this.#ingester = new Ingester(this.aggregation);
+    this.ingester = new Ingester(this.aggregation);
   }
 }
 
