@@ -226,7 +226,7 @@ test("a leader gives its state to no follower that has missed its move to anothe
 test("a leader uses the first version of the log while a follower of 0.3.0 is there, and gives it a copy", async () => {
   const { world, a, b } = await createPair();
   const versionOf = ({ replica }: Instance) => replica.log?.state.config?.version;
-  assert.deepEqual([versionOf(a), versionOf(b)], [2, 2]);
+  assert.deepEqual([versionOf(a), versionOf(b)], [3, 3]);
   const files = b.kill();
   const follow: Peers["follow"] = async (...given) => {
     const { write, messages } = await world.peers.follow(...given);
@@ -240,7 +240,7 @@ test("a leader uses the first version of the log while a follower of 0.3.0 is th
   assert.notEqual(earlier.replica.log?.replica, b.replica.log?.replica);
   const upgraded = await world.start("b", { files: earlier.kill() });
   await world.wait(3);
-  assert.deepEqual([versionOf(a), versionOf(upgraded)], [2, 2]);
+  assert.deepEqual([versionOf(a), versionOf(upgraded)], [3, 3]);
   assert.equal(upgraded.replica.log?.replica, earlier.replica.log?.replica);
 });
 

@@ -30,7 +30,8 @@ test("the wait for a handshake is a delay only if its connection renews leases, 
   const address = await port.listen();
   assert.ok(address.kind === "tcp");
   const client = new RpcClient(`localhost:${address.port}`, {}, credentials.createSsl(pem("ca")));
-  t.after(() => Promise.all([client.close(), rpc.close(0), port.close()]));
+  t.after(() => client.close());
+  t.after(() => Promise.all([rpc.close(0), port.close()]));
   const counts = [];
   for (const path of [watch, renew, renew]) {
     await client.unary(path, Buffer.alloc(0)).outcome;
