@@ -71,7 +71,9 @@ suite("sums of counters", () => {
     const since = (seconds: number) => ({ kind: "counter", startMillis: seconds * 1_000 }) as const;
     assert.equal(increaseOf([countA, 500, 900, since(470)]), 900);
     assert.equal(increaseOf([countA, 500, 30, since(1)], [countA, 515, 55, since(1)]), 25);
-    assert.equal(increaseOf([countA, 500, 5, since(1)], [countA, 515, 8, since(510)]), 8);
+    // A restarted collector gives a running counter a new start time. A job that exports once has one each time.
+    assert.equal(increaseOf([countA, 500, 5, since(1)], [countA, 515, 8, since(510)]), 3);
+    assert.equal(increaseOf([countA, 500, 5, since(490)], [countA, 515, 8, since(510)]), 13);
   });
 
   test("keep streams with equal labels apart, and the results of different tenants", () => {
