@@ -127,6 +127,11 @@ tests:
         values: "0+5000x120"
       - series: 'quorate_aggregator_budget_exceeded{instance="a1", budget="jobs", pool="web", metric="visits", label="user"}'
         values: "1x120"
+      - {
+          series: 'quorate_aggregator_backlog_wait_seconds{instance="a1"}',
+          values: "0x110 120+15x10",
+        }
+      - { series: 'quorate_aggregator_backlog_wait_seconds{instance="b1"}', values: "0x118 120x2" }
       - { series: 'quorate_aggregator_is_in_sync{instance="a2"}', values: "0x120" }
       - { series: 'quorate_aggregator_is_in_sync{instance="b2"}', values: "1x110 0x10" }
       - series: 'quorate_aggregator_lost_state_timestamp_seconds{instance="a1"}'
@@ -175,6 +180,7 @@ tests:
             value: 1
           - labels: '{alertname="QuorateBudgetExceeded", budget="jobs", pool="web", metric="visits", label="user"}'
             value: 1
+          - { labels: '{alertname="QuorateAggregatorOutputsWaiting", instance="a1"}', value: 1 }
           - { labels: '{alertname="QuorateAggregatorNoSamples", instance="a2"}', value: 1 }
           - { labels: '{alertname="QuorateAggregatorOutOfSync", instance="a2"}', value: 1 }
           - labels: '{alertname="QuorateAggregatorTotalsRestarted", instance="a1"}'

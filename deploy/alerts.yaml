@@ -164,6 +164,13 @@ groups:
         annotations:
           summary: "A sender of {{ $labels.instance }} is {{ $value | humanizeDuration }} behind"
           description: The results that it alone feeds are as late, and others lack its gauges. quoratectl doctor names it.
+      - alert: QuorateAggregatorOutputsWaiting
+        expr: quorate_aggregator_backlog_wait_seconds > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "Outputs of {{ $labels.instance }} have waited {{ $value | humanizeDuration }} for a backlog"
+          description: Their sender is silent or behind, so alerts on them are blind. quoratectl doctor names one. If the sender is gone for good, this ends after 45 minutes.
       - alert: QuorateAggregatorReceiverFailing
         expr: >-
           quorate_aggregator_receiver_is_failing == 1

@@ -141,6 +141,10 @@ export const aggregatorCatalogue = {
     help: "How long the oldest unsent results are overdue, by window length; 0 if all are on time.",
     labels: { window: "text" },
   },
+  quorate_aggregator_backlog_wait_seconds: {
+    type: "gauge",
+    help: "How long outputs have waited for a sender's backlog, once 2 % of all outputs have stopped together for two minutes; otherwise 0.",
+  },
   quorate_aggregator_left_out_increase_total: {
     type: "counter",
     help: "Increases of counters that were left out of outputs, by metric name, because their series was away for more than five minutes, or no result came between its return and a change of its rule or shard.",

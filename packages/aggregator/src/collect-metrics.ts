@@ -53,6 +53,8 @@ export function collectMetrics(
     i.quorate_aggregator_window_lag_seconds.with(labels).set(lagMillis / 1_000);
   }
   i.quorate_aggregator_sender_lag_seconds.set(status.lateSenders()?.[0]?.behindSeconds ?? 0);
+  const backlogMillis = replica.leadership?.closer.backlog?.waitedMillis ?? 0;
+  i.quorate_aggregator_backlog_wait_seconds.set(backlogMillis / 1_000);
   const owners = replica.watch.placement?.placement.instances.filter(({ shards }) =>
     shards.some((shard) => isOwnedAt(shard, senders.clock.wallMillis())),
   );

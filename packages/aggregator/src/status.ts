@@ -113,6 +113,8 @@ export class Status {
         ...warnings,
         ...this.receivers().flatMap((receiver) => receiver.warnings),
         ...(leadership?.closer.collisions ?? []),
+        ...(leadership?.closer.fastRules ?? []),
+        ...[leadership?.closer.backlog?.warning ?? []].flat(),
         ...[(placement && splitHistogramsWarning(placement.placement)) ?? []].flat(),
         ...[log?.diskProblem ?? []].flat(),
       ],

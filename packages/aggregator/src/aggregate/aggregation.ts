@@ -24,7 +24,7 @@ import type { SeriesRef } from "../series/series-ref.ts";
 import { SeriesTable } from "../series/series-table.ts";
 import { admit } from "./feeds/cap-feeder.ts";
 import type { HistogramAdjustment } from "./histogram-total.ts";
-import { findLags } from "./lags.ts";
+import { acceptedMillis, findLags } from "./lags.ts";
 import type { Output, Results, WindowGroup } from "./output.ts";
 import { endWith, OutputSet } from "./output-set.ts";
 import { Tracker, type TrackerOptions } from "./tracker.ts";
@@ -114,7 +114,7 @@ export class Aggregation {
   /** Whether some output waits for its inputs. */
   get hasLag(): boolean {
     for (const { levels } of this.outputs.groups)
-      for (const { lag } of levels[0] ?? []) if (lag !== undefined) return true;
+      for (const { lag } of levels[0] ?? []) if (lag !== undefined && !lag.mayBeIdle) return true;
     return false;
   }
 
@@ -169,12 +169,14 @@ export class Aggregation {
    * windows are late.
    *
    * @param hasSlowSenders - Whether some sender is late, or about to be.
+   * @param hasCompanions - Whether all receivers can use the series of `companions.ts`.
    */
   *close(
     windowMillis: number,
     endMillis: number,
     emit: Emit,
     hasSlowSenders: boolean = false,
+    hasCompanions: boolean = false,
   ): Generator<undefined> {
     this.bindings.pending.settleAll();
     const schedule = this.outputs.scheduleOf(windowMillis);
@@ -196,7 +198,7 @@ export class Aggregation {
     const ended: Ended[] = [];
     for (const { group, end, lags } of due.sort((a, b) => a.end - b.end)) {
       for (const [level, outputs] of group.levels.entries()) {
-        const results = this.#resultsOf(level, emit, (...each) => ended.push(each));
+        const results = this.#resultsOf(level, emit, (...each) => ended.push(each), hasCompanions);
         admit(outputs, end);
         for (const output of outputs) {
           const { fromMillis = end - windowMillis, untilMillis = end } = lags.get(output) ?? {};
@@ -211,7 +213,11 @@ export class Aggregation {
     }
     // Staleness markers come last: only now is it known whether another output continues the series.
     for (const [output, key, end] of ended) {
-      if (!this.outputs.overlapping(output).some((other) => continues(other, key, end)))
+      // The output of a feeder does not exist before the feeder has closed its first window.
+      const isFed =
+        this.options.version > 2 &&
+        this.outputs.feeding(output).some((other) => isToCome(other, end));
+      if (!isFed && !this.outputs.overlapping(output).some((other) => continues(other, key, end)))
         emit(key, end, staleMarker, output.plan);
       if (--left <= 0) left = (yield) ?? outputsPerSlice;
     }
@@ -253,8 +259,8 @@ export class Aggregation {
     this.tracker.historyMillis = starts.length === 0 ? -Infinity : Math.min(...starts);
   }
 
-  #resultsOf(level: number, emit: Emit, end: Results["end"]): Results {
-    const { ownership, seriesTtlMillis } = this.options;
+  #resultsOf(level: number, emit: Emit, end: Results["end"], hasCompanions: boolean): Results {
+    const { ownership, seriesTtlMillis, version } = this.options;
     // A window that began before the first sample ever ingested is not sent, since its result would be
     // partial.
     const wants = ({ lastKey }: Output, startMillis: number): boolean =>
@@ -264,7 +270,16 @@ export class Aggregation {
       wants,
       emit: ({ plan, totalStartMillis }, key, atMillis, value) =>
         emit(key, atMillis, value, plan, totalStartMillis),
-      cutsGaps: this.options.version === 1,
+      version,
+      companionsOf: ({ plan, group, totalStartMillis }) => {
+        if (!hasCompanions || version < 3) return undefined;
+        const { index } = this.table;
+        return {
+          earliestMillis: Math.max(totalStartMillis, group.closedMillis - 0.75 * acceptedMillis),
+          keyOf: (row) => (row >= 0 && index.has(row) ? index.read(row).key() : undefined),
+          emit: (key, atMillis, value) => emit(key, atMillis, value, plan),
+        };
+      },
       feeds: (row, output, endMillis) => this.tracker.feeds(row, output, endMillis - 1),
       lastMillisOf: (row) => this.table.states.lastMillisAt(row),
       leaveOut: ({ name, group }, increase) => {
@@ -279,6 +294,7 @@ export class Aggregation {
       end,
       nextOf: (output) => this.outputs.nextOf(output, level),
       contextOf: (output, endMillis) => ({
+        version,
         target: (key) => this.outputs.fedBy(output, level, key).windowAt(endMillis - 1),
         keepTarget: () => void (this.outputs.fedBy(output, level).fedMillis = endMillis),
         isInForce: (rule, sinceMillis) =>
@@ -316,8 +332,11 @@ function endsOf(group: WindowGroup, beforeMillis: number, flushMillis: number): 
 
 /** Whether `other` keeps writing the series `key` that another output has ended, so no marker is due. */
 function continues(other: Output, key: SeriesKey, endMillis: number): boolean {
-  // An output that lags, or has a longer lateness, has not closed that window yet, and may still write the series.
-  const hasBegun = other.isActive || other.firstEndMillis - other.plan.windowMillis < endMillis;
-  const isToCome = other.closedMillis < endMillis && hasBegun;
-  return other.keys.includes(key) && (isToCome || other.shows(key));
+  return other.keys.includes(key) && (isToCome(other, endMillis) || other.shows(key));
+}
+
+/** An output that lags, or has a longer window or lateness, has not closed up to this time, and may still have a result. */
+function isToCome(output: Output, endMillis: number): boolean {
+  const hasBegun = output.isActive || output.firstEndMillis - output.plan.windowMillis < endMillis;
+  return output.closedMillis < endMillis && hasBegun;
 }

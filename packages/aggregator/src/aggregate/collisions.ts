@@ -82,7 +82,8 @@ export function* findCollisions(
   return [...warnings].slice(0, maxWarnings);
 }
 
-function sourcesOf(
+/** The source of each output of a binding. */
+export function sourcesOf(
   { table, binder }: Aggregation,
   { outputs }: Binding,
   row: number,

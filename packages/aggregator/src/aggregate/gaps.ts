@@ -3,7 +3,7 @@
  * its samples were delayed. Counting such an increase in one window would cause a spike in `rate()` that the
  * raw samples do not have. Dropping it would hide the errors of a pod that is in trouble.
  *
- * So once the series returns, the increase is counted at the rate at which it accumulated. Together with its
+ * Where `companions.ts` cannot put it at its true times, the increase is counted at the rate at which it accumulated. Together with its
  * new samples, the series then contributes twice its rate. If all input series were silent, the results have
  * a gap too. The increase is then counted at once, and `rate()` spreads it over that gap, as with raw
  * samples.
@@ -74,18 +74,20 @@ export function addGap(window: Window, row: number, gap: Gap, weight: 1 | -1): v
   if (known === undefined) {
     if (weight === 1) gaps.set(row, gap);
   } else if (weight === -1 && !known.isLate) gaps.delete(row);
-  else {
-    const histograms = [known.histogram ?? [], gap.histogram ?? []].flat();
-    gaps.set(row, {
-      ...gap,
-      increase: Math.max(0, known.increase + weight * gap.increase),
-      histogram: histograms.length === 0 ? undefined : sumOfActive(histograms),
-      fromMillis: Math.min(known.fromMillis, gap.fromMillis),
-      toMillis: Math.max(known.toMillis, gap.toMillis),
-      intervalMillis: gap.intervalMillis || known.intervalMillis,
-      isLate: known.isLate || gap.isLate,
-    });
-  }
+  else gaps.set(row, mergeGaps(known, gap, weight));
+}
+
+export function mergeGaps(known: Gap, gap: Gap, weight: 1 | -1): Gap {
+  const histograms = [known.histogram ?? [], gap.histogram ?? []].flat();
+  return {
+    ...gap,
+    increase: Math.max(0, known.increase + weight * gap.increase),
+    histogram: histograms.length === 0 ? undefined : sumOfActive(histograms),
+    fromMillis: Math.min(known.fromMillis, gap.fromMillis),
+    toMillis: Math.max(known.toMillis, gap.toMillis),
+    intervalMillis: gap.intervalMillis || known.intervalMillis,
+    isLate: known.isLate || gap.isLate,
+  };
 }
 
 /** The part of a gap's increase that its output has yet to count. */
@@ -156,7 +158,7 @@ export function spreadGaps(
 /**
  * A share of an increase. The shares of an integer sum to it exactly, and keep its ratio to other increases.
  */
-function shareOf(increase: number, share: number): number {
+export function shareOf(increase: number, share: number): number {
   const isExact = share < 1 && Number.isInteger(increase * fractions);
   return isExact ? Math.round(share * increase * fractions) / fractions : share * increase;
 }

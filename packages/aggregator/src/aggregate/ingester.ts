@@ -17,6 +17,7 @@ import { seriesFlags, SeriesState } from "../series/series-state.ts";
 import type { Aggregation } from "./aggregation.ts";
 import { type Rejection, rejections, Sample } from "../model/sample.ts";
 import type { Share } from "../model/routed-part.ts";
+import { totalKeyOf } from "./companions.ts";
 import { lookbackMillis } from "./counter.ts";
 import { countNameRun } from "./name-run.ts";
 import { RowFinder } from "./row-finder.ts";
@@ -389,9 +390,11 @@ export class Ingester {
     const isOurTime = ({ windowMillis, closedMillis }: (typeof outputs.groups)[number]): boolean =>
       atMillis <= closedMillis &&
       ((2 * atMillis) % windowMillis === 0 || atMillis % windowMillis === 1);
+    const key = this.#series.key();
+    const totalKey = totalKeyOf(key);
     return outputs
-      .sending(this.#series.key(), this.#series.tenant)
-      .some(({ isRenamed, group }) => isRenamed || isOurTime(group));
+      .sending(totalKey, this.#series.tenant)
+      .some(({ isRenamed, group }) => isRenamed || totalKey !== key || isOurTime(group));
   }
 
   /** Passes a staleness marker through in place of the first sample of a series that a new rule drops. */

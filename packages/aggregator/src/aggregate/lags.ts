@@ -13,8 +13,11 @@
  * also waits if none of its inputs is on time. It then stays one lateness behind its newest input.
  *
  * The output stays one round behind the backlog, because a sender delivers its series in parallel at
- * different speeds. A sample that is on time ends the lag at once. So does a cut-over, after which the series
- * may belong to another output.
+ * different speeds. A sample that is on time ends the lag at once. So does a cut-over after which the series
+ * belong to another output.
+ *
+ * OTLP deltas are silent in an outage and while nothing happens. Their output waits in both cases, and its next
+ * delta shows whether the total was flat meanwhile.
  */
 import type { Ownership } from "../model/ownership.ts";
 import { isOverdue, seriesFlags, SeriesState } from "../series/series-state.ts";
@@ -23,14 +26,18 @@ import { lookbackMillis } from "./counter.ts";
 import type { Binder } from "./matching/binder.ts";
 import type { BindingTable } from "./matching/binding.ts";
 import type { CatchUp, Output, WindowGroup } from "./output.ts";
-import { rowsPerStep, wasSilentAt } from "./tracker.ts";
+import type { OutputSet } from "./output-set.ts";
+import { deltaIdMin, rowsPerStep, type Tracker, wasSilentAt } from "./tracker.ts";
 
 /** The parts of an aggregation that show which inputs are silent. */
 interface Aggregation {
   readonly table: SeriesTable;
   readonly bindings: BindingTable;
   readonly binder: Binder;
+  readonly tracker: Tracker;
+  readonly outputs: OutputSet;
   readonly options: {
+    readonly version: number;
     readonly latenessMillis: number;
     readonly seriesTtlMillis: number;
     readonly ownership: Pick<Ownership, "owns" | "routedSince">;
@@ -38,7 +45,7 @@ interface Aggregation {
 }
 
 /** Prometheus and Mimir accept samples that are up to an hour old. */
-const acceptedMillis = 3_600_000;
+export const acceptedMillis = 3_600_000;
 /**
  * A sender is on time if its samples reach this fraction of the lateness past the end of the closing window.
  */
@@ -51,7 +58,7 @@ export function* findLags(
   endMillis: number,
   hasSlowSenders: boolean,
 ): Generator<undefined, ReadonlyMap<Output, CatchUp>> {
-  const { silent, lacking } = yield* countSilent(aggregation, group, endMillis);
+  const { silent, lacking, idle } = yield* countSilent(aggregation, group, endMillis);
   const slow = yield* findSlow(aggregation, hasSlowSenders ? lacking : new Set(), endMillis);
   const found = new Map<Output, CatchUp>();
   for (const output of group.levels[0] ?? []) {
@@ -59,6 +66,8 @@ export function* findLags(
     const slowMillis = slow.get(output);
     const isSilent = count > 0 && count === output.liveSeries;
     if (lag === undefined && !((isSilent || slowMillis !== undefined) && output.canLag)) continue;
+    if (lag === undefined && output.feeder !== undefined && aggregation.options.version < 3)
+      continue;
     const { closedMillis: fromMillis, lastKey } = output;
     const frontMillis = Math.max(fromMillis, output.lastEndMillis);
     const isOwn = [endMillis - group.windowMillis, endMillis].every((millis) =>
@@ -74,22 +83,38 @@ export function* findLags(
       found.set(output, {
         fromMillis,
         untilMillis: closedMillis,
-        lag: { closedMillis, frontMillis },
+        lag: { closedMillis, frontMillis, mayBeIdle: idle.has(output) },
       });
     } else if (lag !== undefined)
       found.set(output, { fromMillis, untilMillis: endMillis, lag: undefined });
   }
+  // An output that is fed closes no window before its feeders do.
+  for (const [output, { untilMillis, lag }] of found) {
+    if (output.feeder === undefined) continue;
+    const fed = aggregation.outputs.fedBy(output, 0);
+    const fromMillis = fed.lag?.closedMillis ?? endMillis - group.windowMillis;
+    if (untilMillis < (found.get(fed)?.untilMillis ?? Infinity))
+      found.set(fed, { fromMillis, untilMillis, lag });
+  }
   return found;
 }
 
-/** Counts the silent input series that each output may wait for, and finds the outputs that lack a sample. */
+interface Silence {
+  /** The number of silent input series that each output may wait for. */
+  readonly silent: ReadonlyMap<Output, number>;
+  /** The outputs that lack a sample which was due, and those with silent deltas. */
+  readonly lacking: ReadonlySet<Output>;
+  readonly idle: ReadonlySet<Output>;
+}
+
 function* countSilent(
-  { table: { index, states }, bindings, binder, options }: Aggregation,
+  { table: { index, states }, bindings, binder, tracker, options }: Aggregation,
   group: WindowGroup,
   endMillis: number,
-): Generator<undefined, { silent: ReadonlyMap<Output, number>; lacking: ReadonlySet<Output> }> {
+): Generator<undefined, Silence> {
   const [silent, lacking] = [new Map<Output, number>(), new Set<Output>()];
-  if (options.ownership.routedSince(endMillis + 1) === endMillis) return { silent, lacking };
+  const idle = new Set<Output>();
+  if (options.ownership.routedSince(endMillis + 1) === endMillis) return { silent, lacking, idle };
   const routedMillis = options.ownership.routedSince(endMillis);
   // The margin lets the last results be sent before their series are forgotten or receivers reject them as
   // too old.
@@ -103,18 +128,26 @@ function* countSilent(
     const isOld = ageMillis > group.windowMillis;
     const binding = isOld || isLacking ? bindings.get(state.owner) : undefined;
     if (binding === undefined || (state.flags & seriesFlags.hasEnded) !== 0) continue;
-    if (!binder.revalidate(binding, endMillis - 1) || binding.untilMillis <= endMillis) continue;
+    const isUnchanged =
+      binder.revalidate(binding, endMillis - 1) && binding.untilMillis > endMillis;
+    if (!isUnchanged && options.version < 3) continue;
+    const isDelta = state.baseline >= deltaIdMin && options.version > 2;
     const hasLeft =
       routedMillis !== undefined &&
       wasSilentAt(state, Math.max(routedMillis, binding.fromMillis), group);
     for (const output of binding.outputs) {
-      const counts = output.lag !== undefined || (isLacking && ageMillis <= lookbackMillis);
+      const counts =
+        output.lag !== undefined || ((isLacking || isDelta) && ageMillis <= lookbackMillis);
       if (output.group !== group || !counts) continue;
-      if (!hasLeft) lacking.add(output);
+      // The rule that has changed may be one for other series of the metric.
+      if (!isUnchanged && ![endMillis - 1, endMillis].every((at) => tracker.feeds(row, output, at)))
+        continue;
+      if (isDelta) idle.add(output);
+      else if (!hasLeft) lacking.add(output);
       if (isOld) silent.set(output, (silent.get(output) ?? 0) + 1);
     }
   }
-  return { silent, lacking };
+  return { silent, lacking, idle };
 }
 
 /** Finds the outputs that have no input on time, each with the time up to which its lateness has passed. */

@@ -120,6 +120,13 @@ export class OutputSet {
     return [...all].filter(({ plan }) => sharesReceivers(plan, output.plan));
   }
 
+  /** The outputs that deduplicate samples for the same series and receivers as those of `output`. */
+  feeding({ plan }: Output): readonly Output[] {
+    return this.#at(plan.key, plan.tenant).filter(
+      (other) => other.feeder !== undefined && other.canLag && sharesReceivers(other.plan, plan),
+    );
+  }
+
   /**
    * Finds outputs that may collide: several bindings lead to them, or another one in use writes the same
    * series.

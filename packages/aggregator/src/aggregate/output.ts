@@ -1,6 +1,7 @@
 import { isAlike, lastKeyOf, type Plan, resultKeysOf } from "@quorate/planner";
 import type { NativeHistogram, SeriesKey } from "@quorate/samples";
 import { limitBuckets } from "@quorate/samples/internal";
+import { type CompanionContext, writeCompanion } from "./companions.ts";
 import { emptied } from "./counter.ts";
 import type { FeedContext, Feeder } from "./feeds/feeder.ts";
 import { feederOf } from "./feeds/index.ts";
@@ -51,8 +52,12 @@ export interface Results {
   nextOf(output: Output): Output;
   /** The context for the feeder of `output`, while it closes the window that ends at `endMillis`. */
   contextOf(output: Output, endMillis: number): FeedContext;
-  /** Whether gaps are cut as in `first-gaps.ts`. */
-  readonly cutsGaps: boolean;
+  /** The version that the log uses. */
+  readonly version: number;
+  /** What an output needs to write companions; undefined if a receiver cannot use them. */
+  companionsOf(
+    output: Output,
+  ): Pick<CompanionContext, "earliestMillis" | "keyOf" | "emit"> | undefined;
   /** Whether the rule that maps a row to the output is in force in the window that ends at `endMillis`. */
   feeds(row: number, output: Output, endMillis: number): boolean;
   /** The timestamp of the newest sample of the input series in a row. */
@@ -86,6 +91,8 @@ export interface Lag {
   readonly closedMillis: number;
   /** The end of its newest open window when the group last closed one; `closedMillis` if it had none. */
   readonly frontMillis: number;
+  /** Whether its inputs are deltas, which are also silent while nothing happens. */
+  readonly mayBeIdle?: boolean | undefined;
 }
 
 /** The windows that an output closes in place of its group's next one, and its lag afterwards. */
@@ -103,6 +110,7 @@ export interface SavedOutput extends OutputTotals {
   readonly lag?: Lag | undefined;
   readonly isRenamed: boolean;
   readonly debts?: readonly Debt[] | undefined;
+  readonly companionEnds?: readonly number[] | undefined;
   readonly feeder?: unknown;
 }
 
@@ -115,6 +123,7 @@ export interface SavedWindow {
   readonly missed?: Window["missed"];
   readonly newestMillis?: number | undefined;
   readonly gaps?: Window["gaps"];
+  readonly late?: Window["late"];
 }
 
 /** How a window is closed. */
@@ -171,6 +180,8 @@ export class Output {
   fedMillis = 0;
   /** The increases of gaps that this output has yet to count; undefined if there are none. */
   #debts: readonly Debt[] | undefined;
+  /** The timestamp of the last sample of each of its companions. */
+  #companionEnds: readonly number[] | undefined;
   /** The open windows, oldest first. */
   #windows: Window[] = [];
   /** The window that was used last, which the next sample most likely needs too. */
@@ -237,9 +248,11 @@ export class Output {
     return this.#liveSeries;
   }
 
-  /** Whether it can close its windows later than its group: it feeds no other output, and sends nothing for silent inputs. */
+  /** Whether it can close its windows later than its group: it sends nothing for silent inputs, and shares no later step. */
   get canLag(): boolean {
-    return this.feeder === undefined && this.keys.length > 0 && !this.#addsOldValues;
+    const { feeds: [feed, other] = [] } = this.plan;
+    if (feed === undefined) return this.keys.length > 0 && !this.#addsOldValues;
+    return feed.type === "series" && feed.rangeMillis === 0 && other === undefined;
   }
 
   /** A total of gauges adds their last values in every window, even if those are old. */
@@ -264,6 +277,13 @@ export class Output {
     const { steps } = this.plan;
     const isTotal = steps.length === 1 && this.hasTotals;
     return isTotal && this.consumes === "increase" && this.feeder === undefined;
+  }
+
+  /** Queries add up a total that has its inputs' name. One with a name of its own may be read without `sum`. */
+  get #takesCompanions(): boolean {
+    const { key, kind, keepsTotal } = this.plan;
+    const isSum = this.#isPlainTotal && kind !== "growth-statistics" && this.keys[0] === key;
+    return isSum && !this.isRenamed && keepsTotal !== true;
   }
 
   /** The end of the oldest open window; Infinity if there is none. */
@@ -326,6 +346,7 @@ export class Output {
     this.#memories = goesOn ? structuredClone(other.#memories) : [];
     this.#histogramTotal = goesOn ? other.#histogramTotal : undefined;
     this.#activeMillis = other.#activeMillis;
+    this.#companionEnds = other.#companionEnds;
     this.totalStartMillis = goesOn ? other.totalStartMillis : 0;
     this.#resultMillis = goesOn ? other.#resultMillis : -Infinity;
     const isSeamless = goesOn && other.#activeMillis === endMillis - this.plan.windowMillis;
@@ -368,14 +389,19 @@ export class Output {
     this.lag = saved.lag;
     this.adopt(saved);
     this.#windows = saved.windows.map((window) => {
-      const { liveSeries, silentSeries = 0, missed, newestMillis = -Infinity, gaps } = window;
+      const { liveSeries, silentSeries = 0, missed, newestMillis = -Infinity, gaps, late } = window;
       const created = this.#createWindow(window.endMillis, window.accumulator);
-      return Object.assign(created, { liveSeries, silentSeries, missed, newestMillis, gaps });
+      return Object.assign(
+        created,
+        { liveSeries, silentSeries, missed, newestMillis, gaps },
+        late && { late },
+      );
     });
     this.#lateWindows = saved.lateWindows ?? 0;
     this.#liveSeries = saved.liveSeries ?? Number(saved.isLive);
     this.isRenamed = saved.isRenamed;
     this.#debts = saved.debts;
+    this.#companionEnds = saved.companionEnds;
     this.feeder = feederOf(this.plan, saved.feeder);
   }
 
@@ -398,12 +424,14 @@ export class Output {
         missed: window.missed?.slice(),
         newestMillis: window.newestMillis,
         gaps: window.gaps?.copy(),
+        late: window.late?.copy(),
       })),
       liveSeries: this.#liveSeries,
       isLive: this.#isLive,
       lag: this.lag,
       isRenamed: this.isRenamed,
       debts: this.#debts,
+      companionEnds: this.#companionEnds,
       feeder: this.feeder?.save(),
     };
   }
@@ -450,6 +478,7 @@ export class Output {
     this.#lateWindows = noteLateness(this.#lateWindows, window);
     if (this.feeder !== undefined) {
       this.#activeMillis = endMillis;
+      this.#liveSeries = results.version > 2 && this.canLag ? (window?.liveSeries ?? 0) : 0;
       this.#settleGaps(window, endMillis, results);
       noteMixedBuckets(window, results);
       return this.feeder.close(window, endMillis, results.contextOf(this, endMillis));
@@ -520,7 +549,7 @@ export class Output {
       (window?.liveSeries ?? 0) > 0 ||
       this.fedMillis === endMillis ||
       debts.some(({ row }) => results.feeds(row, this, endMillis));
-    if (isInForce && !results.cutsGaps && results.wants(this, endMillis - this.plan.windowMillis))
+    if (isInForce && results.version > 1 && results.wants(this, endMillis - this.plan.windowMillis))
       return true;
     for (const { increase } of debts) results.leaveOut(this, increase);
     this.#debts = undefined;
@@ -534,15 +563,22 @@ export class Output {
     const resumes = this.#resultMillis > -Infinity && this.hasTotals && this.keys.length > 0;
     const sinceResultMillis = atMillis - (resumes ? this.#resultMillis : window.period.startMillis);
     const context = { atMillis, sinceResultMillis };
+    const companions = resumes && hasGaps && this.#takesCompanions && results.companionsOf(this);
+    if (companions) {
+      const own = { key: this.plan.key, ends: this.#companionEnds ?? [] };
+      this.#companionEnds =
+        writeCompanion(window, { ...context, ...companions, ...own }) ?? this.#companionEnds;
+    }
     const isByRow = this.plan.kind === "growth-statistics";
     const first = { isByRow, lateWindows: this.#lateWindows, lastMillisOf: results.lastMillisOf };
     const { endMillis } = window.period;
     const isLast = (row: number): boolean =>
       !results.wants(this, endMillis) ||
       (!results.feeds(row, this, endMillis + 1) && results.feeds(row, this, endMillis));
-    const { debts, leftOut } = results.cutsGaps
-      ? { debts: [], leftOut: cutGaps(window, { ...context, ...first }) }
-      : spreadGaps(window, this.#debts ?? [], context, isLast);
+    const { debts, leftOut } =
+      results.version === 1
+        ? { debts: [], leftOut: cutGaps(window, { ...context, ...first }) }
+        : spreadGaps(window, this.#debts ?? [], context, isLast);
     this.#debts = debts.length > 0 ? debts : undefined;
     if (leftOut > 0) results.leaveOut(this, leftOut);
     return resumes && hasGaps;

@@ -25,6 +25,7 @@ import {
   lookbackMillis,
   plainIncreaseOf,
 } from "./counter.ts";
+import { noteLate } from "./companions.ts";
 import { seriesIdOf } from "./feeds/series-feeder.ts";
 import { addGap, addMissed, isFirstGap, isGap } from "./gaps.ts";
 import type { CatchUp, Output, WindowGroup } from "./output.ts";
@@ -56,7 +57,7 @@ const maxReordered = 256;
 const routedBeforeMillis = 45_000;
 
 /** The lowest `deltaId` of a delta with a timestamp. The states of earlier releases hold no such id. */
-const deltaIdMin = 2 ** 52;
+export const deltaIdMin: number = 2 ** 52;
 
 const { hasEnded, hasRestarted, mayBeNew, mayHaveEnded } = seriesFlags;
 
@@ -300,7 +301,10 @@ export class Tracker {
     // taken as new.
     const sinceMillis = Math.max(this.beganMillis, binding.fromMillis, atMillis - lookbackMillis);
     if (Number.isNaN(state.baseline) && startMillis < sinceMillis) return;
-    restartCounter(state);
+    // A collector that restarts gives running counters a new start time, so only a fall proves a reset. The
+    // exception is a counter that has had a single value since its last start, as in a job that exports once.
+    const goesOn = sample.value >= state.baseline && (state.flags & mayBeNew) === 0;
+    if (!goesOn || this.#options.version < 3) restartCounter(state);
   }
 
   /**
@@ -309,6 +313,7 @@ export class Tracker {
    */
   #advance(row: number, binding: Binding, state: SeriesState, sample: Sample): void {
     const { atMillis, value } = sample;
+    const isFirst = (state.flags & hasRestarted) !== 0 && value > 0 && this.#options.version > 2;
     if (sample.canRepeat) this.#table.history.push(row, state, atMillis, this.historyMillis);
     this.#bridge(row, binding, state, sample, 1);
     if (hasInterval(binding, state, sample)) noteInterval(state, atMillis - state.lastMillis);
@@ -318,6 +323,7 @@ export class Tracker {
     state.flags = (state.flags & mayBeNew) | (sample.isMarker ? hasEnded : 0);
     if (sample.deltaId !== 0) state.baseline = sample.deltaId;
     else if (Number.isFinite(value)) advanceCounter(state, value);
+    if (isFirst) state.flags |= mayBeNew;
   }
 
   /**
@@ -372,6 +378,7 @@ export class Tracker {
           isLate,
         };
         addGap(window, row, gap, weight);
+        if (isLate && !sample.isRedone && this.#options.version > 2) noteLate(window, gap, hasGap);
       } else if (increases === undefined) window.accumulator.add(increase, weight, row, atMillis);
       else window.accumulator.addHistogram?.(increases, series);
     }
@@ -680,6 +687,7 @@ function isSame({ lastValue, flags }: SeriesState, { value, isMarker }: Sample):
  */
 function sampleOf({ lastMillis, lastValue, flags, baseline }: SeriesState, other: Sample): Sample {
   const sample = new Sample();
+  sample.isRedone = true;
   sample.atMillis = lastMillis;
   sample.value = lastValue;
   sample.isMarker = (flags & hasEnded) !== 0;

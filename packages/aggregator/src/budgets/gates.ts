@@ -8,6 +8,7 @@ import {
   seriesLayout,
 } from "@quorate/samples";
 import type { Emit } from "../aggregate/aggregation.ts";
+import { totalKeyOf } from "../aggregate/companions.ts";
 import type { IngestResult, Rejected } from "../aggregate/ingester.ts";
 import { viewOf } from "../series/interner.ts";
 import type { SeriesRef } from "../series/series-ref.ts";
@@ -88,10 +89,12 @@ export function gateResults(budgets: Budgets, emit: Emit): Emit {
     candidate.plan = plan;
     candidate.intervalMillis = plan.windowMillis;
     candidate.keepsHistogramsWhole = budgets.ledger.held.keepsHistogramsWhole;
-    candidate.hasEnded = typeof value === "number" && isStaleMarker(value);
+    // A companion shares the place of its total, and does not end it.
+    const totalKey = totalKeyOf(key);
+    candidate.hasEnded = totalKey === key && typeof value === "number" && isStaleMarker(value);
     candidate.hasValue = !candidate.hasEnded;
     candidate.setTenant(plan.tenant);
-    const pool = budgets.admit(candidate.setKey(key));
+    const pool = budgets.admit(candidate.setKey(totalKey));
     if (pool === undefined) emit(key, atMillis, value, plan, startMillis);
     else if (candidate.hasValue) budgets.noteRejection(pool, candidate.series, 1);
   };

@@ -16,6 +16,8 @@ export class Sample {
   isSuperseded = false;
   /** Whether the value is added to the gauge's last value instead of replacing it, as with StatsD's `+5`. */
   isChange = false;
+  /** Whether it was ingested before, and is applied again after an older sample. */
+  isRedone = false;
   startMillis: number = Number.NaN;
   weight: number = Number.NaN;
   /** The identity of an OTLP delta within its millisecond, as in `SeriesNotes`; 0 for other samples. */

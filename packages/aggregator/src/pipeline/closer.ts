@@ -4,6 +4,7 @@ import { inSpan } from "@quorate/platform/tracing";
 import type { Tracer } from "@opentelemetry/api";
 import { findCollisions } from "../aggregate/collisions.ts";
 import { findIncomplete } from "../aggregate/completeness.ts";
+import { type Backlog, findBacklog, findFastRules } from "../aggregate/warnings.ts";
 import { gateResults } from "../budgets/gates.ts";
 import { closingOf, type ClosingView } from "../decide/closing.ts";
 import { type FlushWindow, passThroughWindow, type PassThroughProgress } from "../model/flush.ts";
@@ -24,6 +25,7 @@ export interface CloserDependencies extends Pick<Runtime, "timers"> {
   readonly log: Log;
   readonly term: Term;
   readonly senders: Senders;
+  readonly receivers: readonly { readonly takesCompanions?: boolean }[];
   readonly logger: Logger;
   readonly tracer: Tracer | undefined;
   /** Why senders are asked to retry; undefined if they are not. */
@@ -34,12 +36,15 @@ export interface CloserDependencies extends Pick<Runtime, "timers"> {
 
 /** Interval between progress records for pass-through samples. */
 const passThroughStepMillis = 5_000;
-/** Interval between searches for colliding output series. */
+/** Interval between searches for what the operator is warned of. */
 const searchMillis = 30_000;
 
 export class Closer {
   /** Warnings about output series with the same labels, as of the last search. */
   collisions: readonly string[] = [];
+  /** Warnings about rules that are faster than their scrapes, and the outputs that wait, as of that search. */
+  fastRules: readonly string[] = [];
+  backlog: Backlog | undefined;
   /** Why windows wait beyond the lateness, as of the last tick; undefined if they do not. */
   reason: string | undefined;
   passThroughProgress: PassThroughProgress = { untilMillis: -Infinity, lastEndMillis: -Infinity };
@@ -75,11 +80,13 @@ export class Closer {
 
   /** Closes windows up to `endMillis`, whatever senders may still have for them. */
   async close({ windowMillis, endMillis }: FlushWindow): Promise<void> {
-    const { log, senders, tracer } = this.#dependencies;
+    const { log, senders, tracer, receivers } = this.#dependencies;
     for (let next; (next = log.state.aggregation.nextEnd(windowMillis, endMillis)) !== undefined;) {
       const window = { windowMillis, endMillis: next };
       const hasSlowSenders = senders.deliveries.hasSlowSenders || undefined;
-      const close = (): Promise<void> => this.#run({ kind: "close", ...window, hasSlowSenders });
+      const hasCompanions = receivers.every((each) => each.takesCompanions) || undefined;
+      const close = (): Promise<void> =>
+        this.#run({ kind: "close", ...window, hasSlowSenders, hasCompanions });
       await inSpan(tracer, "close windows", window, close);
     }
   }
@@ -134,7 +141,7 @@ export class Closer {
       this.#forgottenMillis = closableMillis;
       await this.#run({ kind: "forget", closedMillis: closableMillis });
     }
-    await this.#searchCollisions(closableMillis);
+    await this.#search(closableMillis);
     state.budgets.maintain();
     this.#appendAdmissions();
   }
@@ -154,10 +161,12 @@ export class Closer {
     if (changes !== undefined) term.append({ kind: "admissions", ...changes });
   }
 
-  async #searchCollisions(closableMillis: number): Promise<void> {
+  async #search(closableMillis: number): Promise<void> {
     const { log, logger } = this.#dependencies;
     if (!(closableMillis - this.#searchedMillis >= searchMillis)) return;
     this.#searchedMillis = closableMillis;
+    this.fastRules = findFastRules(log.state.aggregation, closableMillis);
+    this.backlog = findBacklog(log.state.aggregation);
     const before = new Set(this.collisions);
     this.collisions = await this.#inSlices(findCollisions(log.state.aggregation, closableMillis));
     for (const problem of this.collisions.filter((each) => !before.has(each)))

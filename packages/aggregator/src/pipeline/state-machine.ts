@@ -181,7 +181,7 @@ export class StateMachine {
         const beforeMillis = this.#aggregation.outputs.scheduleOf(windowMillis).closedMillis;
         const window = { windowMillis, endMillis, beforeMillis };
         const operation: Operation = { steps: undefined, window, results: [] };
-        operation.steps = this.#close(window, operation.results, entry.hasSlowSenders);
+        operation.steps = this.#close(window, operation.results, entry);
         this.#operation = operation;
         return this.#step();
       }
@@ -360,7 +360,7 @@ export class StateMachine {
   *#close(
     window: { readonly windowMillis: number; endMillis: number },
     results: Result[],
-    hasSlowSenders: boolean | undefined,
+    { hasSlowSenders, hasCompanions }: Extract<Entry, { kind: "close" }>,
   ): Generator<undefined> {
     const aggregation = this.#aggregation;
     const { windowMillis, endMillis } = window;
@@ -375,6 +375,7 @@ export class StateMachine {
         results.push([key, atMillis, isMarker ? undefined : value, plan, start ?? 0]);
       },
       hasSlowSenders,
+      hasCompanions,
     );
   }
 

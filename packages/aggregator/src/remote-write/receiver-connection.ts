@@ -15,6 +15,8 @@ export interface ReceiverResponse {
 
 /** Posts requests to one receiver over keep-alive connections. */
 export class ReceiverConnection {
+  /** Whether the last success had the header that all programs of VictoriaMetrics send; undefined before the first. */
+  isVictoriaMetrics: boolean | undefined;
   readonly #receiver: Receiver;
   readonly #clock: Clock;
   readonly #timers: Timers;
@@ -88,6 +90,7 @@ export class ReceiverConnection {
         onConnection,
         now: () => this.#clock.wallMillis(),
       });
+      if (response.status < 300) this.isVictoriaMetrics = "x-server-hostname" in response.headers;
       // The status counts even if the text breaks off or never ends.
       const sent = (await readText(response.body, responseBytesMax)).text.trim();
       const text = sent && withoutSecrets(response.mask(sent), this.#receiver, authorization);

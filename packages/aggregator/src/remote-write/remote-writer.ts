@@ -119,6 +119,11 @@ export class RemoteWriter {
     return receiverName(this.#receiver);
   }
 
+  /** @internal The `rate()` of VictoriaMetrics stretches a short-lived series over the whole range. */
+  get takesCompanions(): boolean {
+    return this.#sender.isVictoriaMetrics === false;
+  }
+
   get status(): RemoteWriterStatus {
     const url = shownName(this.#receiver);
     const isRecent = this.#dependencies.clock.monotonicMillis() < this.#customBucketsMillis;

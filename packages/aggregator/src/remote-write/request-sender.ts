@@ -105,6 +105,10 @@ export class RequestSender {
     );
   }
 
+  get isVictoriaMetrics(): boolean | undefined {
+    return this.#connection.isVictoriaMetrics;
+  }
+
   get health(): ReceiverHealth {
     this.#forgetSilentTenants();
     return {

@@ -46,6 +46,8 @@ import { readProgress, writeProgress } from "./progress.ts";
 export interface ResultReceiver {
   /** The name under which the receiver's progress is recorded. */
   readonly name: string;
+  /** @internal Whether its queries are right with the short-lived series of `companions.ts`. @default false */
+  readonly takesCompanions?: boolean;
   /**
    * Sends a flush, retrying as needed. Resolves when the receiver has accepted or rejected all of it;
    * the promise is rejected only when the signal aborts.

@@ -5,7 +5,7 @@ import { free, shortLived } from "./short-lived.ts";
 export const seriesFlags = {
   /** The series' last sample was a staleness marker. */
   hasEnded: 1,
-  /** The counter's only value so far is 0, which may mark its start time. */
+  /** The counter has had only one value since its start time, or only a 0, which may mark that time. */
   mayBeNew: 2,
   /** The baseline was set to 0 because the next sample's start time shows a counter reset. */
   hasRestarted: 4,

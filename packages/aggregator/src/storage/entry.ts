@@ -24,7 +24,7 @@ import type { SavedPlaces } from "../model/saved-places.ts";
  *
  * 1. 0.3.0 leaves out the increases of gaps.
  * 2. 0.4.0 spreads them, lets outputs wait for slow senders, and frees the rows of ended series.
- * 3. The present rules.
+ * 3. 0.5.0 writes them into companions, lets more outputs wait, and doubts start times and OTLP attributes.
  */
 export const logVersion = 3;
 export const firstLogVersion = 1;
@@ -123,7 +123,11 @@ export type Entry =
   | RequestEntry
   /** The metrics whose names suggest the wrong type, with those of another shard set. */
   | { readonly kind: "types"; readonly types: readonly TypeException[] }
-  | ({ readonly kind: "close"; readonly hasSlowSenders?: boolean | undefined } & FlushWindow)
+  | ({
+      readonly kind: "close";
+      readonly hasSlowSenders?: boolean | undefined;
+      readonly hasCompanions?: boolean | undefined;
+    } & FlushWindow)
   /** Series with a staleness marker before `endedMillis` are removed too. */
   | {
       readonly kind: "forget";
@@ -257,6 +261,7 @@ export const recordCodec: Codec<LogRecord> = record<LogRecord>({
         kind: ["kind", oneOf("close")],
         ...window,
         hasSlowSenders: ["hasSlowSenders", optional(boolean)],
+        hasCompanions: ["hasCompanions", optional(boolean)],
       }),
       forget: record({
         kind: ["kind", oneOf("forget")],

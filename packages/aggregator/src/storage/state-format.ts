@@ -16,7 +16,7 @@ import { messageOf } from "@quorate/platform";
 import { type Input, type NativeHistogram, type Scratch, unpack } from "@quorate/samples";
 import { compressSync } from "snappy";
 import type { Arrival } from "../aggregate/ingester.ts";
-import type { OutputTotals, SavedOutput, SavedWindow } from "../aggregate/output.ts";
+import type { Lag, OutputTotals, SavedOutput, SavedWindow } from "../aggregate/output.ts";
 import type { BindingDefinition } from "../aggregate/matching/binding.ts";
 import { seriesTypes } from "../aggregate/matching/series-type.ts";
 import {
@@ -201,6 +201,7 @@ const window = record<SavedWindow>({
   missed: ["missedCounts", optional(missedCodec)],
   newestMillis: ["newestMillis", optional(number)],
   gaps: ["gapTable", optional(gapsCodec)],
+  late: ["late", optional(gapsCodec)],
 });
 
 const outputTotals: Fields<OutputTotals> = {
@@ -223,11 +224,16 @@ const output = record<SavedOutput>({
   lag: [
     "lag",
     optional(
-      record({ closedMillis: ["closedMillis", number], frontMillis: ["frontMillis", number] }),
+      record<Lag>({
+        closedMillis: ["closedMillis", number],
+        frontMillis: ["frontMillis", number],
+        mayBeIdle: ["mayBeIdle", optional(boolean)],
+      }),
     ),
   ],
   isRenamed: ["isRenamed", boolean],
   debts: ["debts", optional(debtsCodec)],
+  companionEnds: ["companionEnds", optional<readonly number[]>(list(number))],
   feeder: ["feeder", optional(checkedLater)],
 });
 

@@ -58,6 +58,7 @@ export class Harness {
   aggregation: Aggregation;
   /** The pass-through samples so far, in the same form as the results of `close`. */
   readonly passed: Record<string, Value> = {};
+  hasCompanions = false;
   ingester: Ingester;
 
   constructor(rules: string | CompiledRules, options: Partial<AggregationOptions> = {}) {
@@ -125,6 +126,7 @@ export class Harness {
             ...to.storagePolicies.filter((each) => each !== "originals"),
           ]),
         hasSlowSenders,
+        this.hasCompanions,
       );
       for (const _ of steps);
     }

@@ -62,7 +62,7 @@ function instance(
     const { aggregation } = harness;
     for (let due; (due = aggregation.nextDue(() => 1_000 * seconds));) {
       Array.from(aggregation.prepareClose(due.windowMillis, due.endMillis));
-      Array.from(aggregation.close(due.windowMillis, due.endMillis, emit));
+      Array.from(aggregation.close(due.windowMillis, due.endMillis, emit, false, true));
     }
     return results;
   };
@@ -257,4 +257,19 @@ test("a replica admits the leader's series, from its changes or from a checkpoin
     assert.deepEqual(write(all.toReversed()).reverse(), admitted);
   leader.write(all);
   assert.equal(ledger.takeChanges(), undefined);
+});
+
+test("a companion needs no place of its own in a full pool", () => {
+  const { write, wait, close, budgets } = instance(
+    `${perJob}\nrules: [{ match: x_total, without: [pod] }]`,
+  );
+  const pod = (name: string) => users("a", 100).map((id) => id.replace(",", `,pod="${name}",`));
+  const sizes = [];
+  for (let minute = 0; minute < 9; minute++) {
+    write([...pod("1"), ...(minute < 4 || minute > 6 ? pod("2") : [])], minute);
+    wait(60);
+    sizes.push(close().size);
+  }
+  const [pool] = budgets.status();
+  assert.deepEqual([sizes.slice(-2), pool?.series, pool?.rejectedSamples], [[200, 100], 100, 0]);
 });

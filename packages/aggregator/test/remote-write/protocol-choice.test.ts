@@ -126,3 +126,14 @@ test("custom buckets go out as 2.0, or else with a warning", async (t) => {
   assert.equal(await send(request), "2,1");
   assert.match(writer.status.warnings.join(), /^Histograms with custom buckets/);
 });
+
+test("a receiver takes companions once it has responded, unless it is VictoriaMetrics", async (t) => {
+  const { state, writer, send } = await start(t);
+  const takes = [writer.takesCompanions];
+  for (const more of [{}, { "X-Server-Hostname": "vminsert-0" }]) {
+    state.headers = { ...written, ...more };
+    await send(counter());
+    takes.push(writer.takesCompanions);
+  }
+  assert.deepEqual(takes, [false, true, false]);
+});

@@ -16,6 +16,8 @@ export interface Feeder {
 
 /** What a {@link Feeder} can ask of the aggregation while it closes a window. */
 export interface FeedContext {
+  /** The version that the log uses. */
+  readonly version: number;
   /**
    * Returns the window that is being closed, in the output that receives the feeder's values.
    *

@@ -181,8 +181,12 @@ export class SeriesFeeder implements Feeder {
       const value = isDelta && isCounter ? (track.baseline || 0) + given : given;
       // One scraper may read a counter just before another and still give it a later timestamp. That is
       // no counter reset.
-      const isFromOther = replica !== track.replica && !track.wasLagging && !hadEnded;
-      track.wasLagging = isCounter && value < track.baseline && isFromOther;
+      const isOther = replica !== track.replica;
+      const isFromOther = isOther && !track.wasLagging && !hadEnded;
+      // If its clock is ahead, it lags for several scrapes. A counter that was reset is nearer to 0.
+      const lagsOn =
+        (track.wasLagging || isOther) && 2 * value > track.baseline && context.version > 2;
+      track.wasLagging = isCounter && value < track.baseline && (isFromOther || lagsOn);
       track.replica = replica;
       if (track.wasLagging) continue;
       if (fromMillis === -Infinity) fromMillis = atMillis;
@@ -247,6 +251,7 @@ export class SeriesFeeder implements Feeder {
       isLate: false,
     };
     addGap(window, rowOf(id), gap, 1);
+    [window.fedKey] = partsOf(id);
     return true;
   }
 

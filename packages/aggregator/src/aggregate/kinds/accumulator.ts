@@ -67,4 +67,8 @@ export interface Window {
   missed: number[] | undefined;
   /** The increases that may count only in part, by row; see `gaps.ts`. */
   gaps: GapTable | undefined;
+  /** The late ones among them again, by the windows that they belong to; see `companions.ts`. */
+  late?: GapTable | undefined;
+  /** The labels of an input series with a gap, if a feeder has added the gaps. Its series have no rows. */
+  fedKey?: SeriesKey;
 }

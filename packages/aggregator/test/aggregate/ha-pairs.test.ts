@@ -1,0 +1,23 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Harness } from "./harness.ts";
+import { rulesOf } from "./rules-of.ts";
+
+const rules = (seconds: number) =>
+  `rules: [{ name: x, match: x_total, without: [pod], replicaLabel: r, interval: ${seconds}s }]`;
+
+test("a switch to a scraper whose clock is a minute ahead is no counter reset", () => {
+  const it = new Harness(rules(20));
+  for (let at = 5; at < 240; at += 10) {
+    if (at < 120) it.add([['x_total{pod="1",r="a"}', at, 1e7 + at]]);
+    it.add([['x_total{pod="1",r="b"}', at + 60, 1e7 + at]]);
+  }
+  assert.equal(it.close(300)["x_total @300"], 230);
+});
+
+test("a longer interval continues the series without a marker, which would put its 0 out of order", () => {
+  const it = new Harness(rulesOf(rules(60), rulesOf(rules(20)), 60));
+  for (let at = 5; at < 120; at += 10) it.add([['x_total{pod="1",r="a"}', at, at]]);
+  it.close(60);
+  assert.deepEqual(Object.keys(it.close(120)), ["x_total @60.001", "x_total @120"]);
+});
