@@ -27,6 +27,7 @@ jobs:
           - npm run bad-day -- --scenario two-urls
           - npm run bad-day -- --scenario fresh
           - npm run ordinary-days -- --days 30 --jobs 2
+          - npm run metric-days -- --days 300
           - env PROMETHEUS3_BINARY=/tmp/prometheus3 npm run bad-day -- --scenario metrics
           - env PROMETHEUS3_BINARY=/tmp/prometheus3 npm run bad-day -- --scenario routers
           - env PROMETHEUS3_BINARY=/tmp/prometheus3 npm run test:interop -- interop/alerts

@@ -23,7 +23,11 @@ const [stepMillis, forMillis, tolerance] = [15_000, 60_000, 0.1];
 /** Each range is a user's own choice, and so is judged by itself. Nobody uses one with less than two scrapes. */
 function alertsOf({ name, traffic, scrapeSeconds }: Job) {
   const own = `side="$side",job="${name}"`;
-  const queue = { query: `sum(queue_length{${own}})`, operator: ">", value: 2.5 * usualQueue } as const;
+  const queue = {
+    query: `sum(queue_length{${own}})`,
+    operator: ">",
+    value: 2.5 * usualQueue,
+  } as const;
   const ofRates = [120, 300].flatMap((seconds) => {
     const rate = (more = ""): string => `sum(rate(requests_total{${own}${more}}[${seconds}s]))`;
     const alerts = [
@@ -53,7 +57,12 @@ export async function judge({ jobs, begin }: Day, prometheus: Prometheus): Promi
     for (const { of, query, operator, value, seconds } of alertsOf(job)) {
       const note = (kind: Finding["kind"], second: number, more = ""): void => {
         const slot = job.slots.find((each) => isIn(each, second));
-        findings.push({ kind, job, slot, text: `${of}[${seconds}s] ${operator} at ${second} s${more}` });
+        findings.push({
+          kind,
+          job,
+          slot,
+          text: `${of}[${seconds}s] ${operator} at ${second} s${more}`,
+        });
       };
       const passes = (given: number): boolean => (operator === ">" ? given > value : given < value);
       const values = { raw: await ask(query, "raw"), aggregated: await ask(query, "aggregated") };
@@ -67,7 +76,10 @@ export async function judge({ jobs, begin }: Day, prometheus: Prometheus): Promi
       for (const each of found.rawOnly) note("raw only", secondOf(each.fromMillis));
       for (const each of found.aggregatedOnly) note("results only", secondOf(each.fromMillis));
       for (const { incident, from, to } of job.slots) {
-        const range = { startMillis: 1_000 * (begin + from + 7), endMillis: Math.min(endMillis, 1_000 * (begin + to + 7)) };
+        const range = {
+          startMillis: 1_000 * (begin + from + 7),
+          endMillis: Math.min(endMillis, 1_000 * (begin + to + 7)),
+        };
         if (of === "queue" || operator === "<")
           for (const each of compareValues(values, { ...allowance, ...range }).differences)
             note("values", secondOf(each.atMillis), `: ${each.aggregated} for ${each.raw}`);

@@ -1,14 +1,15 @@
 /** Runs the aggregator's ingestion and closing through a day on a driven clock, and writes both sides to a Prometheus. */
 import assert from "node:assert/strict";
 import { withLabel } from "@quorate/planner";
-import { type CompiledRules, parseMetric } from "@quorate/rules";
-import { encodeLabels, staleMarker } from "@quorate/samples";
+import type { CompiledRules } from "@quorate/rules";
+import { readBatch, Scratch } from "@quorate/samples";
 import { closingOf } from "../../packages/aggregator/src/decide/closing.ts";
 import { Deliveries } from "../../packages/aggregator/src/pipeline/deliveries.ts";
 import { RemoteWriteFlushBuilder } from "../../packages/aggregator/src/storage/remote-write-flush-builder.ts";
 import { Harness } from "../../packages/aggregator/test/aggregate/harness.ts";
 import { rulesOf } from "../../packages/aggregator/test/aggregate/rules-of.ts";
 import { remoteWrite } from "../support/prometheus.ts";
+import { encodeSamples, type Sample } from "../support/traffic/write-request.ts";
 import { daySeconds, type Job } from "./plan.ts";
 import { type Request, Traffic } from "./traffic.ts";
 
@@ -17,7 +18,7 @@ export interface Day {
   readonly jobs: readonly Job[];
   /** Its beginning, in seconds since 1970. */
   readonly begin: number;
-  /** The option `gaps` of all rules. */
+  /** `keep-total` for that option in all rules; `spread` for a receiver that takes no companions. */
   readonly gaps?: string | undefined;
 }
 
@@ -25,58 +26,75 @@ export interface Day {
 const writeSeconds = 900;
 const unhindered = { blockedMillis: -Infinity, overloadedMillis: -Infinity };
 
-/** The label `side` is `raw` or `aggregated`. */
-export async function play(day: Day, prometheusUrl: string): Promise<void> {
+/** The label `side` is `raw` or `aggregated`. @returns The number of results that were out of order. */
+export async function play(day: Day, prometheusUrl: string): Promise<number> {
   const { seed, jobs, begin } = day;
   const arrivals = Array.from({ length: daySeconds + 10 }, (): Request[] => []);
   for (const job of jobs)
-    for (const request of new Traffic(job, seed, begin).requests) arrivals[request.second]?.push(request);
+    for (const request of new Traffic(job, seed, begin).requests)
+      arrivals[request.second]?.push(request);
   const harness = new Harness(rulesThrough(day));
   const { latenessMillis } = harness.aggregation.options;
-  let clockMillis = 0;
+  let [clockMillis, rejected] = [0, 0];
   const now = (): number => clockMillis;
   const deliveries = new Deliveries(latenessMillis, { wallMillis: now, monotonicMillis: now });
+  const [scratch, samples] = [new Scratch(), [] as Sample[]];
   const newest = new Map<string, number>();
   let builder = new RemoteWriteFlushBuilder({ windowMillis: 0, endMillis: 0 });
   for (const [second, requests] of arrivals.entries()) {
     clockMillis = 1_000 * (begin + second);
-    for (const { batch, source, raw } of requests) {
+    for (const { body, source, raw } of requests) {
       const arrival = { tenant: "", receivedMillis: clockMillis, canRepeat: true };
+      const batch = readBatch({ ...body, ...arrival, source }, { scratch });
       const { newestMillis, oldestMillis } = harness.ingester.ingest(batch, arrival);
       deliveries.note(newestMillis, source, oldestMillis);
-      for (const [series, at, value] of raw) {
-        const key = encodeLabels(parseMetric(series.replace("}", ',side="raw"}')).labels);
-        builder.add(key, 1_000 * at, value === "stale" ? staleMarker : value);
-      }
+      samples.push(...raw);
     }
     const { aggregation } = harness;
-    const senders = deliveries.view(Math.max(...aggregation.closed.map(([, end]) => end)), unhindered);
+    const senders = deliveries.view(
+      Math.max(...aggregation.closed.map(([, end]) => end)),
+      unhindered,
+    );
     const { untilMillis } = closingOf({ clockMillis, latenessMillis, entrances: [], senders });
-    for (let due; (due = aggregation.nextDue(() => untilMillis)); ) {
+    for (let due; (due = aggregation.nextDue(() => untilMillis));) {
       for (const _ of aggregation.prepareClose(due.windowMillis, due.endMillis));
-      const steps = aggregation.close(due.windowMillis, due.endMillis, (key, atMillis, value) => {
-        // The builder sorts samples that Prometheus would reject if they came in a request each.
-        assert.ok(atMillis > (newest.get(key) ?? 0), `Day ${seed}: out of order at ${second} s`);
-        newest.set(key, atMillis);
-        builder.add(withLabel(key, "side", "aggregated"), atMillis, value);
-      }, deliveries.hasSlowSenders);
+      const steps = aggregation.close(
+        due.windowMillis,
+        due.endMillis,
+        (key, atMillis, value) => {
+          // The builder would sort a sample that Prometheus rejects if each window has a request of its own.
+          if (atMillis <= (newest.get(key) ?? 0)) return void (rejected += 1);
+          newest.set(key, atMillis);
+          builder.add(withLabel(key, "side", "aggregated"), atMillis, value);
+        },
+        deliveries.hasSlowSenders,
+        day.gaps !== "spread",
+      );
       for (const _ of steps);
     }
     if (second % writeSeconds !== daySeconds % writeSeconds) continue;
-    for (const request of builder.finish().requests) {
+    for (const request of [encodeSamples(samples.splice(0)), ...builder.finish().requests]) {
       const { status, body } = await remoteWrite(prometheusUrl, request);
       assert.equal(status, 204, `Day ${seed}: ${body}`);
     }
     builder = new RemoteWriteFlushBuilder({ windowMillis: 0, endMillis: 0 });
     harness.restart();
   }
+  return rejected;
 }
 
 /** One rule for each job, with all changes of the day. */
 function rulesThrough({ jobs, begin, gaps }: Day): CompiledRules {
   const ruleOf = (name: string, seconds: number, replicaLabel?: string) => {
     const match = ["requests_total", "queue_length"].map((metric) => `${metric}{job="${name}"}`);
-    return { name, match, without: ["instance"], interval: `${seconds}s`, replicaLabel, gaps };
+    return {
+      name,
+      match,
+      without: ["instance"],
+      interval: `${seconds}s`,
+      replicaLabel,
+      ...(gaps !== "spread" && { gaps }),
+    };
   };
   const rules = jobs.map(({ name, ruleSeconds, path }) =>
     ruleOf(name, ruleSeconds, path === "HA pair" ? "replica" : undefined),

@@ -1,18 +1,23 @@
 /** Plays a job's pods and senders: the requests to the aggregator, and what a store of raw data keeps of them. */
 import { SeededRandom } from "@quorate/platform/sim";
-import { readBatch, type SeriesBatch } from "@quorate/samples";
-import { batchOf, type Given } from "../../packages/aggregator/test/aggregate/harness.ts";
+import type { Input } from "@quorate/samples";
+import { encodeSamples, type Sample } from "../support/traffic/write-request.ts";
 import { daySeconds, isIn, type Job, type Slot } from "./plan.ts";
 
 export interface Request {
   /** The second of the day in which it arrives. */
   readonly second: number;
   readonly source: string;
-  readonly batch: SeriesBatch;
-  readonly raw: readonly Given[];
+  readonly body: Pick<Input, "format" | "bytes">;
+  readonly raw: readonly Sample[];
 }
 
-/** Good requests, failed requests, and the length of the queue. */
+const series: readonly Sample["labels"][] = [
+  { __name__: "requests_total", code: "200" },
+  { __name__: "requests_total", code: "500" },
+  { __name__: "queue_length" },
+];
+/** A value for each of {@link series}. */
 type Values = [number, number, number];
 
 interface Pod {
@@ -81,7 +86,8 @@ export class Traffic {
     if (down !== undefined) this.#starts[down] = second;
     for (const pod of this.#pods) {
       const lives = pod.born <= second && second < pod.ends;
-      if (lives) this.#serve(pod, second, isIn(slot?.incident, second) ? slot?.incident : undefined);
+      if (lives)
+        this.#serve(pod, second, isIn(slot?.incident, second) ? slot?.incident : undefined);
       for (const [turn, phase] of pod.phases.entries()) {
         if (second % scrapeSeconds !== phase || (turn > 0 && path !== "HA pair")) continue;
         if (path.includes("collector") || path === "deltas") {
@@ -122,8 +128,15 @@ export class Traffic {
     const isPair = path === "HA pair";
     const isKept = !isPair || (this.#elected.sender === sender && stamp > pod.storedSecond);
     if (isKept) pod.storedSecond = stamp;
-    const batch = batchOf(this.#samplesOf(pod, stamp, values, isPair ? `,replica="${sender}"` : ""));
-    this.#send(sender, second, batch, isKept ? this.#samplesOf(pod, stamp, values) : []);
+    const bytes = encodeSamples(
+      this.#samplesOf(pod, stamp, values, isPair ? { replica: `${sender}` } : {}),
+    );
+    this.#send(
+      sender,
+      second,
+      { format: "prometheus-1", bytes },
+      isKept ? this.#samplesOf(pod, stamp, values) : [],
+    );
   }
 
   /** Each collector in the row adds its name. After its restart, that is new, and so are the start times. */
@@ -139,11 +152,16 @@ export class Traffic {
     // An SDK sends no delta for what has not happened.
     const dataPoints = counts.flatMap((asInt, at) => {
       const code = attributes({ code: at === 0 ? "200" : "500" });
-      return isDelta && asInt === 0 ? [] : { attributes: code, startTimeUnixNano, timeUnixNano, asInt };
+      return isDelta && asInt === 0
+        ? []
+        : { attributes: code, startTimeUnixNano, timeUnixNano, asInt };
     });
     const sum = { aggregationTemporality: isDelta ? 1 : 2, isMonotonic: true, dataPoints };
     const gauge = { dataPoints: [{ timeUnixNano, asInt: pod.values[2] }] };
-    const metrics = [{ name: "requests", sum }, { name: "queue_length", gauge }];
+    const metrics = [
+      { name: "requests", sum },
+      { name: "queue_length", gauge },
+    ];
     const resource = {
       attributes: attributes({
         ...{ "service.name": name, "service.instance.id": pod.name },
@@ -152,27 +170,40 @@ export class Traffic {
     };
     const resourceMetrics = [{ resource, scopeMetrics: [{ scope: { name }, metrics }] }];
     const bytes = Buffer.from(JSON.stringify({ resourceMetrics }));
-    const receivedMillis = 1_000 * (this.#begin + second);
-    const batch = readBatch({ format: "otlp-json", source: "", receivedMillis, bytes });
     const [[good = 0, failed = 0], before] = [counts, pod.delivered];
     pod.delivered = [before[0] + good, before[1] + failed, pod.values[2]];
-    this.#send(sender, second, batch, this.#samplesOf(pod, second, isDelta ? pod.delivered : pod.values));
-  }
-
-  #samplesOf(pod: Pod, second: number, values: Values | undefined, more = ""): Given[] {
-    const labels = `instance="${pod.name}",job="${this.#job.name}"${more}}`;
-    return ['requests_total{code="200",', 'requests_total{code="500",', "queue_length{"].map(
-      (start, at) => [start + labels, this.#begin + second + 0.25, values?.[at] ?? "stale"],
+    this.#send(
+      sender,
+      second,
+      { format: "otlp-json", bytes },
+      this.#samplesOf(pod, second, isDelta ? pod.delivered : pod.values),
     );
   }
 
+  #samplesOf(
+    pod: Pod,
+    second: number,
+    values: Values | undefined,
+    more: object = { side: "raw" },
+  ): Sample[] {
+    return series.map((labels, at) => ({
+      labels: { ...labels, instance: pod.name, job: this.#job.name, ...more },
+      atMillis: 1_000 * (this.#begin + second) + 250,
+      value: values?.[at] ?? "stale",
+    }));
+  }
+
   /** Senders flush every five seconds, and deliver a backlog in order. */
-  #send(sender: number, second: number, batch: SeriesBatch, raw: readonly Given[]): void {
+  #send(sender: number, second: number, body: Request["body"], raw: readonly Sample[]): void {
     let arrival = 5 * Math.ceil((second + 1) / 5);
-    for (const { kind, from, to, speed, ...which } of this.#job.slots.map(({ trouble }) => trouble)) {
-      const isCut = kind === "backlog of one" ? which.sender === sender : kind.startsWith("backlog");
-      if (isCut && second >= from) arrival = Math.max(arrival, Math.ceil(to + (second - from) / speed));
+    for (const { kind, from, to, speed, ...which } of this.#job.slots.map(
+      ({ trouble }) => trouble,
+    )) {
+      const isCut =
+        kind === "backlog of one" ? which.sender === sender : kind.startsWith("backlog");
+      if (isCut && second >= from)
+        arrival = Math.max(arrival, Math.ceil(to + (second - from) / speed));
     }
-    this.requests.push({ second: arrival, source: `${this.#job.name}-${sender}`, batch, raw });
+    this.requests.push({ second: arrival, source: `${this.#job.name}-${sender}`, body, raw });
   }
 }
