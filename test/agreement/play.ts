@@ -16,7 +16,7 @@ import { type Request, Traffic } from "./traffic.ts";
 export interface Day {
   readonly seed: number;
   readonly jobs: readonly Job[];
-  /** Its beginning, in seconds since 1970. */
+  /** The day's beginning, in seconds since 1970. */
   readonly begin: number;
   /** `keep-total` for that option in all rules; `spread` for a receiver that takes no companions. */
   readonly gaps?: string | undefined;

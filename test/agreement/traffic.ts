@@ -25,7 +25,7 @@ interface Pod {
   readonly place: number;
   readonly born: number;
   ends: number;
-  /** For each sender, when in an interval it reads this pod. */
+  /** The second of an interval in which each sender reads this pod. */
   readonly phases: readonly number[];
   readonly values: Values;
   /** The senders whose last scrape has succeeded, and which so owe a staleness marker. */
