@@ -2,11 +2,11 @@ import { isAlike, lastKeyOf, type Plan, resultKeysOf } from "@quorate/planner";
 import type { NativeHistogram, SeriesKey } from "@quorate/samples";
 import { limitBuckets } from "@quorate/samples/internal";
 import { type CompanionContext, writeCompanion } from "./companions.ts";
-import { emptied } from "./counter.ts";
+import { emptied, lookbackMillis } from "./counter.ts";
 import type { FeedContext, Feeder } from "./feeds/feeder.ts";
 import { feederOf } from "./feeds/index.ts";
 import { cutGaps, noteLateness } from "./first-gaps.ts";
-import { breaksOffIn, type Debt, spreadGaps } from "./gaps.ts";
+import { breaksOffIn, type Debt, shareOf, spreadGaps } from "./gaps.ts";
 import {
   addToTotal,
   type HistogramAdjustment,
@@ -618,11 +618,36 @@ export class Output {
     }
     if (value === undefined) return this.#end(index, endMillis, results);
     const isBeginning = isFirst || (this.#openResults & (1 << index)) === 0;
+    if (closing.resumes && !isBeginning)
+      this.#fillHole(totalBefore ?? value, value, closing, results);
     this.#emit(index, value, isBeginning ? totalBefore : undefined, closing, results);
     // M3's `Reset` step writes a 0 between windows, so that each window counts by itself after a
     // failover.
     const resetMillis = endMillis + Math.max(1, Math.floor(windowMillis / 2));
     if (hasReset) results.emit(this, this.keys[index] ?? "", resetMillis, 0);
+  }
+
+  /**
+   * Puts the increase of a gap of all inputs at its true times, which needs no companion. The hole in the results
+   * would be longer than that in the samples, and `rate()` dips while its range ends in a hole.
+   */
+  #fillHole(
+    before: number,
+    after: number,
+    { startMillis, atMillis }: Closing,
+    results: Results,
+  ): void {
+    const [{ key, windowMillis }, fromMillis] = [this.plan, this.#resultMillis];
+    if (atMillis - fromMillis > lookbackMillis) return;
+    if (!this.#takesCompanions || results.companionsOf(this) === undefined) return;
+    const firstMillis = (Math.floor(fromMillis / windowMillis) + 1) * windowMillis;
+    for (let at = firstMillis; at <= startMillis; at += windowMillis)
+      results.emit(
+        this,
+        key,
+        at,
+        before + shareOf(after - before, (at - fromMillis) / (atMillis - fromMillis)),
+      );
   }
 
   /** Emits a native histogram. Its plan has one aggregation, and either no step or only `Add`. */

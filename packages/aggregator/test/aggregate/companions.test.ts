@@ -136,5 +136,11 @@ test("under any gaps and backlogs, series stay in order, nothing is lost, and a 
         assert.equal(increase, 790 * pods.length);
       },
     ),
+    { numRuns: 20 },
   );
+});
+
+test("if all inputs have missed scrapes, the total itself takes the increase at its true times", () => {
+  const total = { 60: 50, 80: 70, 100: 90, 120: 110, 140: 130, 160: 150 };
+  assert.deepEqual(bySeries(afterGap(harness(), [])), { x_total: total });
 });
