@@ -65,6 +65,13 @@ jobs:
           cd "$(go mod download -json github.com/VictoriaMetrics/VictoriaMetrics@v1.154.1 | jq -r .Dir)"
           go build -mod=readonly -o "$RUNNER_TEMP/vmagent" ./app/vmagent
           echo "VMAGENT_BINARY=$RUNNER_TEMP/vmagent" >> "$GITHUB_ENV"
+      - name: Build OpenTelemetry's collector, which is tested as a sender
+        if: matrix.command == 'npm run test:nightly'
+        env:
+          GOTOOLCHAIN: go1.27.3
+        run: |
+          go -C test/nightly/collector build -o "$RUNNER_TEMP/otelcol" .
+          echo "OTELCOL_BINARY=$RUNNER_TEMP/otelcol" >> "$GITHUB_ENV"
       - name: Build Prometheus 3, which judges alerts
         if: contains(matrix.command, 'PROMETHEUS3_BINARY')
         env:
@@ -107,7 +114,7 @@ jobs:
         run: |
           "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/consul" --override-channels --channel conda-forge consul=1.7.3
           echo "CONSUL_BINARY=$RUNNER_TEMP/consul/bin/consul" >> "$GITHUB_ENV"
-      - run: sudo --preserve-env=PATH,VMAGENT_BINARY,KUBERNETES_BINARIES,CONSUL_BINARY,PUBLIC_METRICS,PUBLIC_MIXINS ${{ matrix.command }}
+      - run: sudo --preserve-env=PATH,VMAGENT_BINARY,OTELCOL_BINARY,KUBERNETES_BINARIES,CONSUL_BINARY,PUBLIC_METRICS,PUBLIC_MIXINS ${{ matrix.command }}
       - name: Keep the timeline and the logs of a bad day
         if: failure() && (contains(matrix.command, 'bad-day') || contains(matrix.command, 'ordinary-days'))
         uses: actions/upload-artifact@v7
