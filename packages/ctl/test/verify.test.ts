@@ -28,7 +28,8 @@ async function verify(
     seen.add(`${method} ${side} ${String(headers["x-scope-orgid"])}`);
     const query = searchParams.get("query")?.split("\n")[1];
     const own = query === undefined ? undefined : reply(query, side === "raw");
-    if (typeof own === "number") return void response.writeHead(own).end('{"error":"no"}');
+    if (typeof own === "number")
+      return void response.writeHead(own).end(own === 414 ? "too long" : '{"error":"no"}');
     const values = [];
     for (
       let at = Number(searchParams.get("start"));
@@ -124,6 +125,8 @@ test("rules verify passes only if something was compared and nothing failed", as
     [young, 0, /from 1970-01-01 00:32:00Z/],
     [young, 1, /aggregated nothing/, "--from=0"],
     [(_, isRaw) => ({ value: isRaw ? 10 : 9 }), 0, /7 in agreement/, "--tolerance=11%"],
+    [() => ({ ...one, fromSeconds: 3_540 }), 3, /only just begun; wait for 5m/],
+    [() => 414, 3, /status 414: too long/],
     [() => undefined, 3, /Nothing could be compared/],
     [(query) => (query === "a" ? 400 : one), 0, /Not run:\n.*refuses the query: no/],
     [(query, isRaw) => (query === "a" && !isRaw ? 422 : one), 1, /Different:\n.*refuses/],

@@ -88,6 +88,12 @@ export async function verify(request: VerifyRequest): Promise<Verification> {
   const firstMillis = (await aggregated.ask("count(up)", allowance))[0]?.points[0]?.[0] ?? 0;
   if (request.findsStart && firstMillis > allowance.startMillis)
     allowance = { ...allowance, startMillis: firstMillis + allowance.delayMillis };
+  const lackingMillis = allowance.startMillis + 2 * allowance.delayMillis - allowance.endMillis;
+  if (lackingMillis > 0)
+    throw new OperationError(
+      "invalid-input",
+      `Cannot compare yet: the aggregated data has only just begun; wait for ${formatMillis(lackingMillis)} plus the range of your queries`,
+    );
 
   const judge = new Judge({ raw, aggregated }, allowance);
   const rules = request.rules.map(({ name, filter }) => ({ name, match: parseSelector(filter) }));

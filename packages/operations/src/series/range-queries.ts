@@ -42,7 +42,9 @@ export class RangeQueries {
     const { origin } = sent.url;
     if ([400, 414, 422].includes(head.status)) {
       const { error } = parseFields(body);
-      const reason = typeof error === "string" ? error.slice(0, 300) : `status ${head.status}`;
+      // A server that expects HTTPS says so in plain text.
+      const text = typeof error === "string" ? error : `status ${head.status}: ${body}`;
+      const reason = text.slice(0, 300).trim();
       throw new OperationError("invalid-input", `${origin} refuses the query: ${reason}`);
     }
     const { data, warnings } = checked(source, head, body);
