@@ -12,6 +12,7 @@ import { AggregatorProgram } from "../support/aggregator-program.ts";
 import { Prometheus } from "../support/prometheus.ts";
 
 const misses = Array.from({ length: 15 }, (_, at) => at + 1);
+const rule = { match: "requests_total", without: ["instance"], interval: "15s" };
 const [truth, threshold] = [8, 5];
 
 test("pods that miss 1 to 15 scrapes in a row hide none of their errors", async (t) => {
@@ -35,7 +36,7 @@ test("pods that miss 1 to 15 scrapes in a row hide none of their errors", async 
 
   await using results = await Prometheus.start();
   await using aggregator = await AggregatorProgram.start({
-    rules: { rules: [{ match: "requests_total", without: ["instance"], interval: "15s" }] },
+    rules: { rules: [rule, { ...rule, record: "spread_total" }] },
     flags: [`--remote-write-url=${results.url}/api/v1/write`, "--originals=drop"],
   });
   const targets = [`127.0.0.1:${(pods.address() as AddressInfo).port}`];
@@ -56,27 +57,39 @@ test("pods that miss 1 to 15 scrapes in a row hide none of their errors", async 
   // Errors are unknown until their pod is back. After seven minutes, each pod has returned from a whole gap.
   const lastMillis = illMillis + 13.5 * 60_000;
   await pause(lastMillis + 35_000 - Date.now());
-  for (const minutes of [1, 5]) {
-    const sum = (matchers: string) =>
-      `sum by (job) (rate(requests_total{${matchers}}[${minutes}m]))`;
-    const ratio = `100 * ${sum('code="500"')} / ${sum("")}`;
-    const since = (millis: number) => ({ firstMillis: millis, lastMillis, stepMillis: 15_000 });
-    const firing = async (from: Prometheus) => [
-      ...(await from.evaluate(`${ratio} > ${threshold}`, since(illMillis))).keys(),
-    ];
-    const fired = await firing(results);
-    assert.deepEqual(
-      (await firing(raw)).filter((job) => !fired.includes(job)),
-      [],
-    );
-    const found = await results.evaluate(ratio, since(illMillis + (7 + minutes) * 60_000));
-    const all = [...found.values()].flatMap((values) => [...values.values()]);
-    const range = `${Math.min(...all).toFixed(2)} to ${Math.max(...all).toFixed(2)} %`;
-    t.diagnostic(`over ${minutes}m, ${all.length} ratios are ${range}; ${fired.length} jobs alert`);
-    assert.equal(found.size, misses.length);
-    assert.ok(
-      all.every((each) => Math.abs(each / truth - 1) <= 0.2),
-      range,
-    );
-  }
+  // Spread gaps are right from then on. Companions are right from the start, up to the gaps that are still open.
+  const designs = [
+    ["spread_total", 7, lastMillis],
+    ["requests_total", 0.5, lastMillis - 4 * 60_000],
+  ] as const;
+  for (const minutes of [1, 5])
+    for (const [name, firstMinute, untilMillis] of designs)
+      await t.test(`${name} over ${minutes}m`, async () => {
+        const sum = (selector: string) => `sum by (job) (rate(${selector}[${minutes}m]))`;
+        const ratio = (metric: string) => `100 * ${sum(`${metric}{code="500"}`)} / ${sum(metric)}`;
+        const whole = { firstMillis: illMillis, lastMillis, stepMillis: 15_000 };
+        const firing = async (from: Prometheus, metric: string) => [
+          ...(await from.evaluate(`${ratio(metric)} > ${threshold}`, whole)).keys(),
+        ];
+        const fired = await firing(results, name);
+        assert.deepEqual(
+          (await firing(raw, "requests_total")).filter((job) => !fired.includes(job)),
+          [],
+        );
+        const firstMillis = illMillis + (firstMinute + minutes) * 60_000;
+        const steps = { ...whole, firstMillis, lastMillis: untilMillis };
+        const found = await results.evaluate(ratio(name), steps);
+        const [all = [], ofRaw = []] = [
+          found,
+          await raw.evaluate(ratio("requests_total"), steps),
+        ].map((matrix) => [...matrix.values()].flatMap((values) => [...values.values()]));
+        const span = (some: number[]) =>
+          `${Math.min(...some).toFixed(2)} to ${Math.max(...some).toFixed(2)} %`;
+        t.diagnostic(`${name} over ${minutes}m: ${span(all)}, and ${span(ofRaw)} on the raw data`);
+        assert.equal(found.size, misses.length);
+        assert.ok(
+          all.every((each) => Math.abs(each / truth - 1) <= 0.2),
+          span(all),
+        );
+      });
 });
