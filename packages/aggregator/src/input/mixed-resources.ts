@@ -73,9 +73,10 @@ export class MixedResources {
       if (problem === undefined) continue;
       this.#warnedMillis = nowMillis;
       this.#known.clear();
-      const labels = prometheusMetric(decodeLabels(textOf(view, from, to))).id.slice(0, 1_000);
+      const { id, name } = prometheusMetric(decodeLabels(textOf(view, from, to)));
       return this.#logger.warn(problem, {
-        labels,
+        metric: name.slice(0, 1_000),
+        labels: id.replace(/^[^{]*/, "").slice(0, 1_000),
         source,
         ...(tenant !== undefined && { tenant }),
         remedy,
@@ -111,7 +112,8 @@ function problemOf(
     return isOtherCounter
       ? "Several OTLP resources or scopes write one counter under the same service.instance.id: its rate is wrong"
       : undefined;
-  if (!isOtherCounter && value > 0 && startMillis > 0 && other.startMillis === startMillis)
+  // Two processes can start together, so only a counter that moves shows that they are one.
+  if (!isOtherCounter && last.value > value && startMillis > 0 && other.startMillis === startMillis)
     return "One process arrives as several OTLP resources, as when collectors add attributes: rules count it once for each";
   return passesOriginals
     ? "Several OTLP resources have the same labels: receivers mix their pass-through samples"

@@ -19,7 +19,8 @@ function warningsOf(
     { monotonicMillis: () => 1_000 * seconds },
     {
       ...noopLogger,
-      warn: (text, fields) => void warnings.push(`${fields?.["labels"]}:${text.split(":")[1]}`),
+      warn: (text, fields) =>
+        void warnings.push(`${fields?.["metric"]}${fields?.["labels"]}:${text.split(":")[1]}`),
     },
   );
   for (const [pod = "", tenant] of pods.split(" ").map((each) => each.split(":").reverse())) {
