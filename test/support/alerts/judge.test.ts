@@ -59,6 +59,9 @@ describe("judgeTotals", () => {
   const busy = { marginMillis: 20_000 };
   const away = { other: except(pod, 110, 130, none) };
   const spread: Series = (second) => (second <= 130 ? second + 80 : 3 * second - 190);
+  const withoutGap = then(total, 110, then(spread, 140, plus(-30)));
+  const companion = (rate: number) => ({ late: except(none, 100, 130, (at) => rate * (at - 100)) });
+  const allAway = { ...away, one: away.other };
   // The second pod is away when the rule returns, and has its next sample in the window that ends at 180.
   const awayAtReturn = { ...removed, other: except(pod, 140, 170, none) };
   const afterReturn = (rest: Series): Series => {
@@ -68,15 +71,24 @@ describe("judgeTotals", () => {
   const zeroAt = (second: number) => ({ extra: [second * 1_000 + 1, 0] as const });
   type Case = readonly [
     Series,
-    (Partial<TotalsOptions> & { other?: Series; extra?: readonly [number, number] })?,
+    (Partial<TotalsOptions> & {
+      one?: Series;
+      other?: Series;
+      late?: Series;
+      extra?: readonly [number, number];
+    })?,
   ];
-  const judge = ([received, { other = pod, extra, ...options } = {}]: Case) => {
+  const judge = ([
+    received,
+    { one = pod, other = pod, late = none, extra, ...options } = {},
+  ]: Case) => {
     const inputs: Matrix = new Map([
-      ['__name__="a",instance="1"', valuesOf(pod, 7_000)],
+      ['__name__="a",instance="1"', valuesOf(one, 7_000)],
       ['__name__="a",instance="2"', valuesOf(other, 3_000)],
     ]);
     const points = [...valuesOf(received), ...(extra ? [extra] : [])];
     const totals = new Map([['__name__="a"', new Map(points.sort(([a], [b]) => a - b))]]);
+    totals.set('__name__="a",instance="quorate-late-1"', valuesOf(late));
     return judgeTotals(inputs, totals, {
       ...{ windowMillis: 10_000, scrapeMillis: 10_000, firstMillis: 30_000, lastMillis: 300_000 },
       ...{ marginMillis: 0, movesMillis: [], withoutRule: [], ...options },
@@ -115,6 +127,9 @@ describe("judgeTotals", () => {
       ],
       "a gap's whole increase": [except(total, 110, 130, (second) => second + 80), away],
       "a gap's increase in shares": [except(total, 110, 160, spread), away],
+      "a gap's increase in a companion": [withoutGap, { ...away, ...companion(1) }],
+      "a hole that is filled": [total, allAway],
+      "the same, after a result that broke off": [total, { ...allAway, extra: [97_001, 178] }],
       "a total that trails within the margin": [except(total, 100, 100, plus(-20)), busy],
     },
     {
@@ -125,7 +140,13 @@ describe("judgeTotals", () => {
           [`${name}, long before a move`, [series, { movesMillis: [250_000] }]],
         ]),
       ),
-      "a gap's increase that never comes": [then(total, 110, then(spread, 140, plus(-30))), away],
+      "a gap's increase that never comes": [withoutGap, away],
+      "a companion that is short": [withoutGap, { ...away, ...companion(0.9) }],
+      "a companion that has too much": [withoutGap, { ...away, ...companion(1.1) }],
+      "a companion beside shares": [except(total, 110, 160, spread), { ...away, ...companion(1) }],
+      "a companion without a gap": [total, companion(1)],
+      "a hole that is filled at once": [except(total, 110, 130, () => total(140)), allAway],
+      "a hole that is filled and counted again": [then(total, 140, plus(60)), allAway],
       "a gap's increase that comes twice": [then(total, 110, then(spread, 160, plus(30))), away],
       "a total that is short of 1": [then(total, 100, plus(-1))],
       "a window that is not counted": [then(total, 100, plus(-20))],

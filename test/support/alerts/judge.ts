@@ -259,10 +259,12 @@ export class Judge implements AsyncDisposable {
   async #judgeCounters(metric: string, { interval }: AggregationRule, lastMillis: number) {
     const selector = (instance: string): string =>
       `{__name__=~"${metric}(_bucket|_count|_sum)?",instance${instance}}`;
+    // Read first, since a result in a gap is right only by the scrape that ends the gap.
+    const received = await this.#results.samples(selector('=~"|quorate-late-."'));
     const scraped = await this.#raw.samples(selector('!=""'));
     const withoutRule = metric === changedMetric ? this.#withoutRule : [];
     const [firstMillis, marginMillis] = [this.#firstMillis, this.#options.marginSeconds * 1_000];
-    const totals = judgeTotals(scraped, await this.#results.samples(selector('=""')), {
+    const totals = judgeTotals(scraped, received, {
       ...{ firstMillis, lastMillis, marginMillis, withoutRule, movesMillis: this.#movesMillis },
       windowMillis: Number.parseInt(interval, 10) * 1_000,
       scrapeMillis: this.#options.scrapeSeconds * 1_000,
@@ -277,7 +279,8 @@ export class Judge implements AsyncDisposable {
         return [labels, new Map([...values].filter(([at]) => isIn(withoutRule, at)))];
       }),
     );
-    const inputs = judgeSamples(passed, await this.#results.samples(selector('!=""')), (at) => {
+    const others = await this.#results.samples(selector('!~"|quorate-late-."'));
+    const inputs = judgeSamples(passed, others, (at) => {
       return at >= firstMillis && at <= lastMillis && !isIn(stalls, at);
     });
     return { totals, inputs };
