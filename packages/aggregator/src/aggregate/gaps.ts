@@ -41,14 +41,27 @@ export function addMissed(window: Window, dueMillis: number, weight: 1 | -1): vo
   else window.missed.push(weight * dueMillis);
 }
 
-/** Whether a sample was due after the newest one of a window, and has not come. */
-export function breaksOffIn({ missed, newestMillis }: Window): boolean {
-  if (missed === undefined) return false;
-  if (missed.every((entry) => entry > 0)) return missed.some((entry) => entry > newestMillis);
+/** The times after the newest sample of a window at which a sample was due, and has not come. */
+export function missedAfter({ missed = [], newestMillis }: Window): readonly number[] {
+  if (missed.every((entry) => entry > 0)) return missed.filter((entry) => entry > newestMillis);
   const counts = new Map<number, number>();
   for (const entry of missed)
     counts.set(Math.abs(entry), (counts.get(Math.abs(entry)) ?? 0) + Math.sign(entry));
-  return [...counts].some(([dueMillis, count]) => count > 0 && dueMillis > newestMillis);
+  return [...counts.keys()].filter((due) => (counts.get(due) ?? 0) > 0 && due > newestMillis);
+}
+
+/**
+ * The time that a total stands for if its samples break off. Any time before the first missed sample is true.
+ * But `rate()` is steady only if the samples are as old then as they usually are at a window's end.
+ */
+export function breakMillisOf({ newestMillis, period }: Window, missed: readonly number[]): number {
+  const roomMillis = missed.reduce((min, due) => Math.min(min, due), Infinity) - newestMillis;
+  const intervalMillis = missed.reduce((max, due) => Math.max(max, due), 0) - newestMillis;
+  // Stored intervals are rounded up, while real ones mostly divide the window.
+  const windowMillis = period.endMillis - period.startMillis;
+  const stepMillis = windowMillis / Math.round(windowMillis / intervalMillis);
+  const ageMillis = (period.endMillis - newestMillis - 1) % stepMillis;
+  return newestMillis + 1 + Math.floor(ageMillis < roomMillis ? ageMillis : roomMillis / 2);
 }
 
 /** Whether a gap reaches into a window from before it. A series that has returned in the window has no second one. */

@@ -6,7 +6,7 @@ import { emptied, lookbackMillis } from "./counter.ts";
 import type { FeedContext, Feeder } from "./feeds/feeder.ts";
 import { feederOf } from "./feeds/index.ts";
 import { cutGaps, noteLateness } from "./first-gaps.ts";
-import { breaksOffIn, type Debt, shareOf, spreadGaps } from "./gaps.ts";
+import { breakMillisOf, type Debt, missedAfter, shareOf, spreadGaps } from "./gaps.ts";
 import {
   addToTotal,
   type HistogramAdjustment,
@@ -511,7 +511,7 @@ export class Output {
       this.#openResults = window === undefined ? 0 : ~(-1 << this.keys.length);
     } else if (!isSilent || this.keys.length === 0) {
       // Silent inputs give no result: repeating the last one would claim that nothing has happened.
-      const atMillis = this.#timestampOf(window, endMillis, isFilledIn);
+      const atMillis = this.#timestampOf(window, endMillis, isFilledIn, results);
       const resumes = this.#settleGaps(window, atMillis, results);
       noteMixedBuckets(window, results);
       this.#finishAll(window, { startMillis, atMillis, resumes, isSilent }, results);
@@ -529,12 +529,19 @@ export class Output {
    * The timestamp of a window's result. That is its end, unless the samples of a total break off in the
    * window: at the end, the total would show a dip, and a spike once the rest has arrived.
    */
-  #timestampOf(window: Window | undefined, endMillis: number, isFilledIn: boolean): number {
+  #timestampOf(
+    window: Window | undefined,
+    endMillis: number,
+    isFilledIn: boolean,
+    results: Results,
+  ): number {
     if (window === undefined || !this.#isPlainTotal || !hasSamples(window)) return endMillis;
     // Which later samples have arrived depends on timing, so they are consulted only for a backfilled window.
-    const breaksOff = isFilledIn ? !this.#windows.some(hasSamples) : breaksOffIn(window);
-    if (!breaksOff) return endMillis;
-    return Math.min(endMillis, Math.max(window.newestMillis + 1, window.period.startMillis + 2));
+    const missed = isFilledIn ? [] : missedAfter(window);
+    if (isFilledIn ? this.#windows.some(hasSamples) : missed.length === 0) return endMillis;
+    const isPhased = !isFilledIn && this.#takesCompanions && results.version > 2;
+    const atMillis = isPhased ? breakMillisOf(window, missed) : window.newestMillis + 1;
+    return Math.min(endMillis, Math.max(atMillis, window.period.startMillis + 2));
   }
 
   /**

@@ -144,3 +144,9 @@ test("if all inputs have missed scrapes, the total itself takes the increase at 
   const total = { 60: 50, 80: 70, 100: 90, 120: 110, 140: 130, 160: 150 };
   assert.deepEqual(bySeries(afterGap(harness(), [])), { x_total: total });
 });
+
+test("a total whose samples break off keeps its rate up to its last result", () => {
+  const it = harness();
+  it.add([...scrapes("a", 1, 61), ...scrapes("b", 2, 62)]);
+  assert.deepEqual(bySeries(it.close(80)), { x_total: { 0: 0, 20: 20, 40: 60, 60: 100, 70: 120 } });
+});
