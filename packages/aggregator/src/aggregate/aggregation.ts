@@ -24,7 +24,8 @@ import type { SeriesRef } from "../series/series-ref.ts";
 import { SeriesTable } from "../series/series-table.ts";
 import { admit } from "./feeds/cap-feeder.ts";
 import type { HistogramAdjustment } from "./histogram-total.ts";
-import { acceptedMillis, findLags } from "./lags.ts";
+import { acceptedMillis } from "../model/times.ts";
+import { findLags } from "./lags.ts";
 import type { Output, Results, WindowGroup } from "./output.ts";
 import { endWith, OutputSet } from "./output-set.ts";
 import { Tracker, type TrackerOptions } from "./tracker.ts";
@@ -297,8 +298,11 @@ export class Aggregation {
         version,
         target: (key) => this.outputs.fedBy(output, level, key).windowAt(endMillis - 1),
         keepTarget: () => void (this.outputs.fedBy(output, level).fedMillis = endMillis),
-        isInForce: (rule, sinceMillis) =>
-          this.binder.endOf(rule, sinceMillis) > endMillis - output.plan.windowMillis,
+        endOf: (rule, sinceMillis) => this.binder.endOf(rule, sinceMillis),
+        others: (closedMillis) =>
+          this.outputs
+            .feeding(output)
+            .flatMap((other) => (other.closedMillis >= closedMillis && other.feeder) || []),
         hasAllSince: (millis) => wants(output, millis),
         isSettled: (atMillis, sinceMillis) => this.tracker.isSettled(atMillis, sinceMillis),
       }),

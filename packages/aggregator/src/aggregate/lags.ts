@@ -20,6 +20,7 @@
  * delta shows whether the total was flat meanwhile.
  */
 import type { Ownership } from "../model/ownership.ts";
+import { acceptedMillis } from "../model/times.ts";
 import { isOverdue, seriesFlags, SeriesState } from "../series/series-state.ts";
 import type { SeriesTable } from "../series/series-table.ts";
 import { lookbackMillis } from "./counter.ts";
@@ -44,8 +45,6 @@ interface Aggregation {
   };
 }
 
-/** Prometheus and Mimir accept samples that are up to an hour old. */
-export const acceptedMillis = 3_600_000;
 /**
  * A sender is on time if its samples reach this fraction of the lateness past the end of the closing window.
  */

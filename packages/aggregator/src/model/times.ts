@@ -40,3 +40,5 @@ export const formerOwnerMillis = 300_000;
 export const patienceMillis = 600_000;
 /** A long-running request to a peer is replaced at this age, because servers time out after five minutes. */
 export const connectionMillis = 240_000;
+/** Prometheus and Mimir accept samples that are up to an hour old. */
+export const acceptedMillis = 3_600_000;

@@ -21,3 +21,19 @@ test("a longer interval continues the series without a marker, which would put i
   it.close(60);
   assert.deepEqual(Object.keys(it.close(120)), ["x_total @60.001", "x_total @120"]);
 });
+
+test("a changed rule continues from the counters' last values, whichever version closes first", () => {
+  for (const [before, after] of [
+    [20, 60],
+    [60, 20],
+  ] as const) {
+    const it = new Harness(rulesOf(rules(after), rulesOf(rules(before)), 60));
+    for (let at = 5; at < 120; at += 10)
+      it.add([
+        ['x_total{pod="1",r="a"}', at, at],
+        ['x_total{pod="1",r="b"}', at + 3, at + 3],
+      ]);
+    for (const end of [60, 80, 100]) it.close(end);
+    assert.equal(it.close(120)["x_total @120"], 60);
+  }
+});

@@ -26,8 +26,10 @@ export interface FeedContext {
   target(key?: SeriesKey): Window;
   /** Tells the target output that this feeder still feeds it, even if this window has no values. */
   keepTarget(): void;
-  /** Whether the version of `rule` with the cut-over `sinceMillis` is in force in this window. */
-  isInForce(rule: string, sinceMillis: number): boolean;
+  /** When the version of `rule` with the cut-over `sinceMillis` ends. */
+  endOf(rule: string, sinceMillis: number): number;
+  /** The feeders that deduplicate for the same output series, and have closed up to a time. */
+  others(closedMillis: number): readonly Feeder[];
   /** Whether this instance has ingested the output's samples since `millis`. */
   hasAllSince(millis: number): boolean;
   /**

@@ -96,9 +96,17 @@ export class SeriesFeeder implements Feeder {
 
   close(window: Window | undefined, endMillis: number, context: FeedContext): void {
     const { rangeMillis, dedupMillis, rule, sinceMillis } = this.#feed;
+    const hasEnded = context.endOf(rule, sinceMillis) <= endMillis - this.#plan.windowMillis;
+    // After a change of rules, either version may be the first to close a window.
+    if (context.version > 2 && rangeMillis === 0 && (hasEnded || !this.isActive))
+      for (const other of context.others(hasEnded ? -Infinity : sinceMillis)) {
+        if (!(other instanceof SeriesFeeder)) continue;
+        if (hasEnded) other.#succeed(this, context);
+        else this.#succeed(other, context);
+      }
     // Once the rule is no longer in force, its series get no more samples. They are dropped, or they
     // would look active until the lookback delta has passed.
-    if (!context.isInForce(rule, sinceMillis)) return this.#tracks.clear();
+    if (hasEnded) return this.#tracks.clear();
     const arrived = this.#copiesOf(window);
     if (this.#hasGaps && this.#tracks.size > 0) context.keepTarget();
     for (const id of arrived.keys()) if (!this.#tracks.has(id)) this.#tracks.set(id, createTrack());
@@ -127,6 +135,16 @@ export class SeriesFeeder implements Feeder {
 
   save(): unknown {
     return codec.write(this.#tracks);
+  }
+
+  /** Takes over the counters of a rule that ends when this one begins, so that their next increases count. */
+  #succeed(former: SeriesFeeder, context: FeedContext): void {
+    const [own, { rule, sinceMillis, kind, quantity, isDelta }] = [this.#feed, former.#feed];
+    if (this.isActive || context.endOf(rule, sinceMillis) !== own.sinceMillis) return;
+    if (kind !== own.kind || quantity !== own.quantity || isDelta !== own.isDelta) return;
+    // This rule may match fewer series, so none is live before its next sample.
+    for (const [id, track] of structuredClone(former.#tracks))
+      this.#tracks.set(id, { ...track, flags: track.flags | seriesFlags.hasEnded });
   }
 
   #copiesOf(window: Window | undefined): ReadonlyMap<string, readonly Copy[]> {

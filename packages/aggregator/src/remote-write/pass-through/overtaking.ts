@@ -9,13 +9,11 @@
  * ```
  */
 import type { SeriesBatch } from "@quorate/samples";
-import { patienceMillis } from "../../model/times.ts";
+import { acceptedMillis, patienceMillis } from "../../model/times.ts";
 import type { Position } from "./series-order.ts";
 
 /** More than the longest default pause between two tries: 45 s for the collector, and 66 s for vmagent. */
 const backoffMillis = 70_000;
-/** Receivers reject older samples in any order. */
-const oldestMillis = 3_600_000;
 
 /** Decides on the waits of one leader. */
 export class Overtaking {
@@ -42,7 +40,8 @@ export class Overtaking {
     nowMillis: number,
   ): number | undefined {
     const isNewLeader = nowMillis - (this.#firstRequestMillis ??= nowMillis) < this.#usualMillis;
-    if (2 * holes <= request.seriesCount || nowMillis - holeMillis > oldestMillis) return undefined;
+    if (2 * holes <= request.seriesCount || nowMillis - holeMillis > acceptedMillis)
+      return undefined;
     // A process or a sender that restarts leaves a hole too, but then delivers on time.
     if (!isNewLeader && nowMillis - (request.numbers[0] ?? 0) <= this.#usualMillis)
       return undefined;
