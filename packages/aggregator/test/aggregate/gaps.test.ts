@@ -149,8 +149,8 @@ test("a series that begins and ends in one window counts, though all others are 
 test("a silent sender gives no results, and its delayed samples fill in their own windows", () => {
   const it = begun("a");
   it.add(scrapes("a", 45, 45));
-  // The samples break off in the window, so its result has the time of the last one.
-  assert.deepEqual(it.close(100), totals({ 45.001: 40 }));
+  // The samples break off in the window, so its result comes before the first missing one.
+  assert.deepEqual(it.close(100), totals({ 50: 40 }));
   it.restart();
   assert.deepEqual(it.add(scrapes("a", 55, 115)), {});
   assert.deepEqual(it.close(120), totals({ 60: 50, 80: 70, 100: 90, 120: 110 }));
@@ -318,7 +318,7 @@ test("the time of a result does not depend on which later samples a replica has 
     const it = begun("a");
     it.add([...scrapes("a", 45, 45), ...later]);
     it.restart();
-    assert.deepEqual(it.close(60), totals({ 45.001: 40 }));
+    assert.deepEqual(it.close(60), totals({ 50: 40 }));
   }
 });
 
