@@ -11,8 +11,8 @@ export interface HttpRequest extends Outgoing {
   /** The time limit of each attempt, including the reading of its response. @default none */
   readonly timeoutMillis?: number | undefined;
   /**
-   * Whether a GET follows redirects. It never does with `tls`, a proxy, SigV4 or OAuth 2, because those
-   * are meant for one server. @default false
+   * Whether a GET follows redirects. It never does with a proxy, SigV4 or OAuth 2, because those
+   * are meant for one server. Another origin does not get `tls`. @default false
    */
   readonly followsRedirects?: boolean | undefined;
   /** Allows retries if the server is busy or briefly away, and is told of each. @default no retries */
@@ -73,16 +73,16 @@ export function retryAfterMillis(header: string | undefined, wallMillis: number)
 }
 
 async function follow(given: HttpRequest): Promise<HttpResponse> {
-  const { timeoutMillis, reach = {}, method = "GET", body, tls = [] } = given;
+  const { timeoutMillis, reach = {}, method = "GET", body } = given;
   const signal = timeoutMillis ? withTimeLimit(given.signal, timeoutMillis) : given.signal;
   let url = reach.sigv4 === undefined ? given.url : withCanonicalQuery(given.url);
-  let { headers = {} } = given;
+  let { headers = {}, tls } = given;
   const message = { method, url, headers, body: typeof body === "function" ? undefined : body };
   const proof = await signIn(reach, message, signal, given.now);
   const mask = proof?.mask ?? String;
   for (let redirects = 0; ; redirects += 1) {
     const all = { ...headers, ...proof?.headers };
-    const incoming = await exchange({ ...given, url, signal, headers: all });
+    const incoming = await exchange({ ...given, url, signal, tls, headers: all });
     proof?.onStatus(incoming.status);
     const { location = "" } = incoming.headers;
     const isRedirect = incoming.status >= 301 && incoming.status <= 308 && location !== "";
@@ -91,7 +91,7 @@ async function follow(given: HttpRequest): Promise<HttpResponse> {
       return { ...incoming, redirection, mask };
     }
     const next = new URL(location, url);
-    const isPlain = (proof ?? tls[0] ?? proxyFor(url, reach)) === undefined && method === "GET";
+    const isPlain = (proof ?? proxyFor(url, reach)) === undefined && method === "GET";
     if (!given.followsRedirects || !isPlain || redirects === redirectsMax) {
       const redirection = ` (its redirect to ${placeOf(next)} is not followed)`;
       return { ...incoming, redirection, mask };
@@ -99,7 +99,7 @@ async function follow(given: HttpRequest): Promise<HttpResponse> {
     incoming.body.destroy();
     if (next.origin !== url.origin) {
       const { authorization: _secret, ...others } = headers;
-      headers = others;
+      [headers, tls] = [others, undefined];
     }
     url = next;
   }
