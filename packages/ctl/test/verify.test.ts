@@ -1,10 +1,18 @@
 /** `quoratectl rules verify` on two mocks; rule-tools has the tests of the comparison. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
+import { createServer as createTlsServer } from "node:https";
 import type { AddressInfo } from "node:net";
-import { test } from "node:test";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { issue, save } from "../../../test/support/certificates.ts";
 import { quoratectl } from "./host.ts";
+
+const folder = mkdtempSync(join(tmpdir(), "quorate-verify-"));
+after(() => rmSync(folder, { recursive: true }));
 
 /** A status, or one steady series, or no series. */
 type Reply = number | { value: number; labels?: object; fromSeconds?: number } | undefined;
@@ -29,7 +37,9 @@ async function verify(
     const query = searchParams.get("query")?.split("\n")[1];
     const own = query === undefined ? undefined : reply(query, side === "raw");
     if (typeof own === "number")
-      return void response.writeHead(own).end(own === 414 ? "too long" : '{"error":"no"}');
+      return void response
+        .writeHead(own)
+        .end({ 401: "", 414: "too long" }[own] ?? '{"error":"no"}');
     const values = [];
     for (
       let at = Number(searchParams.get("start"));
@@ -126,6 +136,8 @@ test("rules verify passes only if something was compared and nothing failed", as
     [young, 1, /aggregated nothing/, "--from=0"],
     [(_, isRaw) => ({ value: isRaw ? 10 : 9 }), 0, /7 in agreement/, "--tolerance=11%"],
     [() => ({ ...one, fromSeconds: 3_540 }), 3, /only just begun; wait for 5m/],
+    [() => 401, 4, /URL, --token-file or --tenant/],
+    [(_, isRaw) => (isRaw ? one : 401), 4, /--aggregated-token-file or --aggregated-tenant/],
     [() => 414, 3, /status 414: too long/],
     [() => undefined, 3, /Nothing could be compared/],
     [(query) => (query === "a" ? 400 : one), 0, /Not run:\n.*refuses the query: no/],
@@ -140,4 +152,42 @@ test("rules verify passes only if something was compared and nothing failed", as
     assert.match(stdout + stderr, message);
     assert.equal(code, expected, String(message));
   }
+});
+
+test("rules verify counts an alert of a file once if it is loaded, and twice if it has changed", async () => {
+  const file = join(folder, "alerts.yaml");
+  const loaded = 'sum by (a) (rate(x{a="1",b="2"}[1m])) / y > 0.5';
+  for (const [expr, readers] of [
+    [loaded, [1]],
+    [`sum(rate(x{b='2', a="1"}[60s])) by(a) # why\n/y > .50\n`, [1]],
+    [loaded.replace("0.5", "0.6"), [1, 1]],
+    [loaded.replace('"2"', '"3"'), [1, 1]],
+  ] as const) {
+    const rules = [{ alert: "r0", expr, for: "5m" }];
+    writeFileSync(file, JSON.stringify({ groups: [{ name: "g", rules }] }));
+    const { stdout } = await verify(
+      [loaded],
+      () => ({ value: 1 }),
+      `--expressions=${file}`,
+      "--output=json",
+    );
+    const counts = JSON.parse(stdout).queries.map((each: { readers: [] }) => each.readers.length);
+    assert.deepEqual(counts, readers, expr);
+  }
+});
+
+test("--cacert serves Prometheus and Grafana in suggest as in verify, also after a redirect", async () => {
+  const own = issue("server", { hosts: ["127.0.0.1"], isCa: true });
+  await using server = createTlsServer({ cert: own.cert, key: own.key }, ({ url }, response) =>
+    response.writeHead(url === "/moved" ? 401 : 307, { location: "/moved" }).end(),
+  ).listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const cacert = `--cacert=${save(folder, own).certFile}`;
+  for (const words of [
+    ["suggest", "--ignore-stored", "--unread=aggregate", `--prometheus=${url}`],
+    ["verify", `--raw=${url}`, `--aggregated=${url}/other`],
+  ])
+    for (const grafana of [[], [`--grafana=${url}`]])
+      assert.match((await quoratectl(["rules", ...words, ...grafana, cacert])).stderr, /\b401\b/);
 });

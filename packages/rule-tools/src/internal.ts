@@ -6,7 +6,6 @@ export { processLabel, prometheusMetric } from "./suggest/family-rule.ts";
 export { loggedPlace, Policy, waiverOfWhole, waiverTexts } from "./expressions/policy.ts";
 export { maySelect, wordsOf } from "./expressions/words.ts";
 export {
-  type AlertComparison,
   type Allowance,
   compareAlerts,
   compareValues,
@@ -14,7 +13,6 @@ export {
   type Difference,
   type Episode,
   type Sides,
-  type Threshold,
   type Verdict,
   weightOf,
 } from "./verify/compare.ts";
@@ -24,5 +22,6 @@ export {
   lookbackOf,
   openSelectorsOf,
   queryOf,
+  ruleKeyOf,
   withChoices,
 } from "./verify/query-text.ts";

@@ -77,5 +77,7 @@ const operationKinds: Readonly<Record<OperationErrorCode, keyof typeof exitCodes
 /** Continues the message of an operation with the flags that would help. */
 const flagAdvice: Readonly<Record<OperationRemedy, string>> = {
   credentials: ": user:password@ in the URL, --token-file or --tenant",
+  aggregatedCredentials:
+    ": user:password@ in the URL, --aggregated-token-file or --aggregated-tenant",
   propagationDelay: ", or a shorter --propagation-delay if they are faster",
 };

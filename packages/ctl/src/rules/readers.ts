@@ -32,8 +32,8 @@ import { type ChangeFlags, openRules } from "./rule-access.ts";
 import {
   checkSourceUrl,
   prometheusOf,
-  reachOf,
   readToken,
+  serverAt,
   type SourceFlags,
 } from "./source-flags.ts";
 
@@ -229,7 +229,7 @@ async function storedReaders(context: Context, flags: ReaderFlags): Promise<Stor
 
 async function originsOf(context: Context, flags: ReaderFlags): Promise<readonly ReaderOrigin[]> {
   if (flags.prometheus !== undefined) checkSourceUrl("prometheus", flags.prometheus, 9090);
-  const ruler = prometheusOf(context, flags, await readToken(context, flags));
+  const ruler = await prometheusOf(context, flags, await readToken(context, flags));
   return originsFrom(flags, await grafanaOf(context, flags), ruler);
 }
 
@@ -251,14 +251,7 @@ async function grafanaOf(context: Context, flags: ReaderFlags): Promise<RemoteSo
   if (url === undefined) throw new Failure("badArguments", "--grafana-token-file needs --grafana");
   checkSourceUrl("grafana", url, 3000);
   const token = await readToken(context, { "token-file": path });
-  const { signal, output } = context;
-  return {
-    url,
-    token,
-    reach: reachOf(context, flags, url),
-    signal,
-    onProgress: (line) => output.note(line),
-  };
+  return { ...(await serverAt(context, flags, url)), token };
 }
 
 function ageText(context: Context, readMillis: number): string {

@@ -1,6 +1,5 @@
 /** Turns the flags that say where series come from into the arguments of an operation. */
 import {
-  type Reach,
   reachProblem,
   type ReachValues,
   toReachAndRest,
@@ -56,15 +55,13 @@ export async function sourcesOf(context: Context, flags: SourceFlags): Promise<S
   }
   const token =
     (prometheus ?? aggregator) === undefined ? undefined : await readToken(context, flags);
-  const remote = (url: string): RemoteSource => ({ url, tenant: flags.tenant, token, signal });
-  const tls = /^https:/i.test(aggregator ?? "") ? await tlsOf(context.globals) : undefined;
   return {
     texts: flags.series.map((path) => textSourceOf(context, path)),
-    prometheus: prometheusOf(context, flags, token),
+    prometheus: await prometheusOf(context, flags, token),
     aggregator:
       aggregator === undefined
         ? undefined
-        : { ...remote(aggregator), tls, reach: reachOf(context, flags, aggregator) },
+        : { ...(await serverAt(context, flags, aggregator)), tenant: flags.tenant, token },
     remoteWrite: address === undefined ? undefined : { url: address, signal },
     listenMillis: flags.for,
     limit: flags.limit,
@@ -75,11 +72,11 @@ export async function sourcesOf(context: Context, flags: SourceFlags): Promise<S
 }
 
 /** The server of `--prometheus`, whose URL has been checked. @throws {@link Failure} for wrong flags. */
-export function prometheusOf(
+export async function prometheusOf(
   context: Context,
   flags: ReachValues & Pick<SourceFlags, "prometheus" | "tenant">,
   token: string | undefined,
-): RemoteSource | undefined {
+): Promise<RemoteSource | undefined> {
   const { prometheus: url, tenant } = flags;
   const [{ sigv4, oauth2 }] = toReachAndRest(flags);
   const isOpen = url !== undefined && token === undefined && new URL(url).username === "";
@@ -90,29 +87,21 @@ export function prometheusOf(
     );
   }
   if (url === undefined) return undefined;
-  const onProgress = (line: string): void => context.output.note(line);
-  return {
-    url,
-    tenant,
-    token,
-    reach: reachOf(context, flags, url, true),
-    signal: context.signal,
-    onProgress,
-  };
+  return { ...(await serverAt(context, flags, url, true)), tenant, token };
 }
 
 /**
- * The way to a server that the flags describe. Warns of a proxy variable that is not used.
+ * A server with the proxy and the certificates of the flags. Warns of a proxy variable that is not used.
  *
  * @param signsIn - Whether SigV4 and OAuth 2 are meant for this server.
  * @throws {@link Failure} for wrong flags.
  */
-export function reachOf(
-  { environment, output }: Context,
+export async function serverAt(
+  { environment, globals, output, signal }: Context,
   flags: ReachValues,
   url: string,
   signsIn: boolean = false,
-): Reach {
+): Promise<RemoteSource> {
   const [{ sigv4, oauth2, ...proxy }] = toReachAndRest(flags);
   const reach = { ...proxy, environment, ...(signsIn && { sigv4, oauth2 }) };
   const problem = reachProblem(new URL(url), reach);
@@ -120,7 +109,8 @@ export function reachOf(
     throw new Failure("badArguments", `Cannot read from ${new URL(url).origin}: ${problem}`);
   const warning = unusedProxyWarning(new URL(url), reach);
   if (warning !== undefined) output.note(warning);
-  return reach;
+  const tls = /^https:/i.test(url) ? await tlsOf(globals) : undefined;
+  return { url, tls, reach, signal, onProgress: (line) => output.note(line) };
 }
 
 /** A file, or standard input for `-`. */

@@ -1,14 +1,13 @@
 import { type VerifiedQuery, verify as verifyReaders } from "@quorate/operations/advice";
 import type { RemoteSource } from "@quorate/operations/series";
-import { counted, formatInstant, oneLine } from "@quorate/operations/text";
+import { counted, firstOf, formatInstant, oneLine } from "@quorate/operations/text";
 import type { Allowance, Episode } from "@quorate/rule-tools/internal";
 import { formatMillis, formatSelector } from "@quorate/rules";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
-import { tlsOf } from "../program/tls.ts";
 import { readRuleFile } from "./read-rule-file.ts";
 import { type ReaderFlags, readersOf } from "./readers.ts";
-import { checkSourceUrl, reachOf, readToken } from "./source-flags.ts";
+import { checkSourceUrl, readToken, serverAt } from "./source-flags.ts";
 
 /** Flags of `quoratectl rules verify`; times and durations in milliseconds. */
 export interface VerifyFlags extends Omit<ReaderFlags, "prometheus"> {
@@ -75,8 +74,8 @@ export async function verify(context: Context, flags: VerifyFlags): Promise<void
     result.queries.filter((each) => each.verdict === verdict);
   const count = (verdict: VerifiedQuery["verdict"]): number => having(verdict).length;
   const lines = Object.entries(headings).flatMap(([verdict, heading]) => {
-    const shown = firstOf(having(verdict).map(queryText), shownQueries, "  ");
-    return shown.length === 0 ? [] : [`${heading}:`, ...shown, ""];
+    const shown = firstOf(having(verdict).map(queryText), shownQueries);
+    return shown.length === 0 ? [] : [`${heading}:`, ...shown.map((each) => `  ${each}`), ""];
   });
   lines.push(
     `${counted(result.queries.length, "expression")} from ${formatInstant(result.startMillis)} to ${formatInstant(result.endMillis)}:`,
@@ -111,13 +110,10 @@ async function serverOf(
   checkSourceUrl(side, url, 9090);
   const prefix = side === "raw" ? "" : "aggregated-";
   return {
-    url,
+    ...(await serverAt(context, flags, url, side === "raw")),
     tenant: flags[`${prefix}tenant`],
     token: await readToken(context, { "token-file": flags[`${prefix}token-file`] }),
-    tls: /^https:/i.test(url) ? await tlsOf(context.globals) : undefined,
-    reach: reachOf(context, flags, url, side === "raw"),
-    signal: context.signal,
-    onProgress: (line) => context.output.note(line),
+    remedy: side === "raw" ? "credentials" : "aggregatedCredentials",
   };
 }
 
@@ -139,19 +135,17 @@ function queryText(verified: VerifiedQuery): string {
   const { verdict, readers, query, reason, rules, alerts, series, differences = [] } = verified;
   const others = readers.length > 1 ? ` and ${counted(readers.length - 1, "other reader")}` : "";
   const title = `${readers[0]}${others}${reason === undefined ? "" : `: ${reason}`}`;
-  if (verdict !== "differs") return `  ${oneLine(title)}`;
+  if (verdict !== "differs") return oneLine(title);
   const value = (it?: number): string =>
     it === undefined ? "nothing" : `${Number(it.toPrecision(4))}`;
-  const fires = (side: string, episodes: readonly Episode[] = []): readonly string[] =>
-    firstOf(
-      episodes.map((each) => `fires only on ${side} data: ${spanText(each)}`),
-      shownDetails,
-    );
+  const fires = (side: "raw" | "aggregated"): readonly string[] =>
+    (alerts?.[`${side}Only`] ?? []).map((each) => `fires only on ${side} data: ${spanText(each)}`);
+  const named = rules.map((name) => `rule: ${name}`);
   const lines = [
     title,
     query,
-    ...fires("raw", alerts?.rawOnly),
-    ...fires("aggregated", alerts?.aggregatedOnly),
+    ...firstOf(fires("raw"), shownDetails),
+    ...firstOf(fires("aggregated"), shownDetails),
     ...differences
       .slice(0, shownDetails)
       .map(
@@ -159,12 +153,9 @@ function queryText(verified: VerifiedQuery): string {
           `raw ${value(each.raw)}, aggregated ${value(each.aggregated)} (${Math.round(100 * each.share)} %): ${spanText(each)}`,
       ),
     ...(differences.length > shownDetails ? [`${series} series differ in all`] : []),
-    ...firstOf(
-      rules.map((name) => `rule: ${name}`),
-      shownDetails,
-    ),
+    ...firstOf(named, shownDetails),
   ];
-  return `  ${lines.map(oneLine).join("\n    ")}`;
+  return lines.map(oneLine).join("\n    ");
 }
 
 function spanText({ labels, fromMillis, toMillis }: Episode): string {
@@ -172,9 +163,4 @@ function spanText({ labels, fromMillis, toMillis }: Episode): string {
     Object.entries(labels).map(([label, value]) => ({ label, operator: "=", value })),
   );
   return `${series} from ${formatInstant(fromMillis)} to ${formatInstant(toMillis)}`;
-}
-
-function firstOf(lines: readonly string[], most: number, indent = ""): readonly string[] {
-  const more = lines.length - most;
-  return more > 0 ? [...lines.slice(0, most), `${indent}and ${more} more: see -o json`] : lines;
 }

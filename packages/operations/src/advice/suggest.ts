@@ -14,6 +14,7 @@ import type { StoredRules } from "../rules/namespaces.ts";
 import type { RemoteSource } from "../series/remote-source.ts";
 import { type SeriesSources, streamSeries } from "../series/stream-series.ts";
 import type { AggregatorSettings } from "./aggregator-settings.ts";
+import { firstOf } from "../text/index.ts";
 import { loadedQueryOffset, loadedRules } from "./loaded-rules.ts";
 import type { FoundExpressions } from "./read-expressions.ts";
 import { compileStored } from "./rule-source.ts";
@@ -97,10 +98,13 @@ export async function findReaders(
     ({ waiver, use }) => waiver === "nameless" && use.merge !== "presence",
   );
   const warnings = [
-    ...firstOf(all).map((problem) => warning("unreadable", `Not checked: ${problem}`)),
-    ...firstOf([...new Set(nameless.map(({ place, use }) => `${place}: ${use.text}`))]).map(
-      (each) => warning("nameless", `Names no metric, and so prevents no rule: ${each}`),
+    ...firstOf(all, shownProblems).map((problem) =>
+      warning("unreadable", `Not checked: ${problem}`),
     ),
+    ...firstOf(
+      [...new Set(nameless.map(({ place, use }) => `${place}: ${use.text}`))],
+      shownProblems,
+    ).map((each) => warning("nameless", `Names no metric, and so prevents no rule: ${each}`)),
     ...empty.map((message) => warning("no-expressions", message)),
   ];
   return { readers, warnings };
@@ -212,11 +216,6 @@ function noteStreams(
       latenessMillis: latenessMillis + delayMillis,
     });
   }
-}
-
-function firstOf(lines: readonly string[]): readonly string[] {
-  const more = lines.length - shownProblems;
-  return [...lines.slice(0, shownProblems), ...(more > 0 ? [`and ${more} more`] : [])];
 }
 
 function warning(kind: SuggestWarning["kind"], message: string): SuggestWarning {

@@ -13,6 +13,7 @@ import {
   openSelectorsOf,
   Policy,
   queryOf,
+  ruleKeyOf,
   type Sides,
   type Verdict,
   waiverOfWhole,
@@ -78,7 +79,9 @@ const failuresInRowMax = 5;
 /** @throws {@link OperationError} if a server cannot be queried at all. */
 export async function verify(request: VerifyRequest): Promise<Verification> {
   const { expressions = [], problems = [], warnings = [], setAside } = request.found ?? {};
-  const all = [...expressions, ...withSetAside(await loadedRules(request.raw), setAside)];
+  const given = new Set(expressions.filter(({ rule }) => rule).map(ruleKeyOf));
+  const loaded = withSetAside(await loadedRules(request.raw), setAside);
+  const all = [...expressions, ...loaded.filter((each) => !given.has(ruleKeyOf(each)))];
   // Remote write adds the external labels, which the raw side's own responses lack.
   const external = await externalLabelsOf(request.raw);
   const raw = new RangeQueries(request.raw, request.queriesPerSecond, external);

@@ -10,7 +10,7 @@ export type OperationErrorCode =
   | "io";
 
 /** Arguments that an {@link OperationError} can point to. */
-export type OperationRemedy = "credentials" | "propagationDelay";
+export type OperationRemedy = "credentials" | "aggregatedCredentials" | "propagationDelay";
 
 /** An expected failure of an operation. Errors of the client and the rule store keep their own classes. */
 export class OperationError extends Error {

@@ -178,7 +178,9 @@ export function checked(
     throw fail(`it responds with ${status}, expected the API of Prometheus`);
   const { sigv4, oauth2 } = source.reach ?? {};
   if ((sigv4 ?? oauth2) === undefined)
-    throw fail(`it responds with ${status}, expected credentials`).withRemedy("credentials");
+    throw fail(`it responds with ${status}, expected credentials`).withRemedy(
+      source.remedy ?? "credentials",
+    );
   const refused = sigv4 === undefined ? "the token of OAuth 2" : "the signature of SigV4";
   const told = (typeof message === "string" ? message : body).replace(/[\s\p{C}]+/gu, " ").trim();
   throw fail(`it responds with ${status} to ${refused}${told && `: ${told.slice(0, 500)}`}`);

@@ -1,7 +1,7 @@
 import { unescape } from "node:querystring";
 import type { ConnectionOptions } from "node:tls";
 import type { Reach } from "@quorate/http/client";
-import type { HttpRequest } from "../io/index.ts";
+import type { HttpRequest, OperationRemedy } from "../io/index.ts";
 
 /** A server that has series, and how to sign in there. */
 export interface RemoteSource {
@@ -9,6 +9,8 @@ export interface RemoteSource {
   readonly url: string;
   readonly tenant?: string | undefined;
   readonly token?: string | undefined;
+  /** What an error points to if the server refuses the credentials. @default "credentials" */
+  readonly remedy?: OperationRemedy;
   /** A ticket for one request to an aggregator, as the value of the `Authorization` header. */
   readonly ticket?: string | undefined;
   readonly tls?: ConnectionOptions | undefined;

@@ -51,7 +51,7 @@ export interface Difference {
 export type Verdict = "agrees" | "differs" | "empty";
 
 /** An alert's comparison with a number, and the values of its left-hand side. */
-export interface Threshold extends Sides {
+interface Threshold extends Sides {
   readonly operator: ">" | ">=" | "<" | "<=";
   readonly value: number;
 }
@@ -64,10 +64,10 @@ export interface Episode {
 }
 
 /** The episodes of an alert, by where they fire. */
-export interface AlertComparison {
+interface AlertComparison {
   readonly verdict: Verdict;
-  /** The raw side's episodes that the other has too, and how much later it begins to fire. */
-  readonly both: ReadonlyArray<Episode & { readonly lateMillis: number }>;
+  /** The raw side's episodes that the other has too. */
+  readonly both: readonly Episode[];
   readonly rawOnly: readonly Episode[];
   readonly aggregatedOnly: readonly Episode[];
   /** The episodes of either side during which the other nearly fires. They are no difference. */
@@ -162,7 +162,7 @@ export function compareAlerts(
   { forMillis, threshold }: { forMillis: number; threshold?: Threshold | undefined },
   { startMillis, endMillis, stepMillis, delayMillis, tolerance }: Allowance,
 ): AlertComparison {
-  const both: Array<Episode & { lateMillis: number }> = [];
+  const both: Episode[] = [];
   const only = { raw: new Array<Episode>(), aggregated: new Array<Episode>() };
   const near: Episode[] = [];
   for (const side of ["raw", "aggregated"] as const) {
@@ -176,9 +176,8 @@ export function compareAlerts(
         const { fromMillis, toMillis } = episode;
         const overlaps = (each: Episode): boolean =>
           each.fromMillis <= toMillis + delayMillis && each.toMillis >= fromMillis - delayMillis;
-        const match = firing.get(key)?.find(overlaps);
-        if (match && side === "raw")
-          both.push({ ...episode, lateMillis: match.fromMillis - fromMillis });
+        const match = firing.get(key)?.some(overlaps);
+        if (match && side === "raw") both.push(episode);
         if (match || toMillis < startMillis + delayMillis || fromMillis > endMillis - delayMillis)
           continue;
         const isNear =
@@ -205,14 +204,8 @@ function biasOf(
   if (!(share > tolerance && distance > 3 * error)) return undefined;
   const fromMillis = startMillis + reach * stepMillis;
   const durationMillis = (raw.length - 1 - 2 * reach) * stepMillis;
-  return {
-    fromMillis,
-    toMillis: fromMillis + durationMillis,
-    durationMillis,
-    atMillis: fromMillis,
-    ...means,
-    share,
-  };
+  const toMillis = fromMillis + durationMillis;
+  return { fromMillis, toMillis, durationMillis, atMillis: fromMillis, ...means, share };
 }
 
 /**

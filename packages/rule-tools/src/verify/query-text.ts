@@ -1,4 +1,5 @@
 /** Turns a reader's expression into queries. It works on the text, so it also serves what we cannot parse. */
+import type { PlacedExpression } from "../expressions/find-expressions.ts";
 import { durationOf, type Timing } from "../expressions/uses.ts";
 import * as variables from "../expressions/variables.ts";
 import { withoutStrings } from "../expressions/words.ts";
@@ -10,6 +11,7 @@ const selectors = new RegExp(
   String.raw`${quoted}|(?<![\w:])([\w:]*\s*\{(?:${quoted}|[^{}"'\x60])*\})`,
   "g",
 );
+const tokens = new RegExp(String.raw`${quoted}|[\d.]+e[+-]\d+|[\w.]+|[^\s,{}]`, "g");
 const dashboardRangeMillis = 300_000;
 
 /**
@@ -93,4 +95,25 @@ export function lookbackOf(query: string): number {
       0,
     );
   return longest(/\[\s*(\w+)\s*\]/g) + longest(/\[\s*(\w+)\s*:/g) + longest(/\boffset\s+(\w+)/gi);
+}
+
+/** Equal for a rule in a file and as Prometheus prints it, which moves `by`, sorts matchers and respells literals. */
+export function ruleKeyOf({ text, rule, timing, setAside = false }: PlacedExpression): string {
+  const spell = (token: string): unknown =>
+    /^[\d.]/.test(token) ? Number(token) || durationOf(token) : token.replace(/^['`]|['`]$/g, '"');
+  const spelled = (part: string): string => part.match(tokens)?.map(spell).join(" ") ?? "";
+  const moved: string[] = [];
+  const move = (part: string): string => (moved.push(spelled(part)), " ");
+  const rest = text
+    .replace(comments, "$1")
+    .replace(matchers, (whole, _, operator?: string) => (operator ? move(whole) : whole))
+    .replace(/\b(?:by|without)\s*\([^()]*\)/g, move)
+    .replace(/\(\s*\)/g, " ");
+  return JSON.stringify([
+    rule?.name,
+    timing?.pendingMillis ?? 0,
+    setAside,
+    spelled(rest),
+    moved.sort(),
+  ]);
 }
