@@ -169,8 +169,8 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "Outputs of {{ $labels.instance }} have lacked a sender's samples for {{ $value | humanizeDuration }}"
-          description: The sender is silent or behind. Outputs that it alone feeds wait, and shared ones are too low. quoratectl doctor names one. If the sender is gone for good, this ends after 45 minutes.
+          summary: "Outputs of {{ $labels.instance }} have waited {{ $value | humanizeDuration }} for a backlog"
+          description: Their sender is silent or behind, so alerts on them are blind. quoratectl doctor names one. If the sender is gone for good, this ends after 45 minutes.
       - alert: QuorateAggregatorReceiverFailing
         expr: >-
           quorate_aggregator_receiver_is_failing == 1

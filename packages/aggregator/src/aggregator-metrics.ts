@@ -143,7 +143,7 @@ export const aggregatorCatalogue = {
   },
   quorate_aggregator_backlog_wait_seconds: {
     type: "gauge",
-    help: "How long outputs have lacked a sender's backlog, once 2 % of all outputs or 10 % of all inputs have stopped for two minutes; otherwise 0.",
+    help: "How long outputs have waited for a sender's backlog, once 2 % of all outputs have stopped together for two minutes; otherwise 0.",
   },
   quorate_aggregator_left_out_increase_total: {
     type: "counter",

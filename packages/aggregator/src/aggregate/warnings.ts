@@ -6,11 +6,9 @@ import type { Aggregation } from "./aggregation.ts";
 import { sourcesOf } from "./collisions.ts";
 import { lookbackMillis } from "./counter.ts";
 import { isGap } from "./gaps.ts";
-import { acceptedMillis } from "./lags.ts";
 import type { Output } from "./output.ts";
-import { deltaIdMin } from "./tracker.ts";
 
-/** Outputs that wait for the same backlog, or lack it. */
+/** Outputs that wait for the same backlog. */
 export interface Backlog {
   readonly waitedMillis: number;
   readonly warning: string;
@@ -23,8 +21,6 @@ const maxWarnings = 10;
 const backlogShare = 0.02;
 /** A shorter wait is that for a scraper that restarts. */
 const backlogMillis = 120_000;
-/** Pods come and go, so inputs need a larger share than outputs. */
-const silentShare = 0.1;
 
 /** Warns of rules that sum counters which are not scraped in every window. */
 export function findFastRules(aggregation: Aggregation, atMillis: number): readonly string[] {
@@ -77,50 +73,4 @@ export function findBacklog({ outputs }: Aggregation): Backlog | undefined {
       `${most} of ${all} outputs, such as ${id.slice(0, 300)}, wait for a backlog, and have no results after ` +
       `${new Date(example.closedMillis).toISOString()}: check that their sender runs and reaches the aggregator`,
   };
-}
-
-/**
- * Finds a silent sender whose outputs do not wait, because other senders feed them too. Pods that push also
- * end without a marker in every rollout, so fewer inputs must be delivering than before.
- */
-export class SilentInputs {
-  /** How many inputs were delivering at each search of the last hour. */
-  #counts: { readonly atMillis: number; readonly count: number }[] = [];
-
-  find({ table, bindings, binder, options }: Aggregation, atMillis: number): Backlog | undefined {
-    const [state, stride] = [new SeriesState(), Math.ceil(table.index.end / maxRows)];
-    const silent: { readonly lastMillis: number; readonly output: Output }[] = [];
-    let count = 0;
-    for (let row = 0; row < table.index.end; row += stride) {
-      if (!table.index.has(row) || table.states.hasEndedAt(row)) continue;
-      const { owner, isRegular, intervalMillis, lastMillis } = table.states.read(row, state);
-      const binding = bindings.get(owner);
-      // A feeder may take the same samples from another replica, and deltas may be idle.
-      const output = binding?.outputs.find(
-        ({ plan }) => !plan.feeds?.some((it) => it.type === "series" && it.replicaLabel),
-      );
-      if (!binding || !output || !isRegular || state.baseline >= deltaIdMin) continue;
-      if (atMillis - lastMillis < backlogMillis + 2 * intervalMillis) count += stride;
-      else if (
-        binder.isCurrent(binding, atMillis) &&
-        options.ownership.owns(output.lastKey, atMillis)
-      )
-        silent.push({ lastMillis, output });
-    }
-    this.#counts = this.#counts.filter((each) => atMillis - each.atMillis < acceptedMillis);
-    this.#counts.push({ atMillis, count });
-    silent.sort((one, other) => other.lastMillis - one.lastMillis);
-    const { lastMillis = 0, output } = silent[Math.floor((silentShare * count) / stride)] ?? {};
-    if (output === undefined || atMillis - lastMillis > 0.75 * acceptedMillis) return undefined;
-    const before = this.#counts.filter((each) => each.atMillis <= lastMillis);
-    const usual = before.sort((one, other) => one.count - other.count)[before.length >> 1]?.count;
-    if (usual === undefined || count >= (1 - silentShare) * usual) return undefined;
-    const { id } = prometheusMetric(decodeLabels(output.plan.key));
-    return {
-      waitedMillis: atMillis - lastMillis,
-      warning:
-        `About ${usual - count} of ${usual} input series have been silent since ${new Date(lastMillis).toISOString()}, so results ` +
-        `such as ${id.slice(0, 300)} lack their share: check that their sender runs and reaches the aggregator`,
-    };
-  }
 }

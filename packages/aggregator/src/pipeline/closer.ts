@@ -4,7 +4,7 @@ import { inSpan } from "@quorate/platform/tracing";
 import type { Tracer } from "@opentelemetry/api";
 import { findCollisions } from "../aggregate/collisions.ts";
 import { findIncomplete } from "../aggregate/completeness.ts";
-import { type Backlog, findBacklog, findFastRules, SilentInputs } from "../aggregate/warnings.ts";
+import { type Backlog, findBacklog, findFastRules } from "../aggregate/warnings.ts";
 import { gateResults } from "../budgets/gates.ts";
 import { closingOf, type ClosingView } from "../decide/closing.ts";
 import { type FlushWindow, passThroughWindow, type PassThroughProgress } from "../model/flush.ts";
@@ -53,7 +53,6 @@ export class Closer {
   /** For each window length, the first row that was not complete in the window that ends at `endMillis`. */
   readonly #incomplete = new Map<number, { readonly endMillis: number; readonly row: number }>();
   #forgottenMillis = -Infinity;
-  readonly #silentInputs = new SilentInputs();
   #searchedMillis = -Infinity;
 
   constructor(options: CloserOptions, dependencies: CloserDependencies) {
@@ -167,8 +166,7 @@ export class Closer {
     if (!(closableMillis - this.#searchedMillis >= searchMillis)) return;
     this.#searchedMillis = closableMillis;
     this.fastRules = findFastRules(log.state.aggregation, closableMillis);
-    const lacking = this.#silentInputs.find(log.state.aggregation, closableMillis);
-    this.backlog = findBacklog(log.state.aggregation) ?? lacking;
+    this.backlog = findBacklog(log.state.aggregation);
     const before = new Set(this.collisions);
     this.collisions = await this.#inSlices(findCollisions(log.state.aggregation, closableMillis));
     for (const problem of this.collisions.filter((each) => !before.has(each)))

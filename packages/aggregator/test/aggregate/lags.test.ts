@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { CompiledRules } from "@quorate/rules";
-import { findBacklog, findFastRules, SilentInputs } from "../../src/aggregate/warnings.ts";
+import { findBacklog, findFastRules } from "../../src/aggregate/warnings.ts";
 import { type Given, Harness } from "./harness.ts";
 import { rulesOf } from "./rules-of.ts";
 
@@ -61,34 +61,6 @@ test("a few series that end without a marker are no backlog", () => {
   for (let at = 5; at < 300; at += 10) it.add([...others(at), ...(at < 60 ? scrape(at) : [])]);
   it.close(300);
   assert.deepEqual([it.aggregation.hasLag, findBacklog(it.aggregation)], [true, undefined]);
-});
-
-test("a silent sender of shared outputs is reported, unless nothing is lacking", () => {
-  const of = (pod: number, at: number, value: Given[2] = at, more = ""): Given[] => [
-    [`x_total{job="a",pod="${pod}"${more}}`, at, value],
-  ];
-  const cases: [string, (at: number) => Given[], number[], string?][] = [
-    ["an outage", (at) => (at < 300 || at > 560 ? of(2, at) : []), [185, 245]],
-    ["a short pause", (at) => (at < 300 || at > 420 ? of(2, at) : []), []],
-    ["a rollout without markers", (at) => of(at < 300 ? 2 : 3, at), []],
-    ["a marker", (at) => (at < 310 ? of(2, at, at < 300 ? at : "stale") : []), []],
-    [
-      "one of an HA pair",
-      (at) => (at < 300 ? of(1, at, at, ',r="b"') : []),
-      [],
-      ", replicaLabel: r",
-    ],
-  ];
-  for (const [name, samplesAt, expected, more] of cases) {
-    const [it, inputs, seconds] = [new Harness(rules(more)), new SilentInputs(), [] as number[]];
-    for (let at = 5; at < 720; at += 10) {
-      it.add([...of(1, at), ...samplesAt(at)]);
-      it.close(at + 5);
-      const found = at % 60 === 55 && inputs.find(it.aggregation, 1_000 * (at + 5));
-      if (found) seconds.push(found.waitedMillis / 1_000);
-    }
-    assert.deepEqual(seconds, expected, name);
-  }
 });
 
 test("a rule that is faster than the scrapes of its counters is named", () => {
