@@ -26,6 +26,7 @@ interface Launch {
   readonly files?: SimFileSystem;
   readonly peers?: Partial<Peers>;
   readonly send?: ResultReceiver["send"];
+  readonly takesCompanions?: boolean;
 }
 
 export class Replicas extends SimulatedStore {
@@ -72,10 +73,11 @@ export class Replicas extends SimulatedStore {
     assert.ok(parsed.kind === "run");
     const { options } = parsed;
     const matcher = new Matcher(client, { onChange: () => replica.onRules() });
+    const { send = async (flush) => this.#receive(flush), takesCompanions = false } = rest;
     const replica: Replica = new Replica(options, {
       ...{ client, matcher, logger, files },
       peers: { ...this.#peers(life.signal), ...rest.peers },
-      receivers: [{ name: "r", send: rest.send ?? (async (flush) => this.#receive(flush)) }],
+      receivers: [{ name: "r", send, takesCompanions }],
     });
     this.#running.set(url, { replica, death: life.signal });
     const input = () => ({ source: "s", receivedMillis: clock.wallMillis() });

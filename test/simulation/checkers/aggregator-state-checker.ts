@@ -3,8 +3,12 @@ import type { Log } from "../../../packages/aggregator/src/pipeline/log.ts";
 import type { StateMachine } from "../../../packages/aggregator/src/pipeline/state-machine.ts";
 import { SeriesState } from "../../../packages/aggregator/src/series/series-state.ts";
 import type { Entry } from "../../../packages/aggregator/src/storage/entry.ts";
-import type { World } from "../world/world.ts";
 import { CheckFailure } from "./check-failure.ts";
+
+interface World {
+  readonly coverage: { checked(promise: "R12"): void };
+  fail(failure: CheckFailure): void;
+}
 
 export class StateChecker {
   readonly #world: World;

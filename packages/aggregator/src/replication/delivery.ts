@@ -15,6 +15,7 @@ import { type Client, EtcdError } from "@quorate/client";
 import { shardSetPrefix } from "@quorate/placement";
 import { FileSystemError, nextTurn, redactUrl, sleep } from "@quorate/platform";
 import { inSpan } from "@quorate/platform/tracing";
+import { totalKeyOf } from "../aggregate/companions.ts";
 import {
   type Flush,
   passThroughWindow,
@@ -243,7 +244,8 @@ export class Delivery {
   #ownPart(flush: Flush): Flush {
     const { inheritedMillis, ownership } = this.#dependencies.log.state;
     if (flush.endMillis > inheritedMillis) return flush;
-    return filterFlush(flush, (key) => ownership.owns(key, flush.endMillis - flush.windowMillis));
+    const startMillis = flush.endMillis - flush.windowMillis;
+    return filterFlush(flush, (key) => ownership.owns(totalKeyOf(key), startMillis));
   }
 
   #passThroughStep(receiver: ResultReceiver, lane: Lane): Step {
