@@ -267,6 +267,43 @@ describe("the rules", () => {
         "a spike while results are late": [off(120), late],
       },
     );
+    // An incident begins as most pods become unreachable.
+    const raw = matrixOf(
+      then(
+        steady,
+        50,
+        then(
+          () => 20,
+          250,
+          () => 300,
+        ),
+      ),
+    );
+    const excuses = [
+      { beginMillis: 50_000, endMillis: 260_000, lower: 0.1, upper: 1.1, isGap: true },
+    ];
+    check<readonly [value: number, isHindsight: boolean]>(
+      ([value, isHindsight]) => {
+        const results = matrixOf(
+          except(
+            then(steady, 50, () => 300),
+            60,
+            60,
+            () => value,
+          ),
+        );
+        return judgeRate(ruleOf("job:requests:rate"), [raw, results], times, {
+          ...terms,
+          excuses,
+          isHindsight,
+        });
+      },
+      { "a gap that is filled at its true rate": [300, true] },
+      {
+        "a gap that is filled twice": [600, true],
+        "a gap that is filled before it ends": [300, false],
+      },
+    );
   });
 
   describe("judgeAlert", () => {

@@ -178,7 +178,13 @@ export class Judge implements AsyncDisposable {
       [Symbol.dispose]: () => {
         this.fleet.unreachable = 0;
         const endMillis = Date.now() + this.#lagMillis + this.#options.rangeSeconds * 1_000;
-        this.#excuses.push({ beginMillis, endMillis, lower: 1 - count / podCount, upper: 1.1 });
+        this.#excuses.push({
+          beginMillis,
+          endMillis,
+          lower: 1 - count / podCount,
+          upper: 1.1,
+          isGap: true,
+        });
         this.#excuses.push({
           beginMillis: Date.now(),
           endMillis: endMillis + (Date.now() - beginMillis) + this.#lagMillis,

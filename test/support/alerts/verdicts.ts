@@ -21,6 +21,8 @@ export interface Excuse extends Span {
   readonly upper: number;
   /** Whether results are only late. That excuses alerts too, and nothing in hindsight. @default false */
   readonly isLate?: boolean;
+  /** Whether scrapes failed. In hindsight, results then have the rate that the raw data show only afterwards. */
+  readonly isGap?: boolean;
 }
 
 export interface Terms {
@@ -72,7 +74,10 @@ export async function compare(trial: Trial): Promise<{ faults: Fault[]; notes: s
     add(name, judgeRate(rule, await both((side) => side.samples(name)), times, trial));
     const later = await both((side) => side.evaluate(expr, trial));
     const excuses = trial.excuses.filter(({ isLate }) => isLate !== true);
-    add(`${name} in hindsight`, judgeRate(rule, later, steps, { ...trial, excuses }));
+    add(
+      `${name} in hindsight`,
+      judgeRate(rule, later, steps, { ...trial, excuses, isHindsight: true }),
+    );
   }
   return { faults, notes };
 }
@@ -119,7 +124,7 @@ export function judgeRate(
   rule: Rule,
   [raw, results]: Sides<Matrix>,
   times: readonly number[],
-  { stepMillis, lagMillis, excuses }: Terms,
+  { stepMillis, lagMillis, excuses, isHindsight }: Terms & { readonly isHindsight?: boolean },
 ): { faults: Fault[]; note: string } {
   const excusesAt = (at: number): readonly Excuse[] =>
     excuses.filter(({ metric = "", beginMillis, endMillis }) => {
@@ -141,9 +146,11 @@ export function judgeRate(
       // The cause may have made the raw rate dip, while a total has the average since the cause began.
       const rangeMillis = own.length > 0 ? rule.rangeSeconds * 1_000 : 0;
       const since = Math.min(at - rangeMillis, ...own.map(({ beginMillis }) => beginMillis));
+      const gaps = own.filter(({ isGap }) => isGap === true && isHindsight === true);
+      const until = Math.max(at + rangeMillis, ...gaps.map(({ endMillis }) => endMillis));
       return [
         expected.has(at) ? lower * Math.min(...near(at, at)) : 0,
-        upper * Math.max(0, ...near(since, at + rangeMillis)),
+        upper * Math.max(0, ...near(since, until)),
       ];
     };
     const valueAt = (at: number): number => results.get(labels)?.get(at) ?? 0;
