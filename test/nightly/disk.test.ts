@@ -73,9 +73,7 @@ async function assertEndedWith(member: MemberProcess, reason: RegExp): Promise<v
   const { code, signal } = await member.ended();
   const log = member.log.slice(-5).join("\n");
   assert.match(member.log.find((line) => line.includes("cannot go on safely")) ?? "", reason, log);
-  // lmdb-js 3.5.6 writes the text of a failed write beyond its buffer, which glibc may notice while
-  // the process ends with what it has to say said.
-  assert.ok(code === 1 || signal === "SIGABRT", `${code} ${signal}\n${log}`);
+  assert.equal(code, 1, `${code} ${signal}\n${log}`);
 }
 
 for (const size of [1, 3]) {
