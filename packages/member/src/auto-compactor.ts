@@ -21,6 +21,8 @@ const revisionModePeriodMillis = 5 * 60_000;
 export interface AutoCompactorTarget {
   readonly isLeader: boolean;
   readonly currentRevision: number;
+  /** The revision of the last compaction, whoever made it. @default 0 */
+  readonly compactRevision?: number;
   /** Rejects when the compaction was refused or not committed. */
   compact(revision: number): Promise<void>;
 }
@@ -77,6 +79,7 @@ export class AutoCompactor {
   async #run(): Promise<void> {
     const revision = this.#dueRevision();
     if (revision === undefined || revision < 1 || !this.#target.isLeader) return;
+    if (revision <= (this.#target.compactRevision ?? 0)) return;
     const { logger, clock } = this.#dependencies;
     const previousAt = this.#lastCompactionAt;
     this.#lastCompactionAt = clock.monotonicMillis();

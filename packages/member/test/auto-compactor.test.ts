@@ -31,6 +31,20 @@ function start(policy: AutoCompaction): {
   return { scheduler, target, compacted, compactor };
 }
 
+test("AutoCompactor compacts an idle store once", () => {
+  for (const policy of [
+    { mode: "periodic", retentionMillis: 60_000 },
+    { mode: "revision", retentionRevisions: 10 },
+  ] as const) {
+    const { scheduler, target, compacted } = start(policy);
+    const get = () => Number(compacted.at(-1)?.split(":")[1] ?? -1);
+    Object.defineProperty(target, "compactRevision", { get });
+    target.currentRevision = 100;
+    scheduler.advance(3_600_000);
+    assert.equal(compacted.length, 1, policy.mode);
+  }
+});
+
 test("AutoCompactor in periodic mode compacts to the revision of one retention ago", () => {
   const policy = { mode: "periodic", retentionMillis: 30 * 60_000 } as const;
   const { scheduler, target, compacted } = start(policy);

@@ -303,6 +303,9 @@ function createCompactor(
     get currentRevision() {
       return member.state.store.currentRevision;
     },
+    get compactRevision() {
+      return member.state.store.compactRevision;
+    },
     compact: (revision: number) => compactThroughLog(context, revision),
   };
   return new AutoCompactor(autoCompaction, target, runtime);
