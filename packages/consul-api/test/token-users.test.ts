@@ -136,6 +136,27 @@ test("a change of a shared policy reads no token and changes one role, also if e
   assert.ok((await rightsOf("c")).can("read", "key", "shop/k"));
 });
 
+test("a token gets its rights although the leader removes its grant at the last moment", async () => {
+  for (const isRoleGone of [false, true]) {
+    const { rows, apply, rightsOf } = open();
+    await apply(policy("p", keyRule("a/", "read")));
+    let calls = 0;
+    const userGrantRole = async (request: { user: string; role: string }) => {
+      if (calls++ === 0) {
+        await store.delete({ prefix: `${rows.root}grants/` });
+        await store.put(`${rows.root}version`, "", { ignoreValue: true });
+        if (isRoleGone) await store.auth.roleDelete({ role: request.role });
+      }
+      return await store.auth.userGrantRole(request);
+    };
+    const auth = replacing(store.auth, { userGrantRole });
+    await apply(token("a", ["p"]), replacing(store, { auth }));
+    assert.ok((await rightsOf("a")).can("read", "key", "a/k"), `role gone: ${isRoleGone}`);
+    await apply(policy("p", ""));
+    assert.ok(!(await rightsOf("a")).can("read", "key", "a/k"), `role gone: ${isRoleGone}`);
+  }
+});
+
 test("a revocation overtakes a change that hangs", async () => {
   const { writer, apply, rightsOf, startAgent } = open();
   await apply(token("a", ["p"]));

@@ -32,6 +32,7 @@ import { maxConnectionsOf } from "./node/open-files.ts";
 import type { NodeRuntime } from "./node/node-runtime.ts";
 import { checkNotCopied, identify, knownClusterOf, RemovedMemberError } from "./join.ts";
 import { forceOnce } from "./force-once.ts";
+import { sweepLeftovers } from "./leftovers/sweeper.ts";
 import { tryToListen } from "./listen-address.ts";
 import { createAsk, createResponder } from "./peer/join-frames.ts";
 import { findOwnAddress } from "./peer/own-address.ts";
@@ -239,6 +240,8 @@ async function startOn(
     runtime,
   );
   const compactor = createCompactor(context, options, runtime);
+  const sweeping = new AbortController();
+  void sweepLeftovers(context, sweeping.signal);
   const { backups: backupOptions, name } = options.member;
   const backupRuntime = { ...runtime, fileSystem: storage.fileSystem, meter: metrics.backups };
   const backups = backupOptions && new ScheduledBackups(backupOptions, name, member, backupRuntime);
@@ -260,6 +263,7 @@ async function startOn(
   const close = async (): Promise<void> => {
     admission?.close();
     compactor.close();
+    sweeping.abort();
     freeSpace.close();
     history.close();
     await backups?.close();

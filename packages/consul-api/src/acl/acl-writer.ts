@@ -339,13 +339,13 @@ export class AclWriter {
   async #alignGrant(store: Client, grant: Grant, aligned: Set<string>): Promise<void> {
     const rows = this.#rows;
     const hash = hashOfGrant(grant);
-    if (aligned.has(hash)) return;
     // The row comes first: whoever changes one of its policies from now on also aligns the role.
     const row = await rows.read(() => rows.mirror.get(`grants/${hash}`));
     if (row?.text() !== JSON.stringify(grant))
       await this.#commit(store, () => [
         op.put(`${rows.root}grants/${hash}`, JSON.stringify(grant)),
       ]);
+    else if (aligned.has(hash)) return;
     await this.#align(
       () => permissionsOf(authorizerOf(rows, grant), this.#kvRoot),
       (permissions) => alignRole(store, userNameOf(rows, hash), permissions),
@@ -369,19 +369,33 @@ export class AclWriter {
           await this.#alignGrant(store, state.grant, aligned);
           roles.push(userNameOf(rows, hashOfGrant(state.grant)));
         }
-        await alignUser(store, rows, id, state && roles);
+        await alignUser(store, rows, id, state && roles).catch((error: unknown) => {
+          aligned.clear();
+          throw error;
+        });
       },
+      // The store's leader may remove a grant's row and role until a user has the role.
+      (state) => !state?.grant || !!rows.mirror.get(`grants/${hashOfGrant(state.grant)}`),
     );
   }
 
   /** Another writer may change the rows meanwhile, and must not be overwritten with older rules. */
-  async #align<State>(stateOf: () => State, apply: (state: State) => Promise<void>): Promise<void> {
+  async #align<State>(
+    stateOf: () => State,
+    apply: (state: State) => Promise<void>,
+    isIntact: (state: State) => boolean = () => true,
+  ): Promise<void> {
     const rows = this.#rows;
     for (let attempt = 1; attempt <= maxAttempts; attempt += 1) {
       const state = await rows.read(stateOf);
-      await apply(state);
+      let isApplied = true;
+      await apply(state).catch((error: unknown) => {
+        if (codeOf(error) !== "role-not-found") throw error;
+        isApplied = false;
+      });
       await rows.sync();
-      if (isDeepStrictEqual(state, await rows.read(stateOf))) return;
+      const isCurrent = (): boolean => isDeepStrictEqual(state, stateOf()) && isIntact(state);
+      if (isApplied && (await rows.read(isCurrent))) return;
     }
     throw new HttpError(503, "Other changes of ACLs came between too often; try again");
   }

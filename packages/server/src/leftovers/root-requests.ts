@@ -1,0 +1,31 @@
+/** Requests that a member makes as root. They are ordinary entries of the log, which every release applies. */
+import { CompareCompareTarget, encodeTxnRequest, type RequestOpInit } from "@quorate/api";
+import { type Member, toProposal } from "@quorate/member";
+import { type Key, keyToBytes } from "@quorate/mvcc";
+import { decodeRequest, encodeUserRequest, rootName } from "@quorate/state-machine";
+
+/** Resolves when the request has ended in any way. It is refused if users or roles are newer than `authRevision`. */
+export function proposeAsRoot(
+  member: Member,
+  authRevision: number,
+  request: { readonly kind: "txn" | "auth"; readonly bytes: Uint8Array },
+): Promise<void> {
+  const bytes = encodeUserRequest({ user: rootName, authRevision }, request);
+  return new Promise((resolve) =>
+    member.propose(toProposal(decodeRequest("as-user", bytes), bytes, () => resolve())),
+  );
+}
+
+/** A transaction whose steps run if each key has the given revision, which is 0 for a missing key. */
+export function txnIf(
+  revisions: readonly (readonly [Key, number])[],
+  success: RequestOpInit[],
+): { readonly kind: "txn"; readonly bytes: Uint8Array } {
+  const target = CompareCompareTarget.MOD;
+  const compare = revisions.map(([key, value]) => ({
+    key: keyToBytes(key),
+    target,
+    targetUnion: { case: "modRevision" as const, value },
+  }));
+  return { kind: "txn", bytes: encodeTxnRequest({ compare, success }) };
+}
