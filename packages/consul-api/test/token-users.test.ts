@@ -157,6 +157,15 @@ test("a token gets its rights although the leader removes its grant at the last 
   }
 });
 
+test("a change leaves nothing pending when another writer finishes beside it", async () => {
+  const { rows, apply } = open();
+  const prefix = `${rows.root}pending/`;
+  await store.put(`${prefix}tokens/other`, "");
+  const userDelete = () => store.delete(`${prefix}tokens/other`);
+  await apply(token("a", []), replacing(store, { auth: replacing(store.auth, { userDelete }) }));
+  assert.deepEqual((await store.getAll({ prefix })).kvs, []);
+});
+
 test("a revocation overtakes a change that hangs", async () => {
   const { writer, apply, rightsOf, startAgent } = open();
   await apply(token("a", ["p"]));

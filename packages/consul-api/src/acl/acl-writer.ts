@@ -325,10 +325,17 @@ export class AclWriter {
       for (const grant of concerned.flatMap(({ grants }) => grants))
         await this.#alignGrant(store, grant, aligned);
       for (const id of ids) await this.#alignToken(store, id, aligned);
+      // Each on its own condition: another writer may have finished some of them.
+      const deletions = marks.map(({ key, revision }) =>
+        store
+          .txn()
+          .if(compare.modRevision(key, "==", revision))
+          .then(op.delete(key))
+          .nested(),
+      );
       await store
         .txn()
-        .if(...marks.map(({ key, revision }) => compare.modRevision(key, "==", revision)))
-        .then(...marks.map(({ key }) => op.delete(key)))
+        .then(...deletions)
         .commit();
     } catch (error) {
       if (codeOf(error) !== "permission-denied" || !ids.includes(user)) throw error;
