@@ -12,6 +12,7 @@ test("the doctor tells a member that accepts connections and is silent from one 
   const examine = async () => {
     await using client = connect({ endpoints });
     const { findings } = await diagnose(client, { timeoutMillis: 2_000 });
+    for (const { summary } of findings) assert.doesNotMatch(summary, /overloaded/);
     return [findings.map(({ code }) => code).join(), findings[0]?.steps[0]?.commands.join()];
   };
   const slow = await examine().finally(() => server.close());

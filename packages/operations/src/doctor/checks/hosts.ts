@@ -12,9 +12,12 @@ import { scrapedMembers } from "./scraped-members.ts";
 const fullBytes = 128 * 1024 * 1024;
 const spareBytes = 512 * 1024 * 1024;
 const minSlowSyncs = 5;
-const hungMillis = 5_000;
+/** A sync that lasts this long means that the disk hangs. */
+export const hungMillis = 5_000;
 const maxOffsetMillis = 1_000;
 const renewMillis = 7 * 86_400_000;
+/** Less than the 30 days at which tools renew by themselves. Only a notice, since some certificates last no longer. */
+const noticeMillis = 28 * 86_400_000;
 
 /** Findings about free space and slow syncs. */
 export function checkDisks(facts: Facts): readonly Finding[] {
@@ -172,6 +175,7 @@ export function checkCertificates(facts: Facts): readonly Finding[] {
       ? `${nameOf(member)}: the server certificate for clients`
       : [],
   );
+  const isUrgent = ending(facts.nowMillis, facts.nowMillis + renewMillis).length > 0;
   return [
     ...findingIfAny([...unverified, ...ending(-Infinity, facts.nowMillis)], {
       code: "certificate-expired",
@@ -179,12 +183,15 @@ export function checkCertificates(facts: Facts): readonly Finding[] {
       summary: "Certificates have expired, so new connections fail.",
       steps,
     }),
-    ...findingIfAny(ending(facts.nowMillis, facts.nowMillis + renewMillis), {
-      code: "certificate-expiring",
-      severity: "warning",
-      summary: "Certificates expire within a week. New connections will then fail.",
-      steps,
-    }),
+    ...findingIfAny(
+      ending(facts.nowMillis, facts.nowMillis + (isUrgent ? renewMillis : noticeMillis)),
+      {
+        code: "certificate-expiring",
+        severity: isUrgent ? "warning" : "notice",
+        summary: `Certificates expire within ${isUrgent ? "a week" : "four weeks"}. New connections will then fail.`,
+        steps,
+      },
+    ),
     ...findingIfAny(refused, {
       code: "certificate-reload-failed",
       severity: "warning",

@@ -3,6 +3,7 @@ import { acceptsConnections } from "../../members/listening-check.ts";
 import type { Facts } from "../facts/gather.ts";
 import { type Finding, findingIfAny, step } from "../finding.ts";
 import { roughDuration } from "../wording.ts";
+import { hungMillis } from "./hosts.ts";
 import { scrapedMembers } from "./scraped-members.ts";
 
 /** One standstill leaves a member saturated for up to ten seconds. */
@@ -12,14 +13,15 @@ const lastingMillis = 20_000;
 export function checkOverload(facts: Facts): readonly Finding[] {
   const members = scrapedMembers(facts);
   const saturated = members
-    .filter(({ saturatedMillis }) => saturatedMillis >= lastingMillis)
+    .filter(
+      ({ saturatedMillis, syncingMillis }) =>
+        saturatedMillis >= lastingMillis && syncingMillis < hungMillis,
+    )
     .map(({ name, saturatedMillis }) => `${name}, for ${roughDuration(saturatedMillis)}`);
+  // A frozen disk stops a member in the middle of a write, so it cannot say why it is silent.
   const silent = facts.cluster.unreachableEndpoints
     .filter(({ error }) => error.endsWith(acceptsConnections))
-    .map(
-      ({ url }) =>
-        `${url} accepts connections but does not respond in time; it may also be paused or hang`,
-    );
+    .map(({ url }) => `${url} accepts connections but does not respond in time`);
   const greedy = members.flatMap(({ name, greedyClients }) =>
     greedyClients.map(({ address, user, requests }) => {
       const client = user === "" ? address : `${address} as ${JSON.stringify(user)}`;
@@ -31,13 +33,15 @@ export function checkOverload(facts: Facts): readonly Finding[] {
       code: "member-saturated",
       severity: "warning",
       summary:
-        "Members are overloaded, so requests are slow, and dead instances and locks expire late.",
+        silent.length > 0
+          ? "Members do not respond in time. A disk may hang, or they may be paused or short of processor time."
+          : "Members are overloaded, so requests are slow, and dead instances and locks expire late.",
       steps: [
         step(
-          "They recover by themselves when the load ends. See whether they get " +
-            "too little processor time, from a limit or because of other programs. On their hosts:",
+          "On their hosts, see what they wait for: the state D means a disk, T a pause, and R a processor. " +
+            "A member that lacks processor time recovers by itself when the load ends:",
           "top -b -n 1",
-          "cat /proc/pressure/cpu",
+          "grep some /proc/pressure/io /proc/pressure/cpu",
         ),
       ],
     }),
