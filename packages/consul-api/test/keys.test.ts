@@ -4,7 +4,8 @@ import { after, test } from "node:test";
 import { type Client, connect, prefixEnd } from "@quorate/client";
 import { ConsulApi } from "@quorate/consul-api";
 import { createRouter, guardOf, HttpListener } from "@quorate/http";
-import { Catalog, LocalNode } from "@quorate/registry";
+import { SimFileSystem } from "@quorate/platform/sim";
+import { Catalog, CatalogWriter, LocalNode, openNodeDirectory } from "@quorate/registry";
 import { until } from "../../../test/support/deadline.ts";
 import { startMemberInProcess } from "../../../test/support/member-in-process.ts";
 
@@ -18,7 +19,7 @@ after(async () => {
 const [agent, other] = [await startAgent("one"), await startAgent("two")];
 const { get, put } = agent;
 
-async function startAgent(name: string, user = "root") {
+async function startAgent(name: string, user = "root", files?: SimFileSystem) {
   const client = connect({ endpoints, auth: { user, password: "secret" } });
   const [watched, watch] = [new Set<string>(), client.watch.bind(client)];
   client.watch = (range, options) => {
@@ -26,7 +27,9 @@ async function startAgent(name: string, user = "root") {
     return watch(range, options);
   };
   const catalog = new Catalog(client);
-  const node = new LocalNode(catalog, { name, address: "10.0.0.1", ttlSeconds: 600 });
+  const [{ random }, findPlace] = [client.runtime, () => Promise.resolve(name)];
+  const directory = files && (await openNodeDirectory("/agent", { files, random, findPlace }));
+  const node = new LocalNode(catalog, { name, address: "10.0.0.1", ttlSeconds: 600, directory });
   const api = new ConsulApi(node);
   const guard = guardOf({ listenHost: "127.0.0.1" });
   const listener = new HttpListener(createRouter([api.table], { guard }));
@@ -227,6 +230,14 @@ test("over the quota, the lock of an ended session is shown as free and can be d
   } finally {
     await root.maintenance.alarm({ ...alarm, action: 2 });
   }
+});
+
+test("a session waits for a check that its agent has accepted, and not yet stored", async (t) => {
+  const own = await startAgent("with-disk", "root", new SimFileSystem());
+  const fail = () => Promise.reject(new Error("slow"));
+  t.mock.method(CatalogWriter.prototype, "replaceNode", fail, { times: 1 });
+  await own.put("agent/check/register", { Name: "late", TTL: "1h", Status: "passing" });
+  assert.match((await own.put("session/create", { Checks: ["late"] })).text, /"ID"/);
 });
 
 test("an agent without a right to keys acts with its callers' rights, and the lock delay holds", async () => {

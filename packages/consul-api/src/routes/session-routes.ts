@@ -174,9 +174,16 @@ async function createSession(
     checks: [...new Set([...ofNode, ...serviceChecks])],
     named: { checks: body.checks ?? [], serviceChecks },
   } as const;
-  return await withPatience(catalog, clientLeft(call), (patience) =>
-    keySpace.sessions.create(session, ttlMillis, patience),
-  );
+  return await withPatience(catalog, clientLeft(call), async (patience) => {
+    // An agent with a data directory accepts a check before a slow store has it.
+    const isComing = (id: string): boolean =>
+      local.own.check(id) !== undefined && catalog.check(local.name, id) === undefined;
+    while (session.node === local.name && session.checks.some(isComing)) {
+      await sleep(catalog.client.runtime.timers, 100, patience.call.signal);
+      patience.call.signal.throwIfAborted();
+    }
+    return await keySpace.sessions.create(session, ttlMillis, patience);
+  });
 }
 
 function shapeOf(session: StoredSession): Shape {
