@@ -168,8 +168,13 @@ export class CatalogSource {
   acquire(part: string): Promise<void> | undefined {
     if (this.#follower === undefined) return undefined;
     let wanted = this.#wanted.get(part);
-    // A service still gets its own part, so that it stays in memory when the whole catalog is dropped.
-    if (wanted === undefined && this.isWhole && !part.startsWith("service:")) return undefined;
+    const whole = wanted === undefined && this.isWhole && this.#wanted.get(catalogParts.whole);
+    if (whole && whole.pins > 0) {
+      // The whole catalog serves this request, and must outlast it even if its holder lets go.
+      whole.idleMinutes = Math.min(whole.idleMinutes, limits.whole.idleMinutes - 1);
+      // A service still gets its own part, so that it stays in memory when the whole catalog is dropped.
+      if (!part.startsWith("service:")) return undefined;
+    }
     if (wanted === undefined && this.#makeRoom()) wanted = this.#want(part, 0);
     if (wanted !== undefined) [wanted.idleMinutes, wanted.asked] = [0, ++this.#questions];
     return this.isWhole || wanted?.isLoaded === true ? undefined : this.#load(part, wanted);

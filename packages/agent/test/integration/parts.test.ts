@@ -87,3 +87,15 @@ test("a member serves parts of 16 catalogs; a further one is mirrored, or takes 
   served[0]?.close();
   await until(120_000, "a free place", async () => !(await open("late")).isWhole || undefined);
 });
+
+test("a request can still read its node if the agent has stopped being a deputy meanwhile", async (t) => {
+  await using cluster = await startMemberInProcess();
+  await using client = connect({ endpoints: cluster.endpoints });
+  const catalog = new Catalog(client, { isPartial: true });
+  t.after(() => catalog.close());
+  const release = catalog.keep(catalogParts.whole);
+  await catalog.start();
+  await catalog.acquire(catalogParts.node("mail"));
+  release();
+  assert.equal(catalog.instancesOf("mail").size, 0);
+});
