@@ -15,7 +15,7 @@ import { DesiredView, type Edit } from "./owned/desired-view.ts";
 import { isAway, Reconciler } from "./owned/reconciler.ts";
 import type { RegistrationOptions, Registrations } from "./registrations.ts";
 import type { Repairs } from "./repairs.ts";
-import type { OwnerId } from "./states.ts";
+import { nodeItself, type OwnerId } from "./states.ts";
 import type { Check, Instance, Node } from "./views.ts";
 
 /**
@@ -58,13 +58,15 @@ export class StoredRegistrations implements Registrations {
       onRows: (update) => repairs.handleUpdate(update),
       onNode: (node) => {
         if (node.name !== name) return;
+        this.#follow(nodeItself, catalog.keys.node(name));
         this.#handleChange(catalog.keys.node(name), nodeChecks, node.checks);
         nodeChecks = node.checks;
       },
       onInstance: (previous, next) => {
-        const { key = "", node } = previous ?? next ?? {};
-        if (node?.name === name)
-          this.#handleChange(key, previous?.checks ?? [], next?.checks ?? []);
+        const { key = "", node, definition } = previous ?? next ?? {};
+        if (node?.name !== name || definition === undefined) return;
+        this.#follow(definition.id, key);
+        this.#handleChange(key, previous?.checks ?? [], next?.checks ?? []);
       },
     });
   }
@@ -212,6 +214,18 @@ export class StoredRegistrations implements Registrations {
       desired.setInstance(definition);
     const parts = { catalog, writer: this.#writer, reports: this.#reports, desired };
     return { view: new DesiredView(name, parts), reconciler: new Reconciler(name, parts) };
+  }
+
+  /** Rows without a queued change follow the store, which may confirm earlier changes after the queue has begun. */
+  #follow(id: OwnerId, key: string): void {
+    const { view, reconciler } = this.#waiting ?? {};
+    if (reconciler === undefined || reconciler.outOfSync.has(id) || this.#repairs.has(key)) return;
+    try {
+      view?.apply({ id, row: reconciler.storedRow(id), results: [] });
+    } catch (error) {
+      // A queued change has taken the id of one of its checks.
+      if (!(error instanceof CatalogError)) throw error;
+    }
   }
 
   async #writeWaiting(): Promise<void> {

@@ -4,6 +4,7 @@ import { CallError, type ChannelFactory, services } from "@quorate/client/sim";
 import { SimFileSystem } from "@quorate/platform/sim";
 import {
   Catalog,
+  CatalogError,
   CatalogWriter,
   hostPortOf,
   LocalNode,
@@ -389,3 +390,23 @@ testSite("a check that fails or is removed leaves no lease behind", async (site)
   for (const lease of leases)
     assert.equal((await site.client.lease.timeToLive(lease)).ttlSeconds, -1);
 });
+
+testSite(
+  "an agent that begins to queue changes still learns of those that it has stored",
+  async (site) => {
+    const node = await site.start({ files: undefined });
+    site.lagMillis = 500;
+    const stored = add(node, "x");
+    await site.wait(100);
+    node.writer.register = () => Promise.reject(new CatalogError("outdated", "too slow"));
+    await add(node, "y");
+    await stored;
+    assert.deepEqual(
+      node.own
+        .instances()
+        .map(({ definition }) => definition.id)
+        .sort(),
+      ["x", "y"],
+    );
+  },
+);
