@@ -115,3 +115,21 @@ test("a role stays while a writer is at work, also one whose change is not appli
     assert.equal(has(row), race !== "user-without-row", race);
   }
 });
+
+test("an expired token goes with its user, but not a newer token with its id", async () => {
+  const { cluster, member, put, addUser, has, sweep } = await start();
+  const rowsOf = (id: string) =>
+    ["tokens", "secrets", "expiries/0000000000000001"].map((kind) => `/quorate/acl/${kind}/${id}`);
+  for (const [id, expiresMillis] of [
+    ["old", 1],
+    ["new", 1e15],
+  ] as const) {
+    for (const row of rowsOf(id))
+      put(row, Buffer.from(JSON.stringify({ expiresMillis, secretHash: id })));
+    addUser(`token:/quorate/acl/${id}`, "root");
+  }
+  sweep();
+  await cluster.advance(5_000);
+  assert.deepEqual([...rowsOf("old"), ...rowsOf("new")].filter(has), rowsOf("new").slice(0, 2));
+  assert.deepEqual([...member.state.auth.users.keys()], ["root", "token:/quorate/acl/new"]);
+});

@@ -29,3 +29,19 @@ export function txnIf(
   }));
   return { kind: "txn", bytes: encodeTxnRequest({ compare, success }) };
 }
+
+/** Changes rows of the ACLs and their `version`, unless that or any user has changed since this call. */
+export function changeAcls(
+  member: Member,
+  version: Key,
+  steps: readonly RequestOpInit[],
+): Promise<void> {
+  const revision = member.state.store.versionOf(version)?.modRevision ?? 0;
+  const value = { key: keyToBytes(version), ignoreValue: true };
+  const puts = revision > 0 ? [{ request: { case: "requestPut" as const, value } }] : [];
+  return proposeAsRoot(
+    member,
+    member.state.auth.revision,
+    txnIf([[version, revision]], [...steps, ...puts]),
+  );
+}

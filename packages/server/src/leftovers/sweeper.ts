@@ -7,6 +7,7 @@ import type { Member } from "@quorate/member";
 import { keyFromBytes } from "@quorate/mvcc";
 import { type Runtime, sleep } from "@quorate/platform";
 import { EndedKeys } from "./ended-keys.ts";
+import { removeExpiredToken } from "./expired-tokens.ts";
 import { removeUnusedRoles } from "./unused-roles.ts";
 
 /** Takes a small step every second, until the signal aborts. */
@@ -24,7 +25,8 @@ export async function sweepLeftovers(
   while (await sleep(timers, 1_000, signal)) {
     if (!maySweep()) continue;
     // A full store would refuse the change of the ACLs' version.
-    const areRolesDue = tidyRevision !== auth.revision && !alarms.isRaised(AlarmType.NOSPACE);
+    const hasSpace = !alarms.isRaised(AlarmType.NOSPACE);
+    const areRolesDue = tidyRevision !== auth.revision && hasSpace;
     if (areRolesDue) tidyRevision = auth.revision;
     for (const name of areRolesDue ? auth.users.keys() : []) {
       const prefix = /^token:(.*)acl\/[^/]+$/.exec(name)?.[1];
@@ -35,6 +37,8 @@ export async function sweepLeftovers(
       for (const [prefix, keys] of prefixes) {
         if (areRolesDue && (!maySweep() || (await removeUnusedRoles(member, `${prefix}acl/`))))
           tidyRevision = 0;
+        if (hasSpace && maySweep())
+          await removeExpiredToken(member, `${prefix}acl/`, clock.wallMillis());
         if (maySweep()) await keys.step(clock.monotonicMillis());
       }
     } catch (error) {

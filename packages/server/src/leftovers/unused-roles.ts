@@ -9,7 +9,7 @@ import type { Member } from "@quorate/member";
 import { type Key, keyFromBytes, keyToBytes, prefixRangeEnd } from "@quorate/mvcc";
 import { encodeAuthChange } from "@quorate/state-machine";
 import { deletion } from "../services/concurrency/owner-queue.ts";
-import { proposeAsRoot, txnIf } from "./root-requests.ts";
+import { changeAcls, proposeAsRoot } from "./root-requests.ts";
 
 const maxRolesPerStep = 20;
 
@@ -30,10 +30,7 @@ export async function removeUnusedRoles(member: Member, root: string): Promise<b
   if (store.range({ key: pending, rangeEnd: prefixRangeEnd(pending), countOnly: true }).count > 0)
     return true;
   const steps = unused.map((role) => deletion(keyToBytes(rowOf(role))));
-  const revision = store.versionOf(version)?.modRevision ?? 0;
-  const value = { key: keyToBytes(version), ignoreValue: true };
-  if (revision > 0) steps.push({ request: { case: "requestPut", value } });
-  await proposeAsRoot(member, auth.revision, txnIf([[version, revision]], steps));
+  await changeAcls(member, version, steps);
   for (const role of unused) {
     if (member.isRestoring || !member.isLeader) break;
     const isHeld = [...auth.users.values()].some(({ roles }) => roles.includes(role));
