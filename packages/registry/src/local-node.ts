@@ -20,6 +20,7 @@ import { RegistryCopies } from "./registry-copies.ts";
 import { Repairs } from "./repairs.ts";
 import { defaultNodeTtlSeconds, noLease } from "./states.ts";
 import { StoredRegistrations } from "./stored-registrations.ts";
+import { withLeasesRevoked } from "./unused-leases.ts";
 import type { Check } from "./views.ts";
 
 /** Options of a {@link LocalNode}. */
@@ -267,7 +268,8 @@ export class LocalNode {
     await Promise.all(this.#loops);
     // If this fails, the lease ends by itself.
     await this.#claim.release(this.name).catch(() => undefined);
-    if (this.catalog.node(this.name) !== undefined) await this.writer.deregisterNode(this.name);
+    if (this.catalog.node(this.name) !== undefined)
+      await withLeasesRevoked(this.catalog, this.name, () => this.writer.deregisterNode(this.name));
   }
 
   /** Stops. The node and its checks stay as they are until their leases end. */

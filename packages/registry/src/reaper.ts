@@ -3,6 +3,7 @@ import type { Catalog } from "./catalog.ts";
 import type { CatalogWriter } from "./catalog-writer.ts";
 import type { CheckReports } from "./check-reports.ts";
 import type { Deputy } from "./deputy.ts";
+import { withLeasesRevoked } from "./unused-leases.ts";
 import { agentCheckId, type Check, type Instance, type Node } from "./views.ts";
 
 /**
@@ -114,12 +115,14 @@ export class Reaper {
     }
     for (const [node, dueMillis] of this.#dead) {
       if (dueMillis > this.#now() || !this.#deputy.isOwner) continue;
-      for (const instance of this.#catalog.instancesOf(node).values())
-        if (this.#dead.has(node)) await this.#remove(instance, []);
-      await this.#writer.commit(() => {
-        if (!this.#dead.has(node) || this.#catalog.instancesOf(node).size > 0) return noPlan;
-        const { conditions, operations } = this.#writer.planNodeRemoval(node);
-        return { conditions: [...conditions, compare.missing(keys.alive(node))], operations };
+      await withLeasesRevoked(this.#catalog, node, async () => {
+        for (const instance of this.#catalog.instancesOf(node).values())
+          if (this.#dead.has(node)) await this.#remove(instance, []);
+        await this.#writer.commit(() => {
+          if (!this.#dead.has(node) || this.#catalog.instancesOf(node).size > 0) return noPlan;
+          const { conditions, operations } = this.#writer.planNodeRemoval(node);
+          return { conditions: [...conditions, compare.missing(keys.alive(node))], operations };
+        });
       });
       if (this.#catalog.node(node) === undefined && this.#dead.delete(node))
         client.runtime.logger?.info("removed a node that stayed dead", { node });
