@@ -1,4 +1,4 @@
-/** What comes and goes during the soak. Every name is new, unless it says otherwise. */
+/** What comes and goes through an agent. Every name is new, unless it says otherwise. */
 import assert from "node:assert/strict";
 import { Resolver } from "node:dns/promises";
 import { once } from "node:events";
@@ -9,13 +9,26 @@ import { setTimeout as sleep } from "node:timers/promises";
 export interface Target {
   readonly url: string;
   readonly dnsPort: number;
+  readonly token: string;
 }
 
-/** One life of one thing: it comes, is used, and goes. */
+/** One life of one thing: it comes, is used, and goes. Any {@link ways} counts in a row play all its ends. */
 export type Life = (agent: Target, name: string, count: number) => Promise<void>;
 
-async function put({ url }: Target, path: string, body: unknown = {}): Promise<string> {
-  const response = await fetch(`${url}/v1/${path}`, { method: "PUT", body: JSON.stringify(body) });
+export const ways = 4;
+
+export async function put(
+  { url, token }: Target,
+  path: string,
+  body: unknown = {},
+  method = "PUT",
+): Promise<string> {
+  const headers = { "x-consul-token": token };
+  const response = await fetch(`${url}/v1/${path}`, {
+    method,
+    headers,
+    body: JSON.stringify(body),
+  });
   const text = await response.text();
   assert.equal(response.status, 200, `${path}: ${text}`);
   return text;
@@ -25,8 +38,9 @@ async function put({ url }: Target, path: string, body: unknown = {}): Promise<s
  * A blocking query whose client leaves. An aborted `fetch` would leave a new, unused connection in its pool.
  * `node:http` ends that with status 408 after a minute, which a request that takes it just then gets as its response.
  */
-async function abandon({ url }: Target, path: string): Promise<void> {
+async function abandon({ url, token }: Target, path: string): Promise<void> {
   const request = get(`${url}/v1/${path}index=999999999999`, {
+    headers: { "x-consul-token": token },
     signal: AbortSignal.timeout(1_000),
   });
   await assert.rejects(once(request, "response"), { name: "AbortError" }, `${path} did not block`);
@@ -74,12 +88,49 @@ export const lives: Readonly<Record<string, Life>> = {
     await abandon(agent, `kv/locks/${name}?`);
     if (TTL === "24h") await put(agent, `session/destroy/${ID}`);
   },
-  async readers(agent, name) {
+  async queries(agent, name) {
     const resolver = new Resolver();
     resolver.setServers([`127.0.0.1:${agent.dnsPort}`]);
     await assert.rejects(resolver.resolve4(`${name}.service.consul`), { code: "ENOTFOUND" });
     await abandon(agent, `health/service/${name}?`);
     await abandon(agent, `health/service/web-0?passing&tag=${name}&`);
     await abandon(agent, `kv/${name}/?recurse&`);
+  },
+};
+
+/** Lives that are played less often. */
+export const rareLives: Readonly<Record<string, Life>> = {
+  /** A check of the node fails or is removed, which ends its session. That releases or deletes its key. */
+  async check(agent, Name, count) {
+    await put(agent, "agent/check/register", { Name, TTL: "24h", Status: "passing" });
+    const Behavior = count % 4 < 2 ? "delete" : "release";
+    const { ID } = JSON.parse(await put(agent, "session/create", { Checks: [Name], Behavior }));
+    assert.equal(await put(agent, `kv/checked/${Name}?acquire=${ID}`), "true");
+    if (count % 2 === 0) await put(agent, `agent/check/fail/${Name}`);
+    await sleep(2_000);
+    await put(agent, `agent/check/deregister/${Name}`);
+    if (Behavior === "release") await put(agent, `kv/checked/${Name}`, {}, "DELETE");
+  },
+  /** A job has a policy, a role and a token of its own. The token expires, is changed, or is deleted first or last. */
+  async job(agent, Name, count) {
+    const create = async (kind: string, body: object) =>
+      JSON.parse(await put(agent, `acl/${kind}`, body));
+    const remove = (path: string) => put(agent, `acl/${path}`, {}, "DELETE");
+    const Rules = `key_prefix "jobs/${Name}" { policy = "write" } session_prefix "" { policy = "write" }`;
+    const Policies = [{ ID: (await create("policy", { Name, Rules })).ID }];
+    const Roles = [{ ID: (await create("role", { Name, Policies })).ID }];
+    const way = count % ways;
+    const { AccessorID, SecretID } = await create("token", {
+      Policies,
+      ...(way === 0 && { ExpirationTTL: "45s" }),
+    });
+    const own = { ...agent, token: SecretID };
+    const { ID } = JSON.parse(await put(own, "session/create", { TTL: "20s", Behavior: "delete" }));
+    assert.equal(await put(own, `kv/jobs/${Name}?acquire=${ID}`), "true");
+    if (way === 1) await create(`token/${AccessorID}`, { Roles });
+    if (way === 1 || way === 2) await remove(`token/${AccessorID}`);
+    await remove(`role/${Roles[0]?.ID}`);
+    await remove(`policy/${Policies[0]?.ID}`);
+    if (way === 3) await remove(`token/${AccessorID}`);
   },
 };

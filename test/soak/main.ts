@@ -1,93 +1,120 @@
 /**
- * `npm run soak [MINUTES]`: two agents, one with a data directory, under churn for an hour. Their
- * memory, descriptors and files, and the store's leases and rows, must stay level.
+ * `npm run soak [MINUTES]`: a cluster from `init` under two hours of churn of all that can end. In the last third,
+ * the memory, descriptors and files of its programs, and the store's keys, leases, users and roles must be level.
  */
-import { mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { connect } from "@quorate/client";
 import { memoryOf } from "../bench/process-usage.ts";
 import { median } from "../bench/statistics.ts";
-import { type AgentProcess, startAgent } from "../support/agent-process.ts";
-import { ClusterProcesses } from "../support/cluster-processes.ts";
-import { lives } from "./churn.ts";
+import { assertAsBefore, takeCensus } from "./census.ts";
+import { lives, rareLives } from "./churn.ts";
+import { owners, rules, scrape } from "./owners.ts";
+import { Platform } from "./platform.ts";
 
-const minutes = Number(process.argv[2] ?? 60);
+const minutes = Number(process.argv[2] ?? 120);
 if (!(minutes >= 4)) throw new Error("Cannot soak: expected a number of minutes, at least 4");
 
-const directory = mkdtempSync(join(tmpdir(), "quorate-soak-"));
-process.on("exit", () => rmSync(directory, { recursive: true }));
-const flags = ["--auto-compaction-mode=periodic", "--auto-compaction-retention=1m"];
-await using cluster = await ClusterProcesses.start(1, { flags });
-await using client = connect({ endpoints: cluster.endpoints });
-await using owner = await startAgent(cluster.endpoints, `--data-dir=${directory}`);
-await using diskless = await startAgent(cluster.endpoints, "--node=diskless");
+await using platform = new Platform([
+  "--expose-gc",
+  `--require=${import.meta.dirname}/heap-probe.cjs`,
+]);
+await platform.found(3);
+const { client } = platform;
+const agents = [await platform.startAgent("one"), await platform.startAgent("two")];
+for (const host of ["one", "two"] as const) await platform.startAggregator("aggregator", host);
+await platform.startAggregator("router", "one");
+await sleep(15_000);
+const before = await takeCensus(client);
 
-async function sampleOf(name: string, { child, url }: AgentProcess): Promise<[string, number][]> {
-  const metrics = await (await fetch(`${url}/metrics`)).text();
-  const mebibytes = (bytes: number): number => Math.round(bytes / 2 ** 20);
-  return [
-    [`${name}: resident MiB`, mebibytes((await memoryOf([child.pid])).residentBytes)],
-    [
-      `${name}: heap MiB`,
-      mebibytes(Number(/^nodejs_heap_size_used_bytes (\S+)/m.exec(metrics)?.[1])),
-    ],
-    [`${name}: descriptors`, readdirSync(`/proc/${child.pid}/fd`).length],
-  ];
-}
+const samples: { readonly minute: number; readonly values: ReadonlyMap<string, number> }[] = [];
+const beganMillis = performance.now();
+const minuteNow = (): number => (performance.now() - beganMillis) / 60_000;
 
-async function sample(): Promise<ReadonlyMap<string, number>> {
-  const rows = async (prefix: string): Promise<[string, number]> => {
-    const { count } = await client.range({ prefix: `/quorate/${prefix}/` }, { countOnly: true });
-    return [`rows of ${prefix}`, count];
-  };
-  return new Map([
-    ...(await sampleOf("owner", owner)),
-    ...(await sampleOf("diskless", diskless)),
-    ["journal KiB", Math.round(statSync(join(directory, "registrations")).size / 1024)],
-    ["leases", (await client.lease.list()).length],
-    ...(await Promise.all(["catalog", "registry", "consul", "history"].map(rows))),
-  ]);
-}
-
-const samples: ReadonlyMap<string, number>[] = [];
-const living = new Set<Promise<void>>();
-let failures = 0;
-for (let count = 0; count < 60 * minutes; count += 1) {
-  for (const agent of [owner, diskless]) {
-    for (const [kind, live] of Object.entries(lives)) {
-      const life = live(agent, `${kind}-${agent.httpPort}-${count}`, count).catch((error) => {
-        if ((failures += 1) <= 20) console.log(`${kind} failed: ${String(error)}`);
-      });
-      living.add(life);
-      void life.finally(() => living.delete(life));
-    }
+async function sample(count: number): Promise<void> {
+  const values = new Map<string, number>();
+  const mebibytes = (bytes: number): number => Number((bytes / 2 ** 20).toFixed(1));
+  for (const [name, { pid }] of platform.lasting) {
+    const own = join(platform.directory, name);
+    const sizes = readdirSync(own, { recursive: true, encoding: "utf8" }).map(
+      (path) => statSync(join(own, path), { throwIfNoEntry: false })?.size ?? 0,
+    );
+    const bytes = sizes.reduce((sum, size) => sum + size);
+    values.set(`${name}: resident MiB`, mebibytes((await memoryOf([pid])).residentBytes));
+    values.set(`${name}: heap MiB`, mebibytes(Number(readFileSync(`${own}/heap`, "utf8"))));
+    values.set(`${name}: descriptors`, readdirSync(`/proc/${pid}/fd`).length);
+    values.set(`${name}: files`, sizes.length);
+    values.set(`${name}: files KiB`, Math.round(bytes / 1024));
   }
-  await sleep(1_000);
-  if (count % 5 === 4) samples.push(await sample());
-  if (count % 60 === 59)
-    console.log(`minute ${(count + 1) / 60}: ${[...(samples.at(-1)?.values() ?? [])].join(" ")}`);
+  if (count % 12 === 0) {
+    for (const [name, all] of Object.entries(await takeCensus(client)))
+      values.set(name, all.length);
+    for (const part of ["catalog", "registry", "consul", "history", "acl"]) {
+      const rows = await client.range({ prefix: `/quorate/${part}/` }, { countOnly: true });
+      values.set(`rows of ${part}`, rows.count);
+    }
+    if (count === 0) console.log([...values.keys()].join(", "));
+    console.log(`minute ${Math.round(minuteNow())}: ${[...values.values()].join(" ")}`);
+  }
+  samples.push({ minute: minuteNow(), values });
 }
-await Promise.all(living);
 
-// Caches and the history fill up in the first half. The least values leave out garbage and bursts.
-const [third, last] = [2, 3].map((at) => {
-  return samples.slice((at * samples.length) / 4, ((at + 1) * samples.length) / 4);
-});
-console.log(
-  "\nIn the third and in the last quarter, the least value; of resident memory, the median:",
-);
+let failures = 0;
+/** Does something at an interval until the end. Unless it `overlaps`, it first waits for the last time. */
+async function repeat(
+  kind: string,
+  seconds: number,
+  act: (count: number) => Promise<void>,
+  overlaps = false,
+) {
+  const living = new Set<Promise<void>>();
+  for (let count = 0; minuteNow() < minutes; count += 1) {
+    const life = act(count).catch((error) => {
+      if ((failures += 1) <= 50) console.log(`${kind} failed: ${String(error)}`);
+    });
+    living.add(life);
+    void life.finally(() => living.delete(life));
+    await Promise.all([sleep(1_000 * seconds), overlaps || life]);
+  }
+  await Promise.all(living);
+}
+
+const turns = Object.entries(owners);
+await Promise.all([
+  ...agents.flatMap((agent, at) =>
+    Object.entries({ ...lives, ...rareLives }).map(([kind, live]) =>
+      repeat(
+        kind,
+        kind in lives ? 1 : 20,
+        (count) => live(agent, `${kind}-${at}-${count}`, count),
+        true,
+      ),
+    ),
+  ),
+  repeat("an owner", 60, async (count) => {
+    const [kind, live] = turns[count % turns.length] ?? [];
+    await live?.(platform, `${kind}-${count}`);
+  }),
+  repeat("rules", 30, (count) => rules(platform, `rule-${count}`)),
+  repeat("a scrape", 5, () => scrape(platform, "router")),
+  repeat("a sample", 5, sample),
+]);
+
+// Caches and histories fill up before. The least values leave out garbage and bursts.
+console.log("\nIn each half of the last third, the least value; of resident memory, the median:");
 let isLevel = true;
-for (const name of samples[0]?.keys() ?? []) {
-  const [before = 0, after = 0] = [third, last].map((each = []) => {
-    const values = each.map((sampled) => sampled.get(name) ?? 0);
+for (const name of samples[0]?.values.keys() ?? []) {
+  const [first = 0, last = 0] = [4, 5].map((sixth) => {
+    const values = samples
+      .filter(({ minute }) => Math.floor((6 * minute) / minutes) === sixth)
+      .flatMap((each) => each.values.get(name) ?? []);
     // The system may take pages away for a moment.
     return name.includes("resident") ? median(values) : Math.min(...values);
   });
-  const isGrowing = !(after <= 1.1 * before + (name.includes("MiB") ? 3 : 20));
+  const isGrowing = !(last <= 1.1 * first + (name.includes("MiB") ? 3 : 20));
   isLevel &&= !isGrowing;
-  console.log(`${name.padEnd(24)} ${before} ${after}${isGrowing ? "  GROWS" : ""}`);
+  console.log(`${name.padEnd(30)} ${first} ${last}${isGrowing ? "  GROWS" : ""}`);
 }
 console.log(`${failures} requests failed.`);
 process.exitCode = isLevel && failures === 0 ? 0 : 1;
+await assertAsBefore(client, before);
