@@ -66,7 +66,11 @@ export async function* readPages(
     serializable: options.serializable ?? false,
   };
   const call = { ...options, requireLeader: options.serializable !== true };
-  const first = await transport.unary(services.kv.range, request, call);
+  const first = await transport.unary(services.kv.range, request, call).catch((error: unknown) => {
+    // A page of large values may not fit into the member's memory. The stream of the rest is cut by bytes.
+    if (!(error instanceof TransportError) || error.code !== "resource-exhausted") throw error;
+    return transport.unary(services.kv.range, { ...request, limit: 1 }, call);
+  });
   const revision =
     options.revision !== undefined && options.revision > 0
       ? options.revision

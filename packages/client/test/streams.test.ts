@@ -390,6 +390,19 @@ test("Without RangeStream, further pages are Ranges at the first page's revision
   assert.deepEqual(revisions, [0, 40, 40]);
 });
 
+test("A first page that is too large for the member is read from the stream", async () => {
+  await using server = await new ScriptedServer()
+    .on(range, (request) => {
+      if (request.limit === 1) return answer(request);
+      throw new Refusal({ code: 8, message: "trying to send message larger than max" });
+    })
+    .onServerStream(rangeStream, async function* (request) {
+      yield { rangeResponse: await Promise.resolve(answer(request)) };
+    })
+    .start();
+  assert.equal(await readPages(server), all);
+});
+
 test("With RangeStream, further pages come from one stream, resumed where it breaks", async () => {
   for (const failure of [undefined, "stopped", "compacted"] as const) {
     await using server = await new ScriptedServer()
