@@ -6,7 +6,7 @@
  * <root>secrets/<hash>          the accessor id of the token with that secret
  * <root>expiries/<time>/<id>    empty: that token expires
  * <root>grants/<hash>           JSON: a set of policies and roles that has a role in the store
- * <root>version                 every change writes it; `indexed`, or empty if a writer of 0.2.0 did
+ * <root>version                 every change writes it; `indexed`, or empty if a writer of 0.2.0 or a restore did
  * <root>pending/<kind>/<id>     empty: users of the store may not have this change yet
  * <root>bootstrapped            empty: there has been a token
  * <root>default-policy          allow or deny, for agents without the flag

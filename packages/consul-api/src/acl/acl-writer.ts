@@ -9,7 +9,7 @@
  * pending/grants/<id>                  the roles of the grants with that policy or role
  * pending/policies/<id>, roles/<id>    those, and the user of each token that has it
  * pending/tokens/<id>                  the user of that token
- * pending/all                          all roles and users: a writer of 0.2.0 has been at work
+ * pending/all                          all roles and users: a writer of 0.2.0 or a restore has been at work
  * ```
  */
 import { randomBytes } from "node:crypto";
@@ -123,6 +123,15 @@ export class AclWriter {
       });
     await rows.sync(succeeded ? revision : 1);
     await this.#settle(actor, [`tokens/${id}`]);
+  }
+
+  /** Makes the index, and all roles and users of the store, follow rows that were written directly. O(tokens). */
+  async alignAll(actor: Actor): Promise<void> {
+    const rows = this.#rows;
+    await this.#commit(actor.store, () => []);
+    const names = await rows.read(() => [...new Set([...rows.pending, "all"])]);
+    for (let at = 0; at < names.length; at += maxRows)
+      await this.#settle(actor, names.slice(at, at + maxRows));
   }
 
   /** Why the change is not allowed; undefined if it is. */

@@ -65,7 +65,11 @@ export function encodeEntry({ value, flags, lockIndex, holder }: Entry): Uint8Ar
 }
 
 /** Reads a row. One whose header cannot be read is a plain value. */
-export function decodeEntry({ value, createRevision, modRevision }: KeyValue): StoredEntry {
+export function decodeEntry({
+  value,
+  createRevision,
+  modRevision,
+}: Pick<KeyValue, "value" | "createRevision" | "modRevision">): StoredEntry {
   const plain = { value, flags: "0", lockIndex: 0, createRevision, modRevision };
   if (!hasMagic(value)) return plain;
   const end = value.indexOf(0x0a);

@@ -1,9 +1,18 @@
-import { command, duration, type Group, keyPrefix, list, text } from "@quorate/program";
+import {
+  command,
+  duration,
+  type Group,
+  keyPrefix,
+  list,
+  type Setting,
+  text,
+} from "@quorate/program";
 import { yes } from "../program/confirm.ts";
 import type { Context } from "../program/context.ts";
 
 const prefix = keyPrefix({ default: "/quorate/", help: "key prefix of the agents" });
-const datacenter = text({
+/** The flag `--datacenter`, which `restore` has too. */
+export const datacenter: Setting<string | undefined> = text({
   placeholder: "NAME",
   help: "the agents' datacenter, if it is not dc1 or a policy lists datacenters",
 });

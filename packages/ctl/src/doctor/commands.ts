@@ -26,8 +26,8 @@ export const doctorCommand: Command<Context> = command({
   operands: "[FILE]",
   details:
     "It looks at members, disks, clocks, space, certificates, backups, deletions, agents, aggregators\n" +
-    "and rules, and changes nothing. It says what it cannot reach or may not read. The exit code is 1\n" +
-    "if it finds a problem, and 2 if no endpoint responds.",
+    "and rules. Only --meant changes anything. It says what it cannot reach or may not read. The exit\n" +
+    "code is 1 if it finds a problem, and 2 if no endpoint responds.",
   examples: [
     ["doctor", "look at everything"],
     ["doctor --since 24h", "also yesterday's deletions and changes of rules"],
@@ -38,8 +38,15 @@ export const doctorCommand: Command<Context> = command({
     since: duration({
       default: "1h",
       range: ["1s", "1y"],
-      help: "how far back deletions and changes of rules are reported",
+      help: "how far back deletions are warnings, and changes of rules are reported",
     }),
+    meant: list(
+      { help: "note in the store that the deletions in these revisions were meant" },
+      (items) =>
+        items.every((item) => /^\d{1,15}$/.test(item))
+          ? undefined
+          : "expected revisions such as 42",
+    ),
     "data-dir": text({
       placeholder: "DIR",
       help: "a member's directory on this host, to check its disk",

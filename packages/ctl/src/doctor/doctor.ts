@@ -1,5 +1,11 @@
 import { Readable } from "node:stream";
-import { collectBundle, diagnose, type Diagnosis, type Finding } from "@quorate/operations/doctor";
+import {
+  collectBundle,
+  diagnose,
+  type Diagnosis,
+  type Finding,
+  settleDeletions,
+} from "@quorate/operations/doctor";
 import { counted } from "@quorate/operations/text";
 import { CommandLineError } from "@quorate/program";
 import type { Context } from "../program/context.ts";
@@ -11,6 +17,7 @@ import { tlsOf } from "../program/tls.ts";
 /** Flags of `quoratectl doctor`. */
 export interface DoctorFlags {
   readonly since: number;
+  readonly meant: readonly string[];
   readonly "data-dir": string | undefined;
   readonly "metrics-url": readonly string[];
   readonly "aggregator-url": readonly string[];
@@ -29,6 +36,7 @@ export async function doctor(
     throw new CommandLineError([`"${file}" has no effect alone: expected --bundle too`]);
   const { globals, output, signal, now } = context;
   const client = await context.client();
+  if (flags.meant.length > 0) await settleDeletions(client, flags.meant.map(Number));
   const options = {
     tls: await tlsOf(globals),
     timeoutMillis: globals["command-timeout"],

@@ -1,4 +1,5 @@
 import { choice, command, count, type Node, text, toggle } from "@quorate/program";
+import { datacenter } from "../acl/commands.ts";
 import { yes } from "../program/confirm.ts";
 import type { Context } from "../program/context.ts";
 import { delFlags, getFlags, hex, putFlags, revision } from "./flags.ts";
@@ -142,7 +143,8 @@ export const keyCommands: ReadonlyArray<Node<Context>> = [
     details:
       "It lists the keys that differ, asks, and creates those that are missing, while the cluster serves.\n" +
       "Keys that were written since then and keys with a lease stay as they are, unless a flag says\n" +
-      "otherwise. It needs the role root. To restore a whole cluster, see recover and snapshot restore.",
+      "otherwise; locks and sessions always do. It names what it leaves out, and can be repeated.\n" +
+      "It needs the role root. To restore a whole cluster, see recover and snapshot restore.",
     examples: [
       ["restore config/ --rev 41", "undo a deletion in revision 42"],
       ["restore config/ --backup backup.db --dry-run", "what differs from a backup"],
@@ -150,7 +152,10 @@ export const keyCommands: ReadonlyArray<Node<Context>> = [
     ],
     flags: {
       rev: revision("take the keys of this revision"),
-      backup: text({ placeholder: "FILE", help: "take the keys of this snapshot file" }),
+      backup: text({
+        placeholder: "FILE",
+        help: "take the keys of this snapshot, or of this export named *.jsonl",
+      }),
       oldData: text({
         placeholder: "DIR",
         help: "take the keys of this folder old-SECONDS, by way of a temporary copy",
@@ -162,6 +167,7 @@ export const keyCommands: ReadonlyArray<Node<Context>> = [
         default: "skip",
         help: "leave keys with a lease alone, give them their lease again if it exists, or make them permanent",
       }),
+      datacenter,
       dryRun: toggle({ help: "list the differences, and change nothing" }),
       yes,
     },

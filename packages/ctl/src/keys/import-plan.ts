@@ -1,4 +1,4 @@
-import type { Client } from "@quorate/client";
+import type { Client, KeyValue } from "@quorate/client";
 import { type Export, idOf, type Pair } from "./export-file.ts";
 
 /** The flags that decide what an import changes. */
@@ -8,6 +8,24 @@ export interface PlanFlags {
   readonly withoutLeases: boolean;
   /** Whether keys with a lease are left alone, both in the store and in the export. @default false */
   readonly sparesLeases?: boolean;
+  /** Decides about each key that differs, before the other flags do. @default the export's pair */
+  readonly judge?: (difference: Difference) => Promise<Verdict> | Verdict;
+}
+
+/** One key in the export and in the store. */
+export interface Difference {
+  readonly id: string;
+  readonly wanted: Pair | undefined;
+  readonly present: KeyValue | undefined;
+}
+
+/** What a key should become, undefined for missing; or why it is left alone, in words that follow "3 keys". */
+export type Verdict = Pair | undefined | string;
+
+/** A key that is left alone. */
+export interface Spared {
+  readonly key: Uint8Array;
+  readonly why: string;
 }
 
 /** The change that an import makes to one key. */
@@ -24,8 +42,10 @@ export interface Plan {
   readonly unchanged: number;
   /** The keys that differ, but stay because of `--keep-existing`. */
   readonly kept: readonly Uint8Array[];
-  /** Number of keys that are skipped because their lease does not exist, or because of `sparesLeases`. */
-  readonly leftOut: number;
+  /** The keys that are skipped because their lease does not exist, or because of `sparesLeases`. */
+  readonly leftOut: readonly Uint8Array[];
+  /** The keys that `judge` has left alone. */
+  readonly spared: readonly Spared[];
 }
 
 /**
@@ -40,45 +60,48 @@ export async function planImport(
   onProgress: (keys: number) => void,
 ): Promise<Plan> {
   const changes: Change[] = [];
-  const counts = { unchanged: 0, leftOut: 0 };
   const kept: Uint8Array[] = [];
+  const leftOut: Uint8Array[] = [];
+  const spared: Spared[] = [];
+  let unchanged = 0;
   const leases = new Map([[0n, true]]);
-  const write = async (pair: Pair, modRevision: number): Promise<void> => {
-    const lease = flags.withoutLeases ? 0n : pair.lease;
-    if (!leases.has(lease) && flags.sparesLeases !== true)
-      leases.set(lease, (await client.lease.timeToLive(lease)).ttlSeconds >= 0);
-    if (leases.get(lease) !== true) counts.leftOut += 1;
-    else
-      changes.push({ ...pair, lease, modRevision, kind: modRevision === 0 ? "create" : "replace" });
+  const leaseOf = (pair: Pair): bigint => (flags.withoutLeases ? 0n : pair.lease);
+  const consider = async (key: Uint8Array, present?: KeyValue): Promise<void> => {
+    const isPresent = (pair: Pair | undefined): boolean =>
+      pair && present
+        ? Buffer.compare(pair.value, present.value) === 0 && leaseOf(pair) === present.lease
+        : pair === present;
+    const id = idOf(key);
+    const wanted = pairs.get(id);
+    const verdict =
+      flags.judge && !isPresent(wanted) ? await flags.judge({ id, wanted, present }) : wanted;
+    const modRevision = present?.modRevision ?? 0;
+    if (typeof verdict === "string") spared.push({ key, why: verdict });
+    else if (isPresent(verdict)) unchanged += 1;
+    else if (flags.sparesLeases === true && present?.lease) kept.push(key);
+    else if (verdict === undefined)
+      changes.push({ kind: "delete", key, value: new Uint8Array(), lease: 0n, modRevision });
+    else if (present && flags.keepExisting) kept.push(key);
+    else {
+      const lease = leaseOf(verdict);
+      if (!leases.has(lease) && flags.sparesLeases !== true)
+        leases.set(lease, (await client.lease.timeToLive(lease)).ttlSeconds >= 0);
+      if (leases.get(lease) !== true) leftOut.push(key);
+      else changes.push({ ...verdict, lease, modRevision, kind: present ? "replace" : "create" });
+    }
   };
   const missing = new Map(pairs);
   let compared = 0;
   for await (const { kvs } of client.pages({ prefix })) {
-    for (const { key, value, lease, modRevision } of kvs) {
-      const wanted = pairs.get(idOf(key));
-      missing.delete(idOf(key));
-      if (wanted === undefined) {
-        if (!flags.prune || (flags.sparesLeases === true && lease !== 0n)) continue;
-        // The key is copied, so that it does not keep the whole page in memory.
-        changes.push({
-          kind: "delete",
-          key: Uint8Array.from(key),
-          value: new Uint8Array(),
-          lease,
-          modRevision,
-        });
-      } else if (
-        Buffer.compare(value, wanted.value) === 0 &&
-        lease === (flags.withoutLeases ? 0n : wanted.lease)
-      ) {
-        counts.unchanged += 1;
-      } else if (flags.keepExisting || (flags.sparesLeases === true && lease !== 0n))
-        kept.push(wanted.key);
-      else await write(wanted, modRevision);
+    for (const present of kvs) {
+      // The key is copied, so that it does not keep the whole page in memory.
+      if (missing.delete(idOf(present.key)) || flags.prune)
+        await consider(Uint8Array.from(present.key), present);
     }
     compared += kvs.length;
     onProgress(compared);
   }
-  for (const pair of missing.values()) await write(pair, 0);
-  return { changes: changes.sort((a, b) => Buffer.compare(a.key, b.key)), kept, ...counts };
+  for (const { key } of missing.values()) await consider(key);
+  changes.sort((a, b) => Buffer.compare(a.key, b.key));
+  return { changes, unchanged, kept, leftOut, spared };
 }

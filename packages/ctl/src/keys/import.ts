@@ -1,4 +1,3 @@
-import { type Client, compare, EtcdError, op, ServerError } from "@quorate/client";
 import { counted } from "@quorate/operations/text";
 import { CommandLineError } from "@quorate/program";
 import { confirm } from "../program/confirm.ts";
@@ -6,24 +5,31 @@ import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { readable } from "../program/readable.ts";
 import { nameOf, readInput } from "../program/text-file.ts";
+import { applyChanges, type ApplyHooks, type Obstacle } from "./apply-changes.ts";
 import { type Export, idOf, parseExport } from "./export-file.ts";
 import { quote } from "./go-string.ts";
-import { type Change, type Plan, type PlanFlags, planImport } from "./import-plan.ts";
+import { type Change, type Plan, type PlanFlags, planImport, type Spared } from "./import-plan.ts";
 import { bytesOf } from "./key-range.ts";
 
-/** A batch stays within the default limits of a transaction: 128 operations and 1.5 MiB. */
-const maxBatchKeys = 128;
-const maxBatchBytes = 1024 * 1024;
 const previewKeys = 20;
+const reasons: Readonly<Record<Obstacle, string>> = {
+  changed: "that somebody has written since",
+  "too-large": "larger than the store accepts",
+  "lease-ended": "whose lease has ended",
+};
 
 /** The flags that control how keys are written. */
-export interface WriteFlags extends PlanFlags {
+export interface WriteFlags extends PlanFlags, Pick<ApplyHooks, "marksOf"> {
   readonly dryRun: boolean;
   readonly yes: boolean;
   /**
    * Labels each key in the preview. If set, kept keys are listed too, and every change needs confirmation.
    */
   readonly labelOf?: (key: Uint8Array) => string;
+  /** Whether a key that somebody changes meanwhile is skipped. @default false: it ends the command */
+  readonly skipsChanged?: boolean;
+  /** Runs after the last write, before the result is printed. */
+  readonly finish?: () => Promise<void>;
 }
 
 /** Writes the keys of an export. */
@@ -34,10 +40,7 @@ export async function importKeys(
 ): Promise<void> {
   if (flags.prune && flags.keepExisting)
     throw new CommandLineError(["expected only one of --prune and --keep-existing"]);
-  const wanted = narrow(
-    parseExport(nameOf(path), await readInput(path, context.input)),
-    bytesOf(prefix),
-  );
+  const wanted = await readExport(context, path, bytesOf(prefix));
   await writeKeys(
     context,
     wanted,
@@ -64,27 +67,66 @@ export async function writeKeys(
     () => `${counted(compared, "key")} compared`,
     () => planImport(client, wanted, flags, (keys) => (compared = keys)),
   );
-  const { changes, kept, ...rest } = plan;
-  const counts = { ...countsOf(plan), ...rest, kept: kept.length };
-  if (plan.leftOut > 0) output.note(`Left out: ${counted(plan.leftOut, "key")} ${leftOut}.`);
+  const { changes, kept, unchanged } = plan;
+  const spared = [...plan.leftOut.map((key) => ({ key, why: leftOut })), ...plan.spared];
+  const counts = { ...countsOf(plan), unchanged, leftOut: spared.length, kept: kept.length };
+  const leftAlone = noteSpared(context, spared, flags.dryRun ? Infinity : previewKeys);
   if (flags.dryRun) {
     const listed = changes.map(({ kind, key }) => ({ kind, key: readable(key) }));
-    const result = { ...counts, changes: listed, keptKeys: kept.map(readable) };
+    const result = { ...counts, changes: listed, keptKeys: kept.map(readable), leftAlone };
     return output.print(result, () => `${preview(plan, Infinity, flags)}\n`);
   }
   if (counts.replaced + counts.deleted + (flags.labelOf ? counts.created : 0) > 0) {
     const describe = (): string => preview(plan, previewKeys, flags);
     await confirm(context, flags, { describe, needsYes: true });
   }
-  await apply(context, client, changes);
+  const failed = new Map<Change, Obstacle>();
+  const onObstacle = (change: Change, obstacle: Obstacle): void => {
+    if (obstacle === "changed" && flags.skipsChanged !== true)
+      throw new Failure(
+        "error",
+        `Cannot import: somebody has changed ${quote(change.key)} since it was compared`,
+      );
+    failed.set(change, obstacle);
+  };
+  await applyChanges(context, changes, { marksOf: flags.marksOf, onObstacle });
+  await flags.finish?.();
+  const made = countsOf({ ...plan, changes: changes.filter((each) => !failed.has(each)) });
+  const others = [
+    ...(flags.labelOf ? kept : []).map((key) => ({ key, why: reasons.changed })),
+    ...Array.from(failed, ([{ key }, obstacle]) => ({ key, why: reasons[obstacle] })),
+  ];
+  const all = [...leftAlone, ...noteSpared(context, others, previewKeys)];
   await output.print(
-    counts,
+    { ...counts, ...made, leftOut: spared.length + failed.size, leftAlone: all },
     () =>
-      `Created ${counted(counts.created, "key")}, replaced ${counts.replaced}, deleted ${counts.deleted}; ${untouched(plan)}.\n`,
+      `Created ${counted(made.created, "key")}, replaced ${made.replaced}, deleted ${made.deleted}; ${untouched(plan)}.\n`,
   );
+  if ([...failed.values()].includes("too-large"))
+    throw new Failure(
+      "serverError",
+      "Some values are too large: raise --max-request-bytes on the members, and run it again.",
+    );
 }
 
-function narrow(all: Export, prefix: Uint8Array): Export {
+/** Names up to `maxKeys` keys for each reason. @returns All of them, for JSON. */
+function noteSpared({ output }: Context, spared: readonly Spared[], maxKeys: number) {
+  for (const why of new Set(spared.map((each) => each.why))) {
+    const keys = spared.filter((each) => each.why === why);
+    output.note(`Left out: ${counted(keys.length, "key")} ${why}.`);
+    for (const { key } of keys.slice(0, maxKeys)) output.note(`  ${quote(key)}`);
+    if (keys.length > maxKeys) output.note("  ... (--output json lists all)");
+  }
+  return spared.map(({ key, why }) => ({ key: readable(key), why }));
+}
+
+/** Reads the keys with a prefix from an export. */
+export async function readExport(
+  { input }: Context,
+  path: string,
+  prefix: Uint8Array,
+): Promise<Export> {
+  const all = parseExport(nameOf(path), await readInput(path, input));
   const [own, given] = [idOf(all.prefix), idOf(prefix)];
   if (own.startsWith(given)) return all;
   if (!given.startsWith(own)) {
@@ -125,67 +167,4 @@ function preview(plan: Plan, maxKeys: number, { labelOf }: WriteFlags): string {
     `This would create ${counted(created, "key")}, replace ${replaced} and delete ${deleted}; ${untouched(plan)}.`,
   );
   return lines.join("\n");
-}
-
-async function apply(
-  { output, signal }: Context,
-  client: Client,
-  changes: readonly Change[],
-): Promise<void> {
-  let [done, maxKeys] = [0, maxBatchKeys];
-  const work = async (): Promise<void> => {
-    while (done < changes.length) {
-      const batch = batchOf(changes.slice(done, done + maxKeys));
-      try {
-        await commit(client, batch, signal);
-        done += batch.length;
-      } catch (error) {
-        // The store may be configured with lower limits. Then the batch is halved.
-        const isTooLarge =
-          error instanceof ServerError &&
-          (error.code === "too-many-operations" || error.code === "request-too-large");
-        if (!isTooLarge || batch.length === 1) throw error;
-        maxKeys = Math.ceil(batch.length / 2);
-      }
-    }
-  };
-  try {
-    await output.withProgress(() => `${done} of ${counted(changes.length, "change")} made`, work);
-  } catch (error) {
-    const isUnsure = error instanceof EtcdError && error.isOutcomeUnknown;
-    output.note(
-      `Stopped after ${isUnsure ? "at least " : ""}${done} of ${counted(changes.length, "change")}. Run it again for the rest.`,
-    );
-    throw error;
-  }
-}
-
-function batchOf(changes: readonly Change[]): readonly Change[] {
-  let bytes = 0;
-  return changes.filter(({ key, value }, index) => {
-    bytes += 2 * key.length + value.length;
-    return index === 0 || bytes <= maxBatchBytes;
-  });
-}
-
-async function commit(
-  client: Client,
-  batch: readonly Change[],
-  signal: AbortSignal,
-): Promise<void> {
-  const { succeeded } = await client
-    .txn()
-    .if(...batch.map(({ key, modRevision }) => compare.modRevision(key, "==", modRevision)))
-    .then(
-      ...batch.map(({ kind, key, value, lease }) =>
-        kind === "delete" ? op.delete(key) : op.put(key, value, { lease }),
-      ),
-    )
-    .commit({ signal });
-  if (succeeded) return;
-  const keys = [...new Set([batch[0], batch.at(-1)])].map((each) =>
-    quote(each?.key ?? new Uint8Array()),
-  );
-  const which = keys.length === 1 ? keys.join("") : `a key from ${keys.join(" to ")}`;
-  throw new Failure("error", `Cannot import: somebody has changed ${which} since it was compared`);
 }

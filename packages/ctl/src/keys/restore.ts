@@ -2,15 +2,20 @@
 import { join } from "node:path";
 import type { Client } from "@quorate/client";
 import { userNameOf } from "@quorate/consul-api/internal";
+import { settleDeletions } from "@quorate/operations/doctor";
 import { counted, sizeText } from "@quorate/operations/text";
 import { codeOf, messageOf } from "@quorate/platform";
 import { CommandLineError } from "@quorate/program";
+import { fullStoreFailure, readDeletions } from "../maintenance/full-store.ts";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { type Export, idOf, type Pair } from "./export-file.ts";
 import { quote } from "./go-string.ts";
-import { writeKeys } from "./import.ts";
+import type { Difference } from "./import-plan.ts";
+import { readExport, type WriteFlags, writeKeys } from "./import.ts";
 import { bytesOf } from "./key-range.ts";
+import { judgeLiveRow } from "./live-rows.ts";
+import { RestoredAcls } from "./restored-acls.ts";
 
 /** Flags of `quoratectl restore`. */
 export interface RestoreKeysFlags {
@@ -18,6 +23,7 @@ export interface RestoreKeysFlags {
   readonly backup: string | undefined;
   readonly oldData: string | undefined;
   readonly oldWalDir: string | undefined;
+  readonly datacenter: string | undefined;
   readonly overwrite: boolean;
   readonly prune: boolean;
   readonly leases: "skip" | "attach" | "drop";
@@ -46,28 +52,77 @@ export async function restoreKeys(
       "expected exactly one of --backup, --old-data and --rev with a revision above 0",
     ]);
   const client = await context.client();
-  const { users } = await client.auth.userList({}).catch((error: unknown) => {
+  await client.auth.userList({}).catch((error: unknown) => {
     if (codeOf(error) !== "permission-denied") throw error;
     throw new Failure("error", "Cannot restore keys: expected a user with the role root", error);
   });
   const prefix = Buffer.from(bytesOf(text));
-  const pairs = await (flags.rev
-    ? readRevision(context, prefix, flags.rev)
-    : readFiles(context, prefix, flags));
-  if (pairs.size === 0)
+  const source = flags.backup?.endsWith(".jsonl")
+    ? await readExport(context, flags.backup, prefix)
+    : {
+        prefix,
+        pairs: await (flags.rev
+          ? readRevision(context, prefix, flags.rev)
+          : readFiles(context, prefix, flags)),
+      };
+  if (source.pairs.size === 0)
     throw new Failure(
       "error",
       `Cannot restore ${quote(prefix)}: that source has no key with this prefix`,
     );
-  const revoked = await findRevokedTokens(client, pairs, new Set(users));
-  if (revoked.size > 0) {
-    context.output.note(
-      `Left out: ${counted(revoked.size, "token")} whose user the store no longer has, as after "token delete". To have one back, create it again with its secret.`,
+  const own = flags.rev ? [{ revision: flags.rev + 1, range: { prefix: text } }] : [];
+  await writeSource(context, source, flags).catch(async (error: unknown) => {
+    if (codeOf(error) !== "no-space") throw error;
+    const others = (await readDeletions(context)).filter(
+      ({ revision, range }) => range?.isBack !== true && revision - 1 !== flags.rev,
     );
-  }
-  const wanted = new Map([...pairs].filter(([, pair]) => !revoked.has(tokenIdOf(pair))));
-  const plan = {
+    const { header } = await client.maintenance.status({});
+    throw fullStoreFailure(
+      "Cannot restore keys: the database has reached its quota.",
+      [...own, ...others],
+      header?.revision ?? 0,
+    );
+  });
+  if (flags.dryRun || !flags.rev) return;
+  // Otherwise the doctor would miss the keys that were left out, and those that their application deletes later.
+  const undone = (await readDeletions(context)).find(({ revision }) => revision - 1 === flags.rev);
+  if (undone && (undone.range?.prefix.startsWith(text) ?? source.pairs.size >= undone.keys))
+    await settleDeletions(client, [undone.revision]);
+}
+
+async function writeSource(
+  context: Context,
+  source: Export,
+  flags: RestoreKeysFlags,
+): Promise<void> {
+  const client = await context.client();
+  // Tokens may have been deleted while the source was read.
+  const { users } = await client.auth.userList({});
+  const revoked = await findRevokedTokens(client, source.pairs, new Set(users));
+  const prefixes = findAgentPrefixes(source, users);
+  const prefixIds = prefixes.map((each) => idOf(Buffer.from(each)));
+  const start = idOf(source.prefix);
+  const acls = prefixes
+    .map((each) => new RestoredAcls(client, each, flags.datacenter))
+    .filter(({ root }) => root.startsWith(start) || start.startsWith(root));
+  using _following = { [Symbol.dispose]: () => acls.forEach((each) => each[Symbol.dispose]()) };
+  for (const each of acls) await each.load(source);
+  const isPruned = (id: string): boolean =>
+    flags.prune && id.startsWith(start) && !source.pairs.has(id);
+  const judge = (difference: Difference) => {
+    if (difference.wanted && revoked.has(tokenIdOf(difference.wanted)))
+      return 'of a token whose user is gone, as after "token delete". To have it back, create it again with its secret';
+    const acl = acls.find(({ root }) => difference.id.startsWith(root));
+    return acl ? acl.judge(difference, isPruned) : judgeLiveRow(client, prefixIds, difference);
+  };
+  const plan: WriteFlags = {
     ...flags,
+    judge,
+    marksOf: (batch) => acls.flatMap((each) => each.marksOf(batch)),
+    finish: async () => {
+      for (const each of acls) await each.finish();
+    },
+    skipsChanged: true,
     keepExisting: !flags.overwrite,
     withoutLeases: flags.leases === "drop",
     sparesLeases: flags.leases === "skip",
@@ -77,7 +132,18 @@ export async function restoreKeys(
     flags.leases === "skip"
       ? "with a lease, which their owners write again; see --leases"
       : "whose lease does not exist. --leases drop writes them as permanent keys";
-  await writeKeys(context, { prefix, pairs: wanted }, plan, leftOut);
+  await writeKeys(context, source, plan, leftOut);
+}
+
+/** The default `--prefix` of agents, and those that show in the users of tokens or in the rows of living nodes. */
+function findAgentPrefixes({ pairs }: Export, users: readonly string[]): readonly string[] {
+  const ofTokens = users.flatMap((name) => /^token:(.*)acl\/[^/]+$/.exec(name)?.[1] ?? []);
+  const ofNodes = [...pairs.values()]
+    .filter(({ lease }) => lease !== 0n)
+    .flatMap(
+      ({ key }) => /^(.*)catalog\/alive\/[^/]+$/.exec(Buffer.from(key).toString())?.[1] ?? [],
+    );
+  return [...new Set(["/quorate/", ...ofTokens, ...ofNodes])];
 }
 
 /**

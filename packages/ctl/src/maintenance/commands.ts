@@ -8,7 +8,8 @@ const compact: Command<Context> = command({
   operands: "[REVISION]",
   details:
     "The present keys stay. Without REVISION, all history goes; a script needs --yes for that. On a\n" +
-    "terminal it always asks first. To make the files smaller, run defrag afterwards.",
+    "terminal it always asks first. To make the files smaller, run defrag afterwards.\n" +
+    "After a large deletion in a full store it needs REVISION, and says how to keep those keys.",
   examples: [
     ["compact 41", "get --rev and watch --rev then reach back to 41"],
     ["compact --physical --yes", "free all that can be freed"],

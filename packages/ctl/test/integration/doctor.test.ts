@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { connect, op } from "@quorate/client";
-import type { Diagnosis, Finding } from "@quorate/operations/doctor";
+import { diagnose, type Diagnosis, type Finding } from "@quorate/operations/doctor";
 import { readMemberFacts } from "@quorate/operations/members";
 import { CatalogKeys } from "@quorate/registry";
 import { startTestCluster, type TestCluster } from "@quorate/server/testing";
@@ -67,7 +67,23 @@ test("doctor names what is wrong with the data, and its commands repair that", a
     assert.ok(stdout.includes(`\n    $ quoratectl restore config/ --rev ${revision}\n`), stdout);
     await follow(cluster, findings[0]);
     assert.deepEqual((await doctor(cluster)).codes, []);
+    await client.delete("config/3");
+    assert.deepEqual((await doctor(cluster)).codes, []);
   });
+
+  await t.test(
+    "neither other keys nor time end a deletion's finding, but the operator does",
+    async () => {
+      const { revision } = await client.delete({ prefix: "config/" });
+      await Promise.all(Array.from({ length: 30 }, (_, at) => client.put(`config/1-${at}`, "")));
+      assert.deepEqual((await doctor(cluster)).codes, ["mass-deletion"]);
+      const { findings } = await diagnose(client, { sinceMillis: -1_000, timeoutMillis: 60_000 });
+      assert.equal(findings.find(({ code }) => code === "mass-deletion")?.severity, "notice");
+      assert.match((await type(cluster, "doctor", "--meant", "99999")).stderr, /only at revision/);
+      await doctor(cluster, "--meant", String(revision));
+      assert.deepEqual((await doctor(cluster)).codes, []);
+    },
+  );
 
   await t.test("a change of rules", async () => {
     const file = join(import.meta.dirname, "../../../../examples/rules/connections.yaml");

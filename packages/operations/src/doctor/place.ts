@@ -65,7 +65,8 @@ function kubernetesCommands(
         `helm upgrade ${release} deploy/helm -n ${namespace} --reuse-values    # if Helm makes the secrets`,
       ];
   }
-  if (command.startsWith("quoratectl ")) return [inPod(command)];
+  if (command.startsWith("quoratectl "))
+    return [inPod(command.replace(/deleted-\d+\.jsonl$/, "/tmp/$&"))];
   const [, tool, suffix = ""] =
     /^(systemctl|journalctl|df|sudo) .*quorate(-agent)?\b/.exec(command) ?? [];
   const pods = `-l app.kubernetes.io/name=${release}${suffix}`;

@@ -15,6 +15,7 @@ const minFragmentedBytes = 128 * 1024 * 1024;
 
 const defragment = "quoratectl defrag --cluster";
 const disarm = "quoratectl alarm disarm";
+const makeRoom = "Delete keys that are not needed. Then give up the history and free its space:";
 const keepCompacted = step(
   "Start the members with --auto-compaction-retention 1h, so that the history stops growing.",
 );
@@ -22,7 +23,10 @@ const keepCompacted = step(
 /** Findings about alarms, the quota, compaction and fragmentation. */
 export function checkSpace(facts: Facts): readonly Finding[] {
   const members = scrapedMembers(facts);
-  const quota = checkQuota(members);
+  const open = facts.deletions.filter(
+    ({ isInHistory, range }) => isInHistory && range?.isBack !== true,
+  );
+  const quota = checkQuota(members, open);
   const history = checkHistory(members, facts.nowMillis);
   return [
     ...checkCorruption(facts.cluster.members),
@@ -58,16 +62,47 @@ function checkCorruption(members: readonly MemberFacts[]): readonly Finding[] {
   });
 }
 
-function checkQuota(members: readonly ScrapedMember[]): readonly Finding[] {
+/** The way to make room in a store at revision `present` without losing the keys of these deletions. */
+export function keepingSteps(
+  deletions: readonly { readonly revision: number; readonly range?: { readonly prefix: string } }[],
+  present: number,
+): readonly Step[] {
+  const free = (text: string, words: string): Step =>
+    step(text, `quoratectl compact ${words}`, defragment, disarm);
+  if (deletions.length === 0) return [free(makeRoom, "--physical --yes")];
+  const all = deletions.map(({ revision, range }) => ({
+    prefix: prefixWord(range),
+    before: revision - 1,
+    file: `deleted-${revision}.jsonl`,
+  }));
+  return [
+    step(
+      "First save the keys of each deletion that was a mistake:",
+      ...all.map(
+        ({ prefix, before, file }) => `quoratectl export ${prefix} --rev ${before} -f ${file}`,
+      ),
+    ),
+    free("Give up the history and free its space:", `${present} --physical`),
+    step(
+      "Put back the keys that you have saved:",
+      ...all.map(({ prefix, file }) => `quoratectl restore ${prefix} --backup ${file}`),
+    ),
+  ];
+}
+
+function prefixWord(range: { readonly prefix: string } | undefined): string {
+  return range === undefined ? "PREFIX" : shellWord(range.prefix, "PREFIX");
+}
+
+function checkQuota(
+  members: readonly ScrapedMember[],
+  deletions: readonly DeletionFacts[],
+): readonly Finding[] {
   const usage = ({ name, sizeBytes = 0, sizeInUseBytes = 0, quotaBytes }: ScrapedMember): string =>
     `${name}: ${sizeText(sizeBytes)}${quotaBytes === undefined ? "" : ` of ${sizeText(quotaBytes)}`}, ${sizeText(sizeInUseBytes)} in use`;
-  const remedy = (...last: readonly string[]): readonly Step[] => [
-    step(
-      "Delete keys that are not needed. Then give up the history and free its space:",
-      compact(members),
-      defragment,
-      ...last,
-    ),
+  const keeping = keepingSteps(deletions, Math.max(...members.map(({ revision = 0 }) => revision)));
+  const remedy = (first: readonly Step[]): readonly Step[] => [
+    ...first,
     step("If the data need the room, restart the members with a larger --quota-backend-bytes."),
     ...(members.some(({ isAutoCompacting }) => isAutoCompacting === false) ? [keepCompacted] : []),
   ];
@@ -78,7 +113,7 @@ function checkQuota(members: readonly ScrapedMember[]): readonly Finding[] {
       severity: "critical",
       summary:
         "The database has reached its quota (alarm NOSPACE), so the cluster accepts only reads and deletions.",
-      steps: remedy(disarm),
+      steps: remedy(keeping),
     });
   const near = members.filter(
     ({ sizeBytes = 0, quotaBytes = Infinity }) => sizeBytes > quotaShare * quotaBytes,
@@ -87,7 +122,7 @@ function checkQuota(members: readonly ScrapedMember[]): readonly Finding[] {
     code: "quota-near",
     severity: "warning",
     summary: "The database has more than 80% of its quota. At 100% the cluster accepts no writes.",
-    steps: remedy(),
+    steps: remedy(deletions.length > 0 ? keeping : [step(makeRoom, compact(members), defragment)]),
   });
 }
 
@@ -141,26 +176,34 @@ function compact(members: readonly ScrapedMember[]): string {
 }
 
 /** Findings about mass deletions, except those whose keys have been restored. */
-export function checkDeletions({ deletions }: Facts): readonly Finding[] {
-  return deletions
+export function checkDeletions(facts: Facts): readonly Finding[] {
+  const isFull = scrapedMembers(facts).some(({ alarms }) => alarms.includes("NOSPACE"));
+  return facts.deletions
     .filter(({ range }) => range?.isBack !== true)
     .map((deletion) => {
       const { keys, revision, atMillis, range } = deletion;
       const where = range?.prefix ? ` with the prefix ${JSON.stringify(range.prefix)}` : "";
       return {
         code: "mass-deletion",
-        severity: "warning",
+        severity: deletion.isInHistory && deletion.isOld !== true ? "warning" : "notice",
         summary: `One request deleted ${keys} keys${where} at ${timeOf(atMillis)}, in revision ${revision}.`,
         details: range
           ? [`from ${JSON.stringify(range.firstKey)} to ${JSON.stringify(range.lastKey)}`]
           : [],
-        steps: undelete(deletion),
+        steps:
+          isFull && deletion.isInHistory
+            ? [
+                step(
+                  "If that was a mistake, save them before you compact, as the finding about the quota says.",
+                ),
+              ]
+            : undelete(deletion),
       };
     });
 }
 
 function undelete({ revision, isInHistory, range }: DeletionFacts): readonly Step[] {
-  const restore = `quoratectl restore ${range === undefined ? "PREFIX" : shellWord(range.prefix, "PREFIX")}`;
+  const restore = `quoratectl restore ${prefixWord(range)}`;
   return [
     isInHistory
       ? step(
@@ -171,6 +214,7 @@ function undelete({ revision, isInHistory, range }: DeletionFacts): readonly Ste
           "If that was a mistake, put them back from an earlier backup, since the history is compacted:",
           `${restore} --backup FILE`,
         ),
+    step("If it was meant, or is dealt with:", `quoratectl doctor --meant ${revision}`),
   ];
 }
 

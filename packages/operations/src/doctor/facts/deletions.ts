@@ -1,11 +1,14 @@
-import type { Client } from "@quorate/client";
+import { type Client, compare, op } from "@quorate/client";
 import { NodeTimers, within } from "@quorate/platform";
+import { OperationError } from "../../io/operation-error.ts";
 import { callOptionsOf, type RequestOptions, timeoutOf } from "../../io/remote-calls.ts";
 import type { ClusterFacts } from "../../members/member-facts.ts";
 import type { MassDeletion } from "../../members/member-metrics.ts";
 
-/** A recent mass deletion. */
+/** A mass deletion that is recent, or still in the history. */
 export interface DeletionFacts extends MassDeletion {
+  /** Whether it lies before the period that the doctor was asked about. @default false */
+  readonly isOld?: boolean;
   /** Whether the revision before the deletion can still be read. */
   readonly isInHistory: boolean;
   /**
@@ -17,7 +20,7 @@ export interface DeletionFacts extends MassDeletion {
     readonly prefix: string;
     readonly firstKey: string;
     readonly lastKey: string;
-    /** Whether the range has at least as many keys again as before the deletion. */
+    /** Whether each of the deleted keys exists again. */
     readonly isBack: boolean;
   };
 }
@@ -25,8 +28,32 @@ export interface DeletionFacts extends MassDeletion {
 /** Larger deletions are not looked up, because all events of a revision arrive in one watch response. */
 const maxKeysRead = 200_000;
 
+/** Holds the revisions of the last deletions that were meant or have been restored, with commas between them. */
+const settledKey = "/quorate/settled-deletions";
+const maxSettled = 100;
+
+/** Ends the findings about the deletions in these revisions. @throws {@link OperationError} for a future one. */
+export async function settleDeletions(client: Client, revisions: readonly number[]): Promise<void> {
+  const {
+    revision,
+    kvs: [row],
+  } = await client.range(settledKey);
+  if (Math.max(...revisions) > revision)
+    throw new OperationError(
+      "invalid-argument",
+      `The store is only at revision ${revision}: expected that of a deletion which the doctor reports`,
+    );
+  const all = new Set([...(row?.text().split(",") ?? []), ...revisions.map(String)]);
+  const { succeeded } = await client
+    .txn()
+    .if(compare.modRevision(settledKey, "==", row?.modRevision ?? 0))
+    .then(op.put(settledKey, [...all].slice(-maxSettled).join()))
+    .commit();
+  if (!succeeded) await settleDeletions(client, revisions);
+}
+
 /**
- * Takes the recent mass deletions from the members' metrics, and looks their keys up in the history.
+ * Takes the unsettled mass deletions from the members' metrics, and looks their keys up in the history.
  *
  * @param client - Undefined if the store serves no reads.
  */
@@ -37,13 +64,21 @@ export async function readDeletionFacts(
   options: RequestOptions,
 ): Promise<readonly DeletionFacts[]> {
   const all = members.flatMap(({ metrics }) => metrics ?? []);
-  const recent = all.flatMap(({ massDeletions, nowMillis = 0 }) =>
-    massDeletions.filter(({ atMillis }) => nowMillis - atMillis <= sinceMillis),
+  const noted = all.flatMap(({ massDeletions, nowMillis = 0 }) =>
+    massDeletions.map((each) => ({ ...each, isOld: nowMillis - each.atMillis > sinceMillis })),
+  );
+  if (noted.length === 0) return [];
+  const settled = await client?.get(settledKey, callOptionsOf(options)).then(
+    (row) => row?.text().split(",") ?? [],
+    () => undefined,
   );
   const compactRevision = Math.max(0, ...all.map((metrics) => metrics.compactRevision));
   const facts: DeletionFacts[] = [];
-  for (const deletion of new Map(recent.map((each) => [each.revision, each])).values()) {
+  for (const deletion of new Map(noted.map((each) => [each.revision, each])).values()) {
     const isInHistory = deletion.revision > compactRevision;
+    // Whoever may not read what is settled would never see an old finding end.
+    if (deletion.isOld && (!isInHistory || settled === undefined)) continue;
+    if (settled?.includes(String(deletion.revision))) continue;
     const range =
       client !== undefined && isInHistory && deletion.keys <= maxKeysRead
         ? await readRange(client, deletion.revision, options).catch(() => undefined)
@@ -67,15 +102,16 @@ async function readRange(
   const [first, last] = [keys[0], keys.at(-1)];
   if (first === undefined || last === undefined) return undefined;
   const range = { begin: first, end: Buffer.concat([last, Buffer.of(0)]) };
-  const counting = { ...callOptionsOf(options), countOnly: true };
-  const before = await client.range(range, { ...counting, revision: revision - 1 });
-  const after = await client.range(range, counting);
+  const idOf = (key: Uint8Array): string => Buffer.from(key).toString("latin1");
+  const missing = new Set(keys.map(idOf));
+  for await (const { kvs } of client.pages(range, { ...callOptionsOf(options), keysOnly: true }))
+    for (const { key } of kvs) missing.delete(idOf(key));
   const [firstKey, lastKey] = [Buffer.from(first).toString(), Buffer.from(last).toString()];
   return {
     prefix: commonPrefix(firstKey, lastKey),
     firstKey,
     lastKey,
-    isBack: after.count >= before.count,
+    isBack: missing.size === 0,
   };
 }
 

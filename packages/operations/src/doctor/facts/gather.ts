@@ -19,7 +19,7 @@ import { readRuleChanges, type RuleChange } from "./rule-changes.ts";
 
 /** What the doctor examines, and how it connects. */
 export interface DoctorOptions extends RequestOptions {
-  /** How far back deletions and changes of rules are reported. @default an hour */
+  /** How far back deletions are warnings, and changes of rules are reported. @default an hour */
   readonly sinceMillis?: number;
   /** The data directory of a member on this host, whose disk is then checked. @default none */
   readonly dataDirectory?: string | undefined;
