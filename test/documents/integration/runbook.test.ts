@@ -2,7 +2,8 @@
  * Lives through the nights of deploy/manual/runbook.md with the commands of that page, on one cluster.
  *
  * A host is the folder that `quoratectl init` has made for it, with TLS and users. The page's addresses become free ports, and
- * `systemctl` starts and stops the host's process, waiting for it as `Type=notify` does.
+ * `systemctl` starts and stops the host's process, waiting for it as `Type=notify` does. An application with a user of its
+ * own reads and writes throughout.
  */
 import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync, statfsSync, writeFileSync } from "node:fs";
@@ -20,6 +21,7 @@ import { freePorts } from "../../support/free-port.ts";
 import { MemberProcess } from "../../support/member-process.ts";
 import { Tmpfs, tmpfsMissing } from "../../support/tmpfs.ts";
 import { root } from "../documents.ts";
+import { Ledger } from "./ledger.ts";
 
 const waitMillis = 120_000;
 const page = readFileSync(join(root, "deploy/manual/runbook.md"), "utf8");
@@ -39,14 +41,17 @@ const ports = await freePorts(6);
 const hosts = ["one", "two", "three"].map(createHost);
 const [one, two, three] = [hostOf("one"), hostOf("two"), hostOf("three")];
 await writeFolders();
-const [ca, cert, key] = ["ca.crt", "tls.crt", "tls.key"].map((name) => {
-  return readFileSync(join(directory, "cluster/admin", name), "utf8");
-}) as [string, string, string];
+let ledger: Ledger;
 const client = connectTo(one);
+
+function tlsOf(folder: string) {
+  const read = (name: string) => readFileSync(join(directory, "cluster", folder, name), "utf8");
+  return { ca: read("ca.crt"), cert: read("tls.crt"), key: read("tls.key") };
+}
 
 function connectTo({ endpoint }: MemberProcess): Client {
   const endpoints = [`https://${endpoint}`];
-  return connect({ endpoints, tls: { ca, cert, key }, defaultDeadlineMillis: waitMillis });
+  return connect({ endpoints, tls: tlsOf("admin"), defaultDeadlineMillis: waitMillis });
 }
 
 function settingsFileOf(name: string): string {
@@ -119,7 +124,7 @@ function linesOf(name: string, values: Readonly<Record<string, string>> = {}) {
   const block = blocks.find((each) => each.name === name) ?? assert.fail(`no block "${name}"`);
   notRun.delete(name);
   const fill = (text: string): string =>
-    Object.entries(values).reduce((result, [from, to]) => result.replaceAll(from, to), text);
+    text.replaceAll(/\d+/g, (number) => values[number] ?? number);
   return { host: hostOf(fill(block.host)), lines: fill(block.text).split(/(?<!\\)\n/) };
 }
 
@@ -192,12 +197,16 @@ before(async () => {
   await succeed("quoratectl init cluster.json --users");
   await succeed("quoratectl move-leader one");
   await client.put("kept", "through all nights");
+  await succeed("quoratectl app add shop --write shop/ --write config/ --cluster cluster.json");
+  const endpoints = hosts.map(({ endpoint }) => `https://${endpoint}`);
+  ledger = new Ledger(connect({ endpoints, tls: tlsOf("clients/shop") }), waitMillis);
   await findsNothing();
 });
 
-afterEach(findsNothing);
+afterEach(() => Promise.all([findsNothing(), ledger.check()]));
 
 after(async () => {
+  await ledger?.stop();
   client.close();
   await Promise.all(hosts.map((host) => host.kill()));
   disk?.[Symbol.dispose]();
@@ -236,6 +245,9 @@ test("a removed member is added again", async () => {
 
 test("the majority is dead", async () => {
   await succeed("quoratectl move-leader two");
+  // The page allows the loss of what has not reached the survivor.
+  const safe = ledger.acknowledged;
+  await client.get("kept");
   await Promise.all([two.kill(), three.kill()]);
   // It waits so long for a read. If a busy machine needs longer, it is asked again.
   const impatient = `${doctorLine} --command-timeout 2s`;
@@ -244,6 +256,7 @@ test("the majority is dead", async () => {
   assert.match((await shell(`quoratectl recover --yes ${own}`, one)).stderr, /root's certificate/);
   // The survivor may not have noticed yet that its leader is gone.
   await doctorUntil((plan) => plan.includes('Continue with "one"'), "quoratectl recover --dry-run");
+  ledger.excuseSince(safe);
   await follow("The majority is dead 1");
   await Promise.all([two.start(), three.start()]);
   await findsNothing();
@@ -251,25 +264,49 @@ test("the majority is dead", async () => {
 });
 
 test("all data are lost, and a backup is restored", async () => {
+  const safe = ledger.acknowledged;
   await succeed("quoratectl snapshot save backup.db");
   await client.put("kept", "until the restore");
   await Promise.all(hosts.map((host) => host.kill()));
   for (const host of hosts) await succeed("find /var/lib/quorate/ -mindepth 1 -delete", host);
   for (const host of hosts) host.launch();
   await doctorSays("No member serves", `${doctorLine} --command-timeout 2s`);
+  ledger.excuseSince(safe);
   await follow("Restoring a backup 1");
   await findsNothing();
   await assertAllVoteAndHaveTheData();
 });
 
-test("the database is at its quota", async () => {
-  const value = "x".repeat(2 ** 18);
+const large = "x".repeat(2 ** 18);
+const keys = Array.from({ length: 200 }, (_, index) => `config/${index}`);
+
+async function fillQuota(): Promise<void> {
   await assert.rejects(async () => {
-    for (let count = 0; count < 1_000; count += 1) await client.put("busy", value);
+    for (let count = 0; count < 1_000; count += 1) await client.put("busy", large);
   }, /space exceeded/);
+}
+
+test("the database is at its quota", async () => {
+  await fillQuota();
   await doctorSays("The database has reached its quota");
   await follow("The disk is full 1");
-  await client.put("busy", value);
+  await client.put("busy", large);
+});
+
+test("keys are deleted by mistake at the quota: the page, the doctor and the commands give one way", async () => {
+  await Promise.all(keys.map((key) => client.put(key, `of ${key}`)));
+  await fillQuota();
+  const { revision } = await client.delete({ prefix: "config/" });
+  const values = { 41: `${revision - 1}`, 42: `${revision}`, 57: `${revision}` };
+  const way = linesOf("The disk is full 2", values).lines.map((line) => line.replace(" --yes", ""));
+  const texts = [await doctorSays("The database has reached its quota")];
+  for (const name of ["Data were deleted by mistake 1", "The disk is full 1"])
+    texts.push((await shell(linesOf(name, values).lines[0] ?? "", one)).stderr);
+  for (const text of texts)
+    assert.deepEqual(text.match(/(?<=\$ ).*/g)?.slice(0, way.length), way, text);
+  await follow("The disk is full 2", values);
+  assert.equal((await client.range({ prefix: "config/" })).count, keys.length);
+  await shell(`quoratectl doctor --meant ${revision}`, one);
 });
 
 test("the disk is full", { skip: tmpfsMissing }, async () => {
@@ -282,24 +319,27 @@ test("the disk is full", { skip: tmpfsMissing }, async () => {
   }
   assert.equal((await three.ended()).code, 1);
   assert.match(three.log.join("\n"), /ENOSPC|no space/i);
-  const { lines, host } = linesOf("The disk is full 2");
+  const { lines, host } = linesOf("The disk is full 3");
   await doctorSays("A disk is full", lines.join("\n"), host);
   disk?.resize(diskBytes);
-  await follow("The disk is full 3");
+  await follow("The disk is full 4");
   await assertAllVoteAndHaveTheData();
 });
 
 test("data were deleted by mistake", async () => {
-  const keys = Array.from({ length: 200 }, (_, index) => `config/${index}`);
   await Promise.all(keys.map((key) => client.put(key, `of ${key}`)));
   await succeed("quoratectl del config/ --prefix");
   await client.put("config/7", "written since");
   const report = await doctorSays('One request deleted 200 keys with the prefix "config/"');
   const revision = Number(/in revision (\d+)/.exec(report)?.[1]);
+  const contested = keys.slice(100);
+  ledger.writeNext(contested);
   await follow("Data were deleted by mistake 1", { "41": String(revision - 1) });
+  assert.equal((await client.range({ prefix: "config/" })).count, keys.length);
+  const others = keys.slice(0, 100);
   assert.deepEqual(
-    await Promise.all(keys.map(async (key) => (await client.get(key))?.text())),
-    keys.map((key) => (key === "config/7" ? "written since" : `of ${key}`)),
+    await Promise.all(others.map(async (key) => (await client.get(key))?.text())),
+    others.map((key) => (key === "config/7" ? "written since" : `of ${key}`)),
   );
 });
 
@@ -313,6 +353,11 @@ test("a rule is bad", async () => {
   assert.match(history, /ann.*too wide/);
   const [explain] = linesOf("A rule is bad 1").lines;
   assert.doesNotMatch(await succeed(`${explain} --in 2m`), /dropped|too wide/);
+});
+
+test("a store is accepted", async () => {
+  assert.ok(page.includes("`quoratectl recover --accept`"));
+  await succeed("quoratectl recover --accept --yes");
 });
 
 test("every block of the page was run", { skip: tmpfsMissing }, () => {
