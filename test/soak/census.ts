@@ -7,7 +7,7 @@ import { waitMillis } from "./platform.ts";
 
 /** The kinds of rows below `/quorate/`. Whoever adds one gives it a life in `churn.ts` or `owners.ts`. */
 const kinds = [
-  /^accepted-store$/,
+  /^(accepted-store|settled-deletions)$/,
   /^acl\/(version|bootstrapped|default-policy)$/,
   /^acl\/(policies|roles|tokens|secrets|expiries|grants|pending)\//,
   /^catalog\/(nodes|services|states|alive|writes|requests|reaped)\//,
