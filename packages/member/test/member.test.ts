@@ -275,6 +275,32 @@ test("a member has joined once it has its cluster's state; after a restart, from
   assert.equal(restarted.hasJoined, true, "what it has is as good as before");
 });
 
+for (const [how, writes, comparisons] of [
+  ["a snapshot", 100, 0],
+  ["the log", 0, 1],
+] as const)
+  test(`a member that joins by ${how} makes the leader hash its data ${comparisons} times`, async (context) => {
+    const corruptionCheck = { isInitial: true, periodMillis: 0, afterCompactionMillis: 0 };
+    const cluster = await SimCluster.started(5, {
+      corruptionCheck,
+      ...(writes === 0 && { snapshotCount: 10_000, catchupEntries: 5_000 }),
+    });
+    const { leader, leaderNode } = cluster.roles();
+    await write(cluster, leaderNode, writes);
+    await cluster.advance(2_000);
+    assert.equal(await change(cluster, leader, learner), "changed");
+    const digests = context.mock.method(leader.state, "beginDigest");
+    const node = await cluster.join(
+      leader.state.members.members.find((each) => each.isLearner)?.id ?? 0n,
+    );
+    await cluster.advance(3_000);
+    cluster.publishAll();
+    await cluster.advance(3_000);
+    assert.equal(node.member?.hasJoined, true);
+    assert.equal(cluster.network.snapshotsInto(node.id), 1 - comparisons);
+    assert.equal(digests.mock.callCount(), comparisons);
+  });
+
 test("a new voter has joined only once it votes", async () => {
   const cluster = await SimCluster.started(5);
   const { leader } = cluster.roles();

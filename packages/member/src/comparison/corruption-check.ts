@@ -5,7 +5,7 @@
  * marker in the log ─► each member hashes state and history as of it ─► reports ─► each decides
  * ```
  *
- * A member proposes a marker when it has started and when it has installed a snapshot; the leader
+ * A member proposes a marker when it has started and when it has installed a snapshot, unless it joins by that; the leader
  * also does so periodically, and so does a member that can break a tie. The marker is a lease checkpoint without leases, which every release
  * applies without effect, so that a member can be downgraded at any time.
  *
@@ -123,7 +123,11 @@ export class CorruptionCheck implements MemberPart {
     this.#own = undefined;
     this.#isAwaitingReports = false;
     this.#isOverruled = false;
-    if (this.#context.timing.corruptionCheck?.isInitial === true) this.#dueMillis = 0;
+    if (this.#context.timing.corruptionCheck?.isInitial !== true) return;
+    // All that a new member has is this snapshot, whose hash and rows it has checked. A comparison
+    // would make every member read its data twice more. Only that lifts a quarantine, though.
+    const isSuspect = this.#isQuarantined || this.#isAlarmed(this.#context.memberId);
+    this.#dueMillis = this.#member.hasJoined || isSuspect ? 0 : Infinity;
   }
 
   tick(nowMillis: number, hasLeader: boolean): void {
@@ -146,7 +150,7 @@ export class CorruptionCheck implements MemberPart {
     const { state, timing, leadingTerm } = this.#context;
     if (!this.#member.hasJoined) return false;
     if (state.members.members.length < 2) {
-      // A member that is added later proposes a marker itself, once it has the data to compare.
+      // A member that is added later gets a checked snapshot, or proposes a marker itself.
       if (!this.#isQuarantined) this.#dueMillis = Infinity;
       return false;
     }
