@@ -33,7 +33,7 @@ import type { Access } from "./summary.ts";
 export const commonFlags: readonly string[] = [
   // etcd 3.4 and Quorate have different defaults here, and a snapshot costs time.
   ...["--snapshot-count", "10000"],
-  ...["--quota-backend-bytes", String(8 * 1024 ** 3)],
+  ...["--quota-backend-bytes", String(16 * 1024 ** 3)],
 ];
 
 const startMillis = 120_000;

@@ -1,16 +1,17 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, type Client } from "@quorate/client";
 import { ClusterProcesses, quorateCommand } from "../../support/cluster-processes.ts";
-import { within } from "../../support/deadline.ts";
+import { until, within } from "../../support/deadline.ts";
 import { etcdBinary } from "../../support/etcd-process.ts";
-import { commonFlags, type Peer } from "../peer.ts";
+import type { MemberProcess } from "../../support/member-process.ts";
+import { commonFlags, type Peer, type Usage } from "../peer.ts";
 import { cpuSeconds, memoryOf } from "../process-usage.ts";
 import { scaleRepetitionsMax, type Question, type Sample, type Workbench } from "../question.ts";
 import { valueBytes } from "./put.ts";
 
 const name = "gigabytes";
 /** Nothing here takes longer, or it has failed. */
-const maxSeconds = 600;
+const maxSeconds = 1_800;
 const call = { deadlineMillis: maxSeconds * 1_000 };
 /** Puts in a second of the one caller that goes on during maintenance. */
 const canaryRate = 100;
@@ -19,46 +20,59 @@ const pollMillis = 100;
 /** What maintenance costs with a large database, and what a caller feels of it. */
 export const gigabytesQuestion: Question = {
   name,
-  title: "10^6 keys of 1,200 B in over 2 GiB: a snapshot, a new member, a compaction",
+  title: "10^6 keys of 1,200 B in over 2 GiB: load, restart, a new member and maintenance",
   group: "gigabytes",
   members: [1],
   needsEmptyPeer: true,
   repetitionsMax: scaleRepetitionsMax,
-  prepare: async ({ generator, scale }, peer) => {
-    // Every fifth key is written twice, so that the compaction has something to remove.
-    for (const keyStep of [1, 5]) {
-      const keys = { keyPrefix: "many/", keyCount: Math.ceil(scale.manyKeys / keyStep), keyStep };
-      const { failures } = await generator.run({
-        ...{ kind: "closed", endpoints: await peer.endpoints(), connections: 4, callers: 16 },
-        operation: { kind: "fill", ...keys, keysPerTxn: 100, valueBytes: 1_200 },
-        bound: { seconds: maxSeconds },
-      });
-      if (failures > 0) throw new Error(`${failures} transactions failed while it was loaded`);
-    }
-  },
   measure: async (workbench, peer) => {
     const client = connect(peer.clientOptions);
     try {
       const snapshot = async (): Promise<void> => {
         for await (const _ of client.snapshot(call));
       };
+      const keys = workbench.scale.manyKeys;
+      const samples = [await measured(keys, peer, `${name}-load`, () => load(workbench, peer))];
       // After a load, memory that the load has left can hide what a snapshot allocates. After a start,
       // the map of the database is resident already and hides what a snapshot reads through it.
-      const samples = [await besideCaller(workbench, peer, `${name}-snapshot`, snapshot)];
+      samples.push(await besideCaller(workbench, peer, `${name}-snapshot`, snapshot));
       if (peer.access === "plain") samples.push(await addMember(workbench, peer, client));
       await within(call.deadlineMillis, "the member to end", peer.cluster.member(0).stop());
+      const begin = performance.now();
       peer.cluster.member(0).launch();
+      await untilReady(peer.cluster.member(0));
+      const seconds = (performance.now() - begin) / 1_000;
+      samples.push(
+        await sampleOf(keys, peer, `${name}-restart`, seconds, await peer.usageSinceStart()),
+      );
       await peer.untilReady();
       samples.push(await besideCaller(workbench, peer, `${name}-snapshot-restarted`, snapshot));
       const { revision } = await client.put("last", "", call);
       const compact = (): Promise<void> => client.compact(revision, { ...call, physical: true });
       samples.push(await besideCaller(workbench, peer, `${name}-compaction`, compact));
+      const defragment = async (): Promise<void> => {
+        await client.maintenance.defragment({}, call);
+      };
+      samples.push(await measured(keys, peer, `${name}-defragment`, defragment));
       return samples;
     } finally {
       client.close();
     }
   },
 };
+
+async function load({ generator, scale }: Workbench, peer: Peer): Promise<void> {
+  // Every fifth key is written twice, so that the compaction has something to remove.
+  for (const keyStep of [1, 5]) {
+    const keys = { keyPrefix: "many/", keyCount: Math.ceil(scale.manyKeys / keyStep), keyStep };
+    const { failures } = await generator.run({
+      ...{ kind: "closed", endpoints: await peer.endpoints(), connections: 4, callers: 16 },
+      operation: { kind: "fill", ...keys, keysPerTxn: 100, valueBytes: 1_200 },
+      bound: { seconds: maxSeconds },
+    });
+    if (failures > 0) throw new Error(`${failures} transactions failed while it was loaded`);
+  }
+}
 
 /** Measures some work, and the Puts of a lone caller meanwhile. */
 async function besideCaller(
@@ -88,8 +102,8 @@ async function besideCaller(
 }
 
 /**
- * Measures the leader alone, from the start of a learner until that has applied everything.
- * Quorate's members then compare their data, which counts too; etcd's do not by default.
+ * Measures the leader alone, from the start of a learner until that serves and the leader is idle
+ * again, so that a comparison of data would count too.
  */
 async function addMember({ scale }: Workbench, peer: Peer, client: Client): Promise<Sample> {
   const command = peer.kind === "etcd" ? ([etcdBinary] as const) : quorateCommand;
@@ -98,30 +112,24 @@ async function addMember({ scale }: Workbench, peer: Peer, client: Client): Prom
   const urlOf = ({ host, peerPort }: typeof leader): string => `http://${host}:${peerPort}`;
   const peerUrls = [urlOf(learner)];
   const { member } = await client.cluster.memberAdd({ peerUrls, isLearner: true }, call);
-  const { raftAppliedIndex } = await client.maintenance.status({}, call);
-  const asking = connect({ endpoints: learner.endpoint });
   const details: Record<string, number> = {};
-  const cpuBefore = await cpuSeconds(peer.pids);
-  const hasCaughtUp = async (): Promise<boolean> => {
-    if (leader.log.some((line) => line.includes('"sent snapshot"')))
-      details["CPU s until sent"] ??= (await cpuSeconds(peer.pids)) - cpuBefore;
-    if (peer.kind === "quorate") return leader.log.some((line) => line.includes("the same data"));
-    const status = await asking.maintenance.status({}).catch(() => undefined);
-    return status !== undefined && status.raftAppliedIndex >= raftAppliedIndex;
-  };
   const cluster = `${leader.name}=${urlOf(leader)},new=${urlOf(learner)}`;
   const flags = ["--name=new", `--initial-cluster=${cluster}`, "--initial-cluster-state=existing"];
   try {
     const sample = await measured(scale.manyKeys, peer, `${name}-new-member`, async () => {
       learner.launch({ flags });
-      for (const end = performance.now() + call.deadlineMillis; !(await hasCaughtUp());) {
-        if (performance.now() > end) throw new Error("the new member does not catch up");
-        await sleep(pollMillis);
-      }
+      await untilReady(learner);
+      const pids = [learner.pid ?? 0];
+      details["its own CPU s"] = await cpuSeconds(pids);
+      details["its own anonymous MiB"] = (await memoryOf(pids)).anonymousBytes / 2 ** 20;
+      await until(call.deadlineMillis, "the leader to be idle", async () => {
+        const before = await cpuSeconds(peer.pids);
+        await sleep(2_000);
+        return (await cpuSeconds(peer.pids)) - before < 0.1 || undefined;
+      });
     });
     return { ...sample, details };
   } finally {
-    asking.close();
     await client.cluster.memberRemove({ id: member?.id ?? 0n }, call);
   }
 }
@@ -137,6 +145,25 @@ async function measured(
     await work();
     return (performance.now() - begin) / 1_000;
   });
+  return sampleOf(keys, peer, row, seconds, usage);
+}
+
+async function untilReady(member: MemberProcess): Promise<void> {
+  const end = performance.now() + call.deadlineMillis;
+  while (!member.log.some((line) => line.includes("ready to serve client requests"))) {
+    if (!member.isRunning || performance.now() > end)
+      throw new Error(`a member does not become ready:\n${member.log.slice(-5).join("\n")}`);
+    await sleep(pollMillis);
+  }
+}
+
+async function sampleOf(
+  keys: number,
+  peer: Peer,
+  row: string,
+  seconds: number,
+  usage: Usage,
+): Promise<Sample> {
   return {
     ...{ row, unit: "key", client: "-", operations: keys, seconds, usage, failures: 0 },
     ...{ latencies: undefined, generatorCpuSeconds: undefined, diskBytes: await peer.diskBytes() },
