@@ -1,3 +1,4 @@
+import type { ReadBudget } from "@quorate/platform/internal";
 import { rangeEndNone } from "./key.ts";
 import { isInKeyOrder } from "./range-order.ts";
 import { newest, type RangeReader } from "./range-reader.ts";
@@ -16,17 +17,20 @@ export function readRange(
   query: RangeQuery,
   at: number,
   revision: Revision,
+  budget?: ReadBudget,
 ): RangeResult {
   const rangeEnd = query.rangeEnd ?? rangeEndNone;
   if (query.countOnly === true) {
     return { revision, count: reader.count(query.key, rangeEnd, at), more: false, kvs: [] };
   }
-  if (!isInKeyOrder(query)) return readSorted(reader, query, at, revision);
+  if (!isInKeyOrder(query)) return readSorted(reader, query, at, revision, budget);
   const limit = Math.max(0, query.limit ?? 0);
   const keysOnly = query.keysOnly === true;
   const kvs: Uint8Array[] = [];
   reader.collect(query.key, rangeEnd, at, limit, (key, version) => {
-    kvs.push(reader.encode(key, version, keysOnly));
+    const kv = reader.encode(key, version, keysOnly);
+    budget?.take(kv.length);
+    kvs.push(kv);
     return true;
   });
   const isCut = limit > 0 && kvs.length >= limit;
@@ -39,12 +43,19 @@ function readSorted(
   query: RangeQuery,
   at: number,
   revision: Revision,
+  budget?: ReadBudget,
 ): RangeResult {
   // Nothing can be compacted within the turn.
   const source = { reader, currentRevision: revision, checkReadable: () => undefined };
   const rangeEnd = query.rangeEnd ?? rangeEndNone;
   const count = at === newest ? reader.count(query.key, rangeEnd, at) : undefined;
-  const cursor = new SortedCursor(source, query, at, revision, count);
-  const kvs = cursor.next(Number.MAX_SAFE_INTEGER);
+  const cursor = new SortedCursor(source, query, at, revision, count, budget);
+  const kvs: Uint8Array[] = [];
+  while (!cursor.isDone) {
+    for (const kv of cursor.next(Infinity, 1024 * 1024)) {
+      budget?.take(kv.length);
+      kvs.push(kv);
+    }
+  }
   return { revision, count: cursor.count, more: cursor.more, kvs };
 }

@@ -1,3 +1,4 @@
+import type { ReadBudget } from "@quorate/platform/internal";
 import type { FoundVersion } from "./key-index/key-history.ts";
 import { decodeStored, withoutValue } from "./key-value.ts";
 import { rangeEndNone, type Key } from "./key.ts";
@@ -22,6 +23,7 @@ export class SortedCursor implements RangeCursor {
   readonly #source: RangeSource;
   readonly #query: RangeQuery;
   readonly #at: number;
+  readonly #budget: ReadBudget | undefined;
   readonly #target: SortTarget;
   /** Most pairs of the answer. */
   readonly #limit: number;
@@ -50,6 +52,7 @@ export class SortedCursor implements RangeCursor {
     at: number,
     revision: Revision,
     count: number | undefined,
+    budget?: ReadBudget,
   ) {
     const limit = Math.max(0, query.limit ?? 0);
     const order = query.sortOrder ?? "none";
@@ -57,6 +60,7 @@ export class SortedCursor implements RangeCursor {
     this.#source = source;
     this.#query = query;
     this.#at = at;
+    this.#budget = budget;
     this.#target = query.sortTarget ?? "key";
     this.#limit = limit === 0 ? Number.MAX_SAFE_INTEGER : limit;
     this.#hasFilters = hasFilters(query);
@@ -144,6 +148,7 @@ export class SortedCursor implements RangeCursor {
     const { main, sub, create, version } = found;
     const row = this.#target === "value" ? this.#source.reader.row(main, sub) : undefined;
     const value = row === undefined ? undefined : decodeStored(row).value;
+    this.#budget?.take(row?.length ?? key.length, 0);
     this.#pairs.add({ key, main, sub, create, version, row, value });
   }
 

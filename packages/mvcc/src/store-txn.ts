@@ -1,4 +1,5 @@
 import { assert } from "@quorate/encoding";
+import type { Memory, ReadBudget } from "@quorate/platform/internal";
 import type { Backend } from "./backend/backend.ts";
 import { FutureRevisionError } from "./errors.ts";
 import type { KeyCache } from "./key-cache.ts";
@@ -9,7 +10,7 @@ import type { KeyVersion, RangeQuery, RangeResult } from "./range.ts";
 import { newest, type RangeReader } from "./range-reader.ts";
 import { readRange } from "./read-range.ts";
 import type { Revision } from "./revision.ts";
-import { WatchEvent } from "./watch/watch-event.ts";
+import { hasRoomForEvents, WatchEvent } from "./watch/watch-event.ts";
 import type { WriteTxn } from "./write-txn.ts";
 
 /** What a transaction needs of its store. */
@@ -17,6 +18,7 @@ export interface TxnHost {
   readonly backend: Backend;
   readonly index: KeyIndex;
   readonly keyCache: KeyCache;
+  readonly memory: Memory;
   readonly reader: RangeReader;
   readonly currentRevision: Revision;
   readonly compactRevision: number;
@@ -46,6 +48,8 @@ export class StoreTxn implements WriteTxn {
    * list.
    */
   #events: WatchEvent[] = noEvents;
+  /** Whether its events were dropped for lack of memory, so that watchers must read them from the store. */
+  hasDroppedEvents = false;
   readonly #host: TxnHost;
   #revision: Revision;
   #changes = 0;
@@ -62,6 +66,7 @@ export class StoreTxn implements WriteTxn {
     assert(this.#isEnded, "one write transaction at a time");
     this.#revision = revision;
     this.#events = noEvents;
+    this.hasDroppedEvents = false;
     this.#changes = 0;
     this.#operations = 0;
     this.#isEnded = false;
@@ -101,19 +106,19 @@ export class StoreTxn implements WriteTxn {
     return { createRevision: create, modRevision: main, version };
   }
 
-  range(query: RangeQuery): RangeResult {
+  range(query: RangeQuery, budget?: ReadBudget): RangeResult {
     const host = this.#host;
     this.#operations++;
     host.counters.rangeTotal++;
     const revision = this.hasChanges ? this.revision : host.currentRevision;
     const wanted = query.revision ?? 0;
-    if (wanted <= 0) return readRange(host.reader, query, newest, revision);
+    if (wanted <= 0) return readRange(host.reader, query, newest, revision, budget);
     if (wanted > host.currentRevision) {
       throw new FutureRevisionError(wanted, host.currentRevision);
     }
     host.checkReadable(wanted);
     const isNewest = wanted === host.currentRevision && !this.hasChanges;
-    return readRange(host.reader, query, isNewest ? newest : wanted, revision);
+    return readRange(host.reader, query, isNewest ? newest : wanted, revision, budget);
   }
 
   put(key: Key, value: Uint8Array, lease: bigint): void {
@@ -175,8 +180,12 @@ export class StoreTxn implements WriteTxn {
   }
 
   #addEvent(event: WatchEvent): void {
+    if (this.hasDroppedEvents) return;
     if (this.#events === noEvents) this.#events = [event];
-    else this.#events.push(event);
+    else if (!hasRoomForEvents(this.#host.memory, this.#events.push(event))) {
+      this.hasDroppedEvents = true;
+      this.#events = noEvents;
+    }
   }
 }
 

@@ -1,6 +1,7 @@
 import type { Clock, Logger, Timers } from "@quorate/platform";
-import { noopLogger, sleep } from "@quorate/platform";
+import { messageOf, noopLogger, sleep } from "@quorate/platform";
 import { assert } from "@quorate/encoding";
+import { type Memory, ReadBudget, unlimitedMemory } from "@quorate/platform/internal";
 import { metaKeys, type Backend, type OpenSnapshot } from "./backend/backend.ts";
 import { Compactor } from "./compactor.ts";
 import { CompactedError, FutureRevisionError } from "./errors.ts";
@@ -20,6 +21,7 @@ import { completeStoreOptions, type StoreOptions } from "./store-options.ts";
 import type { StoreInstruments, StoreStats } from "./store-stats.ts";
 import { StoreTxn, type OperationCounters, type TxnHost } from "./store-txn.ts";
 import type { LogSource } from "./watch/event-reader.ts";
+import type { PreviousLookup } from "./watch/watch-event.ts";
 import { WatchHub } from "./watch/watch-hub.ts";
 import type { WatchSink, WatchStream } from "./watch/watch-stream.ts";
 import type { WriteTxn } from "./write-txn.ts";
@@ -77,6 +79,8 @@ export class MvccStore implements TxnHost, RangeSource, LogSource, HashSource {
   };
   /** @internal */
   keyCache: KeyCache = new KeyCache();
+  /** @internal Limits what is read for clients, and never what is written. */
+  memory: Memory = unlimitedMemory;
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #instruments: StoreInstruments;
@@ -225,9 +229,15 @@ export class MvccStore implements TxnHost, RangeSource, LogSource, HashSource {
    * @remarks O(log keys + pairs); a count at the current revision is O(log keys), at an older one
    *   O(keys in range).
    */
-  range(query: RangeQuery): RangeResult {
+  range(query: RangeQuery, budget?: ReadBudget): RangeResult {
     this.counters.rangeTotal++;
-    return readRange(this.#reader, query, this.#revisionToRead(query), this.#currentRevision);
+    return readRange(
+      this.#reader,
+      query,
+      this.#revisionToRead(query),
+      this.#currentRevision,
+      budget,
+    );
   }
 
   /**
@@ -245,7 +255,14 @@ export class MvccStore implements TxnHost, RangeSource, LogSource, HashSource {
     const isNewest = at === this.#currentRevision;
     const rangeEnd = query.rangeEnd ?? rangeEndNone;
     const count = isNewest ? this.#reader.count(query.key, rangeEnd, newest) : undefined;
-    return new SortedCursor(this, query, at, this.#currentRevision, count);
+    return new SortedCursor(
+      this,
+      query,
+      at,
+      this.#currentRevision,
+      count,
+      new ReadBudget(this.memory),
+    );
   }
 
   /** @deprecated Use {@link MvccStore.openRange}, which reads every order. */
@@ -468,13 +485,37 @@ export class MvccStore implements TxnHost, RangeSource, LogSource, HashSource {
   finish(txn: StoreTxn): void {
     if (txn.operations > 1) this.counters.txnTotal++;
     if (!txn.hasChanges) return;
+    if (txn.hasDroppedEvents) this.#hub.pause();
     this.#currentRevision = txn.revision;
+    if (txn.hasDroppedEvents) this.#hub.restored(txn.revision - 1);
     if (txn.events.length > 0) this.#hub.notify(txn.events);
   }
 
   /** @internal */
-  readonly previousOf = (key: Key, main: number): Uint8Array | undefined =>
-    main - 1 < this.#compactRevision ? undefined : this.#reader.rowAt(key, main - 1);
+  previousLookup(): PreviousLookup {
+    let budget: ReadBudget | undefined = new ReadBudget(this.memory);
+    return (key, main) => {
+      if (main - 1 < this.#compactRevision) return undefined;
+      if (budget === undefined) return "refused";
+      const row = this.#reader.rowAt(key, main - 1);
+      try {
+        budget.take(row?.length ?? 0);
+        return row;
+      } catch (error) {
+        budget = undefined;
+        this.noteRefusedEvents(main, messageOf(error));
+        return "refused";
+      }
+    };
+  }
+
+  /** @internal */
+  noteRefusedEvents(revision: number, reason: string): void {
+    this.#logger.warn("events are too large, so their watches end as compacted", {
+      revision,
+      reason,
+    });
+  }
 
   /** @internal */
   brand(revision: number): Revision {

@@ -1,3 +1,4 @@
+import type { ReadBudget } from "@quorate/platform/internal";
 import type { Key } from "./key.ts";
 import type { KeyVersion, RangeQuery, RangeResult } from "./range.ts";
 import type { Revision } from "./revision.ts";
@@ -24,7 +25,7 @@ export interface WriteTxn {
    *   {@link WriteTxn.revision}.
    * @throws FutureRevisionError above the revision before the transaction; CompactedError.
    */
-  range(query: RangeQuery): RangeResult;
+  range(query: RangeQuery, budget?: ReadBudget): RangeResult;
   /** Writes a pair. `value` is copied. */
   put(key: Key, value: Uint8Array, lease: bigint): void;
   /**

@@ -6,3 +6,11 @@ export { FailureLog } from "./failure-log.ts";
 export { Reloadable } from "./reloadable.ts";
 export { plainSettings, type PlainSettings } from "./plain-settings.ts";
 export { startWithSmallHeap } from "./node/v8-settings.ts";
+export { memoryLimitBytes, nodeMemory } from "./node/node-memory.ts";
+export {
+  type Memory,
+  ReadBudget,
+  ReadTooLargeError,
+  smallReadBytes,
+  unlimitedMemory,
+} from "./read-budget.ts";

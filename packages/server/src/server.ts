@@ -19,6 +19,7 @@ import {
 } from "@quorate/platform";
 import { softwareVersion } from "@quorate/program";
 import type { MemberId } from "@quorate/raft";
+import { memoryLimitBytes, nodeMemory } from "@quorate/platform/internal";
 import type { MembershipView } from "@quorate/state-machine";
 import { ScheduledBackups } from "@quorate/snapshot";
 import { startTracing } from "@quorate/telemetry/internal";
@@ -44,7 +45,7 @@ import type { RecoveryHost } from "./recovery/recovery-host.ts";
 import { Access } from "./services/auth/access.ts";
 import { compactThroughLog } from "./services/kv/compaction.ts";
 import { createHeaderEncoder, type ServiceContext } from "./services/service-context.ts";
-import { SliceScheduler } from "./services/slice-scheduler.ts";
+import { defaultMaxHeldBytes, SliceScheduler } from "./services/slice-scheduler.ts";
 import { openCertificates, reportCertificates } from "./tls/member-certificates.ts";
 import { protocolVersion } from "./version.ts";
 
@@ -174,6 +175,7 @@ async function startOn(
       return recovery?.respond(request, response) ?? response;
     });
   const audit = await AuditLog.open(options.member.auditLogPath, storage.state, runtime);
+  storage.state.store.memory = nodeMemory;
   const member = new Member(timingOf(options), {
     ...runtime,
     storage,
@@ -334,6 +336,7 @@ async function transferLeadership(member: Member, timeoutMillis: number): Promis
 
 function contextOf(member: Member, options: ServerOptions, runtime: NodeRuntime): ServiceContext {
   const access = new Access(member, runtime, options.member.access);
+  const maxHeldBytes = Math.min(defaultMaxHeldBytes, memoryLimitBytes() / 8);
   return {
     ...runtime,
     member,
@@ -341,7 +344,7 @@ function contextOf(member: Member, options: ServerOptions, runtime: NodeRuntime)
     access,
     meter: runtime.metrics.services,
     refusedClients: runtime.metrics.refusedClients,
-    slices: new SliceScheduler(runtime.clock, runtime.timers, undefined, (call) =>
+    slices: new SliceScheduler(runtime.clock, runtime.timers, maxHeldBytes, (call) =>
       access.nameOf(call),
     ),
     options: {

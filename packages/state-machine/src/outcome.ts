@@ -48,6 +48,8 @@ export interface AppliedDeleteRange {
   readonly deleted: number;
   /** The deleted pairs as stored, if requested. */
   readonly prevKvs: readonly Uint8Array[];
+  /** @internal Why the pairs are left out, if they are. */
+  readonly cutBy?: Error | undefined;
 }
 
 /** Response to a range within a transaction. */
@@ -65,6 +67,8 @@ export interface AppliedTxn {
   readonly succeeded: boolean;
   /** Whether it read more than a response may hold. It took effect, but its pairs are left out. */
   readonly isCut: boolean;
+  /** @internal Why the pairs are left out, if they are. */
+  readonly cutBy?: Error | undefined;
   /** One for each operation of the chosen branch, in order. */
   readonly operations: readonly AppliedOperation[];
 }

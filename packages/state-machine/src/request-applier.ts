@@ -179,11 +179,11 @@ export class RequestApplier {
     checkDeleteRangeRequest(request);
     const txn = this.#state.store.beginWrite();
     return this.#mutate(() => {
-      // A single deletion has no limit, like a single range.
-      const reads = hasCaller ? new ResponseReads(Infinity) : undefined;
+      // A single deletion has no fixed limit, like a single range.
+      const reads = hasCaller ? new ResponseReads(this.#state.store.memory, Infinity) : undefined;
       const response = executeDeleteRange(this.#state, txn, request, reads);
       txn.end();
-      return response;
+      return reads?.cutBy === undefined ? response : { ...response, cutBy: reads.cutBy };
     });
   }
 
@@ -196,13 +196,16 @@ export class RequestApplier {
     const path = preparePath(this.#state, request);
     const txn = this.#state.store.beginWrite();
     this.#isMutating = true;
-    const reads = hasCaller ? new ResponseReads(maxTxnResponseBytes) : undefined;
+    const reads = hasCaller
+      ? new ResponseReads(this.#state.store.memory, maxTxnResponseBytes)
+      : undefined;
     const operations = executePath(this.#state, txn, path, reads);
     const revision = txn.end();
     this.#isMutating = false;
     this.#noteCost(costBytes);
-    const isCut = reads?.isCut === true;
-    return { kind: "txn", revision, succeeded: path.succeeded, isCut, operations };
+    const cutBy = reads?.cutBy;
+    const isCut = cutBy !== undefined;
+    return { kind: "txn", revision, succeeded: path.succeeded, isCut, cutBy, operations };
   }
 
   #compact({ revision }: CompactionRequest): CompactionResponseInit {

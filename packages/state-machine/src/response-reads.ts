@@ -1,4 +1,5 @@
 import { toRevision, type RangeQuery, type RangeResult } from "@quorate/mvcc";
+import { type Memory, ReadBudget, ReadTooLargeError } from "@quorate/platform/internal";
 
 /**
  * Most bytes of pairs in the response to a transaction. Clients accept messages of 4 MiB by
@@ -8,7 +9,7 @@ export const maxTxnResponseBytes: number = 512 * 1024 * 1024;
 
 /** A store, or a transaction that sees its own changes. */
 export interface ReadSource {
-  range(query: RangeQuery): RangeResult;
+  range(query: RangeQuery, budget: ReadBudget): RangeResult;
 }
 
 /**
@@ -18,24 +19,24 @@ export interface ReadSource {
  */
 export const unread: RangeResult = { revision: toRevision(0), count: 0, more: false, kvs: [] };
 
-/** Reads the pairs for the response to a transaction, up to a limit. */
+/** Reads the pairs for a response, up to a limit. The request has the same effect either way. */
 export class ResponseReads {
-  #bytesLeft: number;
+  /** Why the response must not be sent, if so. */
+  cutBy: ReadTooLargeError | undefined;
+  readonly #budget: ReadBudget;
 
-  constructor(maxBytes: number) {
-    this.#bytesLeft = maxBytes;
+  constructor(memory: Memory, maxBytes: number) {
+    this.#budget = new ReadBudget(memory, maxBytes);
   }
 
-  /** Whether the limit was exceeded, so that the response must not be sent. */
-  get isCut(): boolean {
-    return this.#bytesLeft < 0;
-  }
-
-  /** Reads a range, unless the limit is exceeded already. */
+  /** Reads a range, unless the limit is exceeded. */
   read(source: ReadSource, query: RangeQuery): RangeResult {
-    if (this.isCut) return unread;
-    const result = source.range(query);
-    for (const { length } of result.kvs) this.#bytesLeft -= length;
-    return this.#bytesLeft < 0 ? unread : result;
+    try {
+      return this.cutBy === undefined ? source.range(query, this.#budget) : unread;
+    } catch (error) {
+      if (!(error instanceof ReadTooLargeError)) throw error;
+      this.cutBy = error;
+      return unread;
+    }
   }
 }

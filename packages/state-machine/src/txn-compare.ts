@@ -11,6 +11,7 @@ import {
 import type { LeaseTable } from "./lease-table.ts";
 
 const chunkKeys = 256;
+const chunkBytes = 1024 * 1024;
 const noBytes = new Uint8Array(0);
 
 /**
@@ -58,7 +59,7 @@ function isRangeTrue(
     return isOrderWanted(compare, orderOfVersion(compare, undefined));
   }
   while (!cursor.isDone) {
-    for (const stored of cursor.next(chunkKeys)) {
+    for (const stored of cursor.next(chunkKeys, chunkBytes)) {
       if (!isPairTrue(compare, decodeStored(stored))) return false;
     }
   }

@@ -112,7 +112,7 @@ export function executePath(
         operations.push(executeRange(txn, request.value, reads));
         break;
       case "requestPut":
-        operations.push(executePut(state, txn, keyFromBytes(request.value.key), request.value));
+        operations.push(executeInnerPut(state, txn, request.value, reads));
         break;
       case "requestDeleteRange":
         operations.push(executeDeleteRange(state, txn, request.value, reads));
@@ -126,15 +126,16 @@ export function executePath(
 
 /** Runs the chosen path of a transaction that only reads. */
 export function readPath(store: MvccStore, path: TxnPath): AppliedTxn {
-  const reads = new ResponseReads(maxTxnResponseBytes);
+  const reads = new ResponseReads(store.memory, maxTxnResponseBytes);
   const operations: AppliedOperation[] = [];
   for (const { request } of path.operations) {
     assert(request?.case === "requestRange", "a read-only transaction holds only ranges");
     operations.push(executeRange(store, request.value, reads));
   }
   const { succeeded } = path;
-  const { isCut } = reads;
-  return { kind: "txn", revision: store.currentRevision, succeeded, isCut, operations };
+  const { cutBy } = reads;
+  const isCut = cutBy !== undefined;
+  return { kind: "txn", revision: store.currentRevision, succeeded, isCut, cutBy, operations };
 }
 
 /**
@@ -188,6 +189,18 @@ export function executeDeleteRange(
   for (const deleted of keys) leases.detach(deleted);
   const revision = txn.hasChanges ? txn.revision : txn.revision - 1;
   return { kind: "delete-range", revision, deleted: keys.length, prevKvs: previous?.kvs ?? [] };
+}
+
+function executeInnerPut(
+  state: TxnState,
+  txn: WriteTxn,
+  put: PutRequest,
+  reads: ResponseReads | undefined,
+): AppliedPut {
+  const key = keyFromBytes(put.key);
+  if (!put.prevKv) return executePut(state, txn, key, put);
+  const prevKv = reads?.read(txn, { key }).kvs[0];
+  return { ...executePut(state, txn, key, { ...put, prevKv: false }), prevKv };
 }
 
 /** The header of a nested response is empty, as in etcd. */

@@ -1,9 +1,10 @@
 /**
  * gRPC sends stored bytes as they are, but the HTTP APIs turn a response into objects and then into
- * text, all on the heap. One that would take more than half of the heap is refused.
+ * text, all on the heap. One that would take more than half of the heap, or more than is free, is refused.
  */
 import { getHeapStatistics } from "node:v8";
 import { messageFields, Reader, type WireError } from "@quorate/api";
+import { nodeMemory, smallReadBytes } from "@quorate/platform/internal";
 
 /** Bytes of heap that each key of a response takes on its way, apart from its content. */
 export const heapPerKey = { json: 400, directories: 1_200 } as const;
@@ -24,8 +25,11 @@ export function checkResponse(
 
 /** The same for content of a known size, and the heap that its objects take. */
 export function checkHeap(contentBytes: number, objectBytes: number): WireError | undefined {
-  const needed = Math.ceil((heapPerByte * contentBytes + objectBytes) / 2 ** 20);
-  const allowed = Math.floor(getHeapStatistics().heap_size_limit / 2 / 2 ** 20);
+  const bytes = heapPerByte * contentBytes + objectBytes;
+  const half = getHeapStatistics().heap_size_limit / 2;
+  const room = bytes < smallReadBytes || bytes > half ? half : nodeMemory.room(bytes, "whole");
+  const needed = Math.ceil(bytes / 2 ** 20);
+  const allowed = Math.floor(Math.max(0, Math.min(half, room)) / 2 ** 20);
   if (needed <= allowed) return undefined;
   const limit = `it needs ${needed} MiB of memory, and may have ${allowed}`;
   return { code: 8, message: `the response is too large for JSON: ${limit}; read fewer keys` };

@@ -37,7 +37,7 @@ export class Delivery {
   readonly last: number;
   readonly #events: readonly WatchEvent[];
   readonly #revision: WatchBatch["revision"];
-  readonly #batches: (WatchBatch | undefined)[] = [];
+  readonly #batches: (WatchBatch | number | undefined)[] = [];
 
   /**
    * @param events - In order, at least one; all events of each revision.
@@ -50,13 +50,18 @@ export class Delivery {
     this.last = events[events.length - 1]?.main ?? 0;
   }
 
-  /** The events from a revision on that pass the filter, perhaps none. */
-  batchFrom(revision: number, filter: WatchFilter): WatchBatch {
+  /** The events from a revision on that pass the filter, perhaps none; or the revision of one that was refused. */
+  batchFrom(revision: number, filter: WatchFilter): WatchBatch | number {
     if (revision > this.first) return this.#make(revision, filter);
     return (this.#batches[filter.number] ??= this.#make(revision, filter));
   }
 
-  #make(revision: number, filter: WatchFilter): WatchBatch {
+  #make(revision: number, filter: WatchFilter): WatchBatch | number {
+    for (const event of this.#events) {
+      if (event.refused === undefined || event.main < revision) continue;
+      if (event.refused === "revision" || (filter.wantsPrevious && filter.accepts(event)))
+        return event.main;
+    }
     const events: Uint8Array[] = [];
     let sizeBytes = 0;
     for (const event of this.#events) {

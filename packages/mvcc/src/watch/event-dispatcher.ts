@@ -2,7 +2,7 @@ import type { Timer, Timers } from "@quorate/platform";
 import type { Revision } from "../revision.ts";
 import { Delivery } from "./delivery.ts";
 import type { LogSource } from "./event-reader.ts";
-import type { WatchEvent } from "./watch-event.ts";
+import type { PreviousLookup, WatchEvent } from "./watch-event.ts";
 import type { StreamOutput, Watcher, WatcherGroup } from "./watcher.ts";
 import type { WatcherGroups } from "./watcher-groups.ts";
 
@@ -18,6 +18,8 @@ export interface DispatcherLimits {
 export interface DispatcherHost {
   /** The watcher cannot be served now; it has to catch up from its next revision on. */
   markUnsynced(watcher: Watcher): void;
+  /** The events of a revision are too large for the watcher. */
+  refuse(watcher: Watcher, revision: number): void;
   /** A watcher got this many events. */
   count(events: number): void;
 }
@@ -64,6 +66,7 @@ export class EventDispatcher {
   /** Outputs to flush. */
   readonly #outputs: StreamOutput[] = [];
   #event: WatchEvent | undefined;
+  #previousOf: PreviousLookup | undefined;
 
   constructor(
     source: LogSource,
@@ -92,6 +95,7 @@ export class EventDispatcher {
       this.#groups.match(event.key, this.#addPending);
     }
     this.#event = undefined;
+    this.#previousOf = undefined;
     if (this.#isGathering && this.#pendingBytes < this.#limits.maxPendingBytes) return;
     this.deliver();
   }
@@ -151,7 +155,8 @@ export class EventDispatcher {
     const event = this.#event;
     if (event === undefined || group.synced.size === 0) return;
     if (group.pending.length === 0) this.#pendingGroups.push(group);
-    if (group.previousCount > 0) event.findPrevious(this.#source.previousOf);
+    if (group.previousCount > 0)
+      event.findPrevious((this.#previousOf ??= this.#source.previousLookup()));
     group.pending.push(event);
     this.#pendingBytes += event.sizeBytes;
   };
@@ -215,6 +220,7 @@ export class EventDispatcher {
       return;
     }
     const batch = delivery.batchFrom(watcher.nextRevision, watcher.filter);
+    if (typeof batch === "number") return this.#host.refuse(watcher, batch);
     watcher.nextRevision = delivery.last + 1;
     if (batch.events.length === 0) return;
     this.#host.count(batch.events.length);

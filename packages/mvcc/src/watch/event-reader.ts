@@ -1,3 +1,4 @@
+import type { Memory } from "@quorate/platform/internal";
 import type { Backend } from "../backend/backend.ts";
 import { HistoryCheck } from "../history-check.ts";
 import { copyBorrowed } from "../borrowed.ts";
@@ -13,7 +14,10 @@ export interface LogSource {
   readonly currentRevision: Revision;
   /** Oldest revision whose events are still stored; -1 for all. */
   readonly compactRevision: number;
-  readonly previousOf: PreviousLookup;
+  /** Makes the lookup for events that are held together. It refuses once memory is short. */
+  previousLookup(): PreviousLookup;
+  readonly memory: Memory;
+  noteRefusedEvents(revision: number, reason: string): void;
   brand(revision: number): Revision;
   isUnchangedSince(revision: number, key: Key, rangeEnd: Key, maxKeys: number): boolean;
 }
@@ -60,7 +64,11 @@ export function readEvents(
     if (!isWanted(key, main)) return true;
     const isTombstone = isTombstoneKey(rowKey);
     const isCreation = !isTombstone && fields.create === main;
-    visit(new WatchEvent(key, main, copyBorrowed(row), isTombstone, isCreation));
+    const event = new WatchEvent(key, main, copyBorrowed(row), isTombstone, isCreation);
+    // The visit may add the previous pair.
+    bytes -= event.sizeBytes;
+    visit(event);
+    bytes += event.sizeBytes;
     return true;
   });
   check.end(end - 1);

@@ -1,4 +1,5 @@
 import { varintSize, writeVarint } from "@quorate/encoding";
+import type { Memory } from "@quorate/platform/internal";
 import { encodeDeletedKeyValue } from "../key-value.ts";
 import type { Key } from "../key.ts";
 
@@ -10,6 +11,8 @@ export class WatchEvent {
   readonly key: Key;
   readonly main: number;
   readonly isTombstone: boolean;
+  /** What there was no memory for: the previous pair, or the events of its revision. */
+  refused: "previous" | "revision" | undefined;
   /** Stored bytes; for a tombstone only the key. */
   readonly #row: Uint8Array;
   /** Whether the change created the key, so that there is no previous pair. */
@@ -28,7 +31,7 @@ export class WatchEvent {
 
   /** The approximate length of the wire form, in bytes. */
   get sizeBytes(): number {
-    return this.#row.length;
+    return this.#row.length + (this.#previous?.length ?? 0);
   }
 
   /** The wire form; shared, must not be changed. */
@@ -41,7 +44,10 @@ export class WatchEvent {
    * happens: a compaction may remove the pair before the event is delivered.
    */
   findPrevious(previousOf: PreviousLookup): void {
-    if (!this.#isCreation) this.#previous ??= previousOf(this.key, this.main);
+    if (this.#isCreation) return;
+    const previous = this.#previous ?? previousOf(this.key, this.main);
+    if (previous === "refused") this.refused = "previous";
+    else this.#previous = previous;
   }
 
   /** The wire form with the previous pair, if there was one; shared, must not be changed. */
@@ -56,8 +62,14 @@ export class WatchEvent {
   }
 }
 
+/** Whether so many events can still be encoded and sent. Call it for each one more; it seldom looks. */
+export function hasRoomForEvents(memory: Memory, count: number): boolean {
+  const bytes = count * 400;
+  return count % 16_384 !== 0 || memory.room(bytes, "objects") >= bytes;
+}
+
 /** Stored bytes of a key just before a revision; undefined if there were none or they are gone. */
-export type PreviousLookup = (key: Key, main: number) => Uint8Array | undefined;
+export type PreviousLookup = (key: Key, main: number) => Uint8Array | "refused" | undefined;
 
 const typeTag = 0x08;
 const deleteType = 1;

@@ -5,7 +5,7 @@ import { Delivery } from "./delivery.ts";
 import { EventDispatcher, type DispatcherLimits } from "./event-dispatcher.ts";
 import { readEvents, type LogSource } from "./event-reader.ts";
 import { HubStream, type StreamHost } from "./hub-stream.ts";
-import type { WatchEvent } from "./watch-event.ts";
+import { hasRoomForEvents, type WatchEvent } from "./watch-event.ts";
 import type { WatcherStatus, WatchSink, WatchStream } from "./watch-stream.ts";
 import type { StreamOutput, Watcher, WatcherGroup } from "./watcher.ts";
 import { WatcherGroups } from "./watcher-groups.ts";
@@ -59,6 +59,7 @@ export class WatchHub implements StreamHost {
     this.#limits = limits;
     this.#dispatcher = new EventDispatcher(source, timers, limits.dispatcher, this.#groups, {
       markUnsynced: (watcher) => this.#markUnsynced(watcher),
+      refuse: (watcher, revision) => this.#endCompacted(watcher, revision + 1),
       count: (events) => {
         this.#eventsTotal += events;
       },
@@ -290,10 +291,21 @@ export class WatchHub implements StreamHost {
       this.#groups.match(key, addMatching);
       return matching.some((group) => main >= group.replayedFrom);
     };
+    const previousOf = this.#source.previousLookup();
+    let count = 0;
+    let isShort = false;
     return readEvents(this.#source, begin, this.#limits, isWanted, (event) => {
+      if (!isShort && !hasRoomForEvents(this.#source.memory, ++count)) {
+        isShort = true;
+        this.#source.noteRefusedEvents(event.main, `this member has no memory for ${count} events`);
+      }
+      if (isShort) event.refused = "revision";
       for (const group of matching) {
         if (event.main < group.replayedFrom) continue;
-        if (group.previousCount > 0) event.findPrevious(this.#source.previousOf);
+        // One event of each revision tells the group's watchers.
+        const last = isShort ? group.replayed?.at(-1) : undefined;
+        if (last?.refused === "revision" && last.main === event.main) continue;
+        if (!isShort && group.previousCount > 0) event.findPrevious(previousOf);
         group.replayed?.push(event);
       }
     });
@@ -343,6 +355,10 @@ export class WatchHub implements StreamHost {
       if (watcher.state === "closed") continue;
       this.#unsynced.delete(watcher);
       const batch = deliveries.get(watcher.group)?.batchFrom(watcher.nextRevision, watcher.filter);
+      if (typeof batch === "number") {
+        this.#endCompacted(watcher, batch + 1);
+        continue;
+      }
       if (batch !== undefined && batch.events.length > 0) {
         const { output } = watcher;
         if (output.isFull) {
@@ -368,10 +384,12 @@ export class WatchHub implements StreamHost {
     }
   }
 
-  #endCompacted(watcher: Watcher): void {
+  /** Also ends a watcher whose events are too large: every client knows that it must then read anew. */
+  #endCompacted(watcher: Watcher, oldest = this.#source.compactRevision): void {
+    this.#leaveSynced(watcher);
     this.#leaveUnsynced(watcher);
     watcher.state = "compacted";
-    watcher.output.sink.compacted(watcher.id, this.#source.brand(this.#source.compactRevision));
+    watcher.output.sink.compacted(watcher.id, this.#source.brand(oldest));
   }
 }
 

@@ -129,6 +129,14 @@ function shrinkIfIdle(before: NodeJS.CpuUsage): void {
   runInNewContext('globalThis.gc?.({ type: "major", execution: "sync", flavor: "last-resort" })');
 }
 
+/** Collects all garbage now. The second, minor collection waits until the first has freed its buffers. */
+export function collectGarbage(): void {
+  if (!canUseInternals) return;
+  setFlagsFromString("--expose-gc");
+  runInNewContext('globalThis.gc?.(); globalThis.gc?.({ type: "minor" })');
+  setFlagsFromString("--no-expose-gc");
+}
+
 /** Runs `work` under the settings that a process starts with. */
 export function withV8Defaults<Result>(work: () => Result): Result {
   if (!isTuned) return work();

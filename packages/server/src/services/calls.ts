@@ -5,6 +5,8 @@ import { memberQuarantined, type Method, type RangeRequest } from "@quorate/api"
 import type { RpcCall, RpcMethod, UnaryCall } from "@quorate/grpc";
 import { ListenedRead, type ReadListener, toProposal } from "@quorate/member";
 import { keyFromBytes } from "@quorate/mvcc";
+import { codeOf, messageOf } from "@quorate/platform";
+import { ReadTooLargeError } from "@quorate/platform/internal";
 import type { DecodedRequest, RequestOutcome, ResponseMessages } from "@quorate/state-machine";
 import { proposeAs } from "./auth/user-proposal.ts";
 import type { Identity } from "./auth/tokens.ts";
@@ -70,10 +72,31 @@ export function checkRangePermission(
 }
 
 /** Ends a call with the status for an error. One that the client cannot be told about is logged. */
-export function failCall({ logger }: ServiceContext, call: RpcCall, error: unknown): void {
+export function failCall(context: ServiceContext, call: RpcCall, error: unknown): void {
+  const { logger, clock } = context;
   const status = toStatus(error);
   if (status === internalStatus) logger.error("request failed", { error: String(error) });
+  const isLimit = error instanceof ReadTooLargeError || limitCodes.has(codeOf(error));
+  if (isLimit && clock.monotonicMillis() >= (quietUntil.get(context) ?? -Infinity)) {
+    quietUntil.set(context, clock.monotonicMillis() + 1_000);
+    logger.warn("request exceeds a limit", { remote: call.peer, reason: messageOf(error) });
+  }
   call.fail(status);
+}
+
+/** Clients match etcd's words for these, so the figure goes to the log, once a second at most. */
+const limitCodes = new Set<unknown>([
+  "request-too-large",
+  "too-many-operations",
+  "lease-ttl-too-large",
+]);
+const quietUntil = new WeakMap<ServiceContext, number>();
+
+/** @throws ServiceError `request-too-large` for a request that must not enter the log. */
+export function checkSize({ options }: ServiceContext, { length }: Uint8Array): void {
+  if (length <= options.requestBytesMax) return;
+  const message = `the request has ${length} bytes, and --max-request-bytes is ${options.requestBytesMax}`;
+  throw Object.assign(new ServiceError("request-too-large"), { message });
 }
 
 /** Makes a method of the RPC server from its description and code. */
@@ -163,8 +186,8 @@ export function propose<Kind extends keyof ResponseMessages>(
   context: ServiceContext,
   { call, identity, decoded, bytes, onResponse, onError }: ProposeRequest<Kind>,
 ): void {
-  const { member, options, logger } = context;
-  if (bytes.length > options.requestBytesMax) throw new ServiceError("request-too-large");
+  const { member, logger } = context;
+  checkSize(context, bytes);
   const proposal = toProposal(decoded, member.detachFromBuffer(bytes), (outcome, failure) => {
     if (outcome === undefined) {
       onError(failureError(failure?.reason ?? "stopped"));

@@ -35,7 +35,7 @@ export interface SlicedTask {
 /** Time for slices in one turn of the event loop. The last slice may exceed it. */
 const loopBudgetMillis = 10;
 /** When responses in memory, unfinished or unsent, reach this size, all but one of them wait. */
-const defaultMaxHeldBytes = 256 * 1024 * 1024;
+export const defaultMaxHeldBytes: number = 256 * 1024 * 1024;
 /** Pause between slices of that one while clients are slow to read what was sent. */
 const pauseMillis = 50;
 

@@ -6,6 +6,7 @@ import { DecodeError, toWireError, unmarshalFailure, type WireErrorCode } from "
 import { StatusCode, type RpcCall, type RpcStatus } from "@quorate/grpc";
 import type { ProposalFailure, ReadFailure } from "@quorate/member";
 import { MvccError, type MvccErrorCode } from "@quorate/mvcc";
+import { ReadTooLargeError } from "@quorate/platform/internal";
 import { StateMachineError, type StateMachineErrorCode } from "@quorate/state-machine";
 
 /** An error raised by a service itself, with its code on the wire. */
@@ -33,16 +34,6 @@ export function learnerError(call: Pick<RpcCall, "header">): ServiceError {
   if (call.header("client-api-version") !== undefined) return new ServiceError(code);
   return new ServiceError(code, { ...toWireError(code), code: StatusCode.UNAVAILABLE });
 }
-
-/**
- * For a transaction that reads more than a response may hold. The transaction has taken effect.
- * Clients know this code from etcd, whose transport refuses such responses, and do not conclude
- * from it that the transaction failed.
- */
-export const responseTooLarge: RpcStatus = {
-  code: StatusCode.RESOURCE_EXHAUSTED,
-  message: "trying to send message larger than max: read less in one transaction",
-};
 
 /** Errors that end the process or never reach a client. If one does, it is reported as INTERNAL. */
 const internal = "internal";
@@ -81,6 +72,12 @@ export const internalStatus: RpcStatus = {
 /** The status for anything that was thrown. Clients do not see the text of unexpected errors. */
 export function toStatus(error: unknown): RpcStatus {
   if (error instanceof ServiceError) return error.status;
+  // Clients know these words from etcd's transport, and do not conclude from them that a write has failed.
+  if (error instanceof ReadTooLargeError)
+    return {
+      code: StatusCode.RESOURCE_EXHAUSTED,
+      message: `trying to send message larger than max: ${error.message}`,
+    };
   if (error instanceof DecodeError) return unmarshalFailure(error.message);
   if (error instanceof StateMachineError || error instanceof MvccError) {
     const code = isDomainOnly(error.code) ? domainErrors[error.code] : error.code;

@@ -1,4 +1,5 @@
 import type { BidiStream, RpcStatus, UnaryCall } from "@quorate/grpc";
+import { nodeMemory, ReadTooLargeError, smallReadBytes } from "@quorate/platform/internal";
 import type { Caller } from "./embedded-call.ts";
 import { toStatus } from "../status.ts";
 
@@ -121,6 +122,9 @@ export class EmbeddedStream implements BidiStream, UnaryCall {
   }
 
   write(chunks: readonly Uint8Array[]): boolean {
+    const bytes = chunks.reduce((sum, { length }) => sum + length, 0);
+    const room = bytes < smallReadBytes ? Infinity : nodeMemory.room(bytes, "whole");
+    if (room < bytes) this.#end(toStatus(new ReadTooLargeError(Math.max(room, 0))));
     return (
       this.#isEnded || (this.guard(() => this.#receiver.receive(Buffer.concat(chunks))) ?? true)
     );

@@ -14,7 +14,7 @@ import { proposeAs } from "../auth/user-proposal.ts";
 import { failCall } from "../calls.ts";
 import { type Client, type QueuedRequest, weightOf } from "../client-queues.ts";
 import type { ServiceContext } from "../service-context.ts";
-import { responseTooLarge, failureError, toStatus } from "../status.ts";
+import { failureError, toStatus } from "../status.ts";
 import {
   composeDeleteRangeResponse,
   composePutResponse,
@@ -126,11 +126,12 @@ export class TxnCall extends WriteCall {
 }
 
 /** Called while applying the log: a response that cannot be encoded must not end the process. */
-function respond(
-  { headers, member, logger }: ServiceContext,
-  call: UnaryCall,
-  outcome: RequestOutcome,
-): void {
+function respond(context: ServiceContext, call: UnaryCall, outcome: RequestOutcome): void {
+  const { headers, member, logger } = context;
+  if ((outcome.kind === "txn" || outcome.kind === "delete-range") && outcome.cutBy) {
+    outcome.cutBy.message += " (its writes have taken effect)";
+    return failCall(context, call, outcome.cutBy);
+  }
   try {
     switch (outcome.kind) {
       case "put":
@@ -140,11 +141,10 @@ function respond(
         call.respond([composeDeleteRangeResponse(headers, outcome, member.term)]);
         return;
       case "txn":
-        if (outcome.isCut) call.fail(responseTooLarge);
-        else call.respond([composeTxnResponse(headers, outcome, member.term)]);
+        call.respond([composeTxnResponse(headers, outcome, member.term)]);
         return;
       case "refused":
-        call.fail(toStatus(outcome.error));
+        failCall(context, call, outcome.error);
         return;
       default:
         throw new Error(`Cannot respond: got ${outcome.kind}`);

@@ -1,6 +1,8 @@
 /** `etcdserverpb.KV`: the store itself. */
 import { services, type TxnRequest } from "@quorate/api";
 import type { RpcMethod, UnaryCall } from "@quorate/grpc";
+import { type Key, keyFromBytes } from "@quorate/mvcc";
+import { ReadBudget, smallReadBytes } from "@quorate/platform/internal";
 import {
   checkDeleteRangeRequest,
   checkPut,
@@ -12,14 +14,21 @@ import {
   putCostBytes,
   txnCostBytes,
 } from "@quorate/state-machine";
-import { propose, rawUnary, unary, whenLinearizable, whenSerializable } from "../calls.ts";
+import {
+  checkSize,
+  propose,
+  rawUnary,
+  unary,
+  whenLinearizable,
+  whenSerializable,
+} from "../calls.ts";
 import { DeleteRangeCall, PutCall, TxnCall } from "./kv-call.ts";
 import { checkQuota } from "../maintenance/quota.ts";
 import { rangeMethod } from "./range-service.ts";
 import { rangeStreamMethod } from "./range-stream.ts";
 import { admitRead, postponeRead } from "./read-turn.ts";
 import { headerOf, type ServiceContext } from "../service-context.ts";
-import { responseTooLarge, ServiceError, toStatus } from "../status.ts";
+import { toStatus } from "../status.ts";
 import { composeTxnResponse } from "./write-response.ts";
 
 /** The methods of the service. */
@@ -49,6 +58,7 @@ export function kvMethods(context: ServiceContext): readonly RpcMethod[] {
         readTxn(context, request, call);
       } else {
         checkSize(context, bytes);
+        checkKeptValues(context, request, call);
         new TxnCall(context, call, bytes).submit();
       }
     }),
@@ -56,8 +66,28 @@ export function kvMethods(context: ServiceContext): readonly RpcMethod[] {
   ];
 }
 
-function checkSize({ options }: ServiceContext, bytes: Uint8Array): void {
-  if (bytes.length > options.requestBytesMax) throw new ServiceError("request-too-large");
+/** A put that keeps its value writes it again. Once that is in the log, no member may refuse it. */
+function checkKeptValues(context: ServiceContext, request: TxnRequest, call: UnaryCall): void {
+  const keys = keptKeys(request, []);
+  if (keys.length * context.options.requestBytesMax < smallReadBytes) return;
+  // Throws for a caller who has not signed in.
+  context.access.identityOf(call);
+  const { store } = context.member.state;
+  const budget = new ReadBudget(store.memory);
+  for (const key of new Set(keys)) {
+    const bytes = store.get(key)?.length ?? 0;
+    // It is staged, copied into the database's pages, and sent to watchers.
+    budget.take(bytes, 3 * bytes);
+  }
+}
+
+function keptKeys({ success, failure }: TxnRequest, keys: Key[]): Key[] {
+  for (const { request } of success.concat(failure)) {
+    if (request?.case === "requestTxn") keptKeys(request.value, keys);
+    else if (request?.case === "requestPut" && request.value.ignoreValue)
+      keys.push(keyFromBytes(request.value.key));
+  }
+  return keys;
 }
 
 function readTxn(context: ServiceContext, request: TxnRequest, call: UnaryCall): void {
@@ -66,8 +96,8 @@ function readTxn(context: ServiceContext, request: TxnRequest, call: UnaryCall):
     if (postponeRead(context, call, () => whenSerializable(context, fail, admit))) return;
     context.access.checkTxn(call, request);
     const applied = member.state.readTxn(request);
-    if (applied.isCut) call.fail(responseTooLarge);
-    else call.respond([composeTxnResponse(headers, applied, member.term)]);
+    if (applied.cutBy) throw applied.cutBy;
+    call.respond([composeTxnResponse(headers, applied, member.term)]);
   };
   const fail = (error: unknown): void => call.fail(toStatus(error));
   const admit = (): void => admitRead(context, call, read);

@@ -2,12 +2,14 @@ import type { RangeRequest } from "@quorate/api";
 import { RangeRequestSortTarget } from "@quorate/api";
 import type { UnaryCall } from "@quorate/grpc";
 import { CompactedError, type RangeCursor } from "@quorate/mvcc";
+import { ReadTooLargeError, smallReadBytes } from "@quorate/platform/internal";
+import { failCall } from "../calls.ts";
 import { composeRangeResponse } from "./range-response.ts";
 import type { ServiceContext } from "../service-context.ts";
 import { recordRange } from "../service-meter.ts";
 import type { ReadList } from "./shared-lists.ts";
 import type { SlicedTask } from "../slice-scheduler.ts";
-import { ServiceError, toStatus } from "../status.ts";
+import { ServiceError } from "../status.ts";
 
 /** Pairs read in one slice: below 10 ms on a slow machine even if the rows are on disk. */
 const keysPerSlice = 1_000;
@@ -62,6 +64,13 @@ class SlicedRange implements SlicedTask {
   readonly #beganMillis: number;
   #cursor: RangeCursor;
   #chunks: Uint8Array[] = [];
+  #pairs = 0;
+  #checkedBytes = 0;
+  /** A second pass over the range, which only adds up its size; `done` once that has fitted. */
+  #trial:
+    | { readonly cursor: RangeCursor; readonly room: number; bytes: number }
+    | "done"
+    | undefined;
 
   constructor(context: ServiceContext, request: RangeRequest, call: UnaryCall) {
     const isPage = request.limit > 0 && request.limit <= maxPageKeys;
@@ -87,6 +96,7 @@ class SlicedRange implements SlicedTask {
   runSlice(): boolean {
     try {
       checkInstalled(this.#context);
+      if (!this.#hasRoom()) return true;
       const cursor = this.#cursor;
       if (!cursor.step(this.#scannedKeys)) return true;
       const kvs = cursor.next(this.#keys, this.#bytes);
@@ -102,7 +112,36 @@ class SlicedRange implements SlicedTask {
     }
   }
 
+  /**
+   * Whether the next slice may be read. If the first pairs suggest that the rest will not fit, the
+   * range is measured first, so that it is refused without ever having taken the memory.
+   *
+   * @throws ReadTooLargeError
+   */
+  #hasRoom(): boolean {
+    const trial = this.#trial;
+    if (typeof trial === "object") {
+      if (!trial.cursor.step(this.#scannedKeys)) return false;
+      for (const { length } of trial.cursor.next(this.#keys, bytesPerSlice)) trial.bytes += length;
+      if (trial.bytes > trial.room) throw new ReadTooLargeError(trial.room);
+      if (trial.cursor.isDone) this.#trial = "done";
+      return false;
+    }
+    if (this.heldBytes < this.#checkedBytes + smallReadBytes) return true;
+    this.#checkedBytes = this.heldBytes;
+    const { state } = this.#context.member;
+    const { limit } = this.#request;
+    const pairs = Math.min(this.#cursor.count, limit > 0 ? limit : Infinity);
+    const expected = trial === "done" ? 0 : this.heldBytes * (pairs / this.#pairs - 1);
+    const room = state.store.memory.room(expected, "pieces");
+    if (room < 0) throw new ReadTooLargeError(this.heldBytes);
+    if (room >= expected) return true;
+    this.#trial = { cursor: state.openRange(this.#request), room: this.heldBytes + room, bytes: 0 };
+    return false;
+  }
+
   #append(kvs: readonly Uint8Array[]): void {
+    this.#pairs += kvs.length;
     if (kvs.length === 0) return;
     const pairs = { header: undefined, kvs, more: false, count: 0 };
     for (const chunk of composeRangeResponse(this.#context.headers, pairs)) {
@@ -140,11 +179,12 @@ class SlicedRange implements SlicedTask {
       if (!(error instanceof CompactedError) || this.#request.revision > 0) throw error;
       this.#cursor = this.#context.member.state.openRange(this.#request);
       this.#chunks = [];
-      this.heldBytes = 0;
+      this.heldBytes = this.#checkedBytes = this.#pairs = 0;
+      this.#trial = undefined;
       return true;
     } catch (failure) {
       recordRange(this.#context, this.#beganMillis, false);
-      this.#call.fail(toStatus(failure));
+      failCall(this.#context, this.#call, failure);
       return false;
     }
   }

@@ -1,6 +1,6 @@
 import type { RpcCall, UnaryCall } from "@quorate/grpc";
 import type { ServiceContext } from "../service-context.ts";
-import { toStatus } from "../status.ts";
+import { failCall } from "../calls.ts";
 import { checkInstalled } from "./range-slices.ts";
 
 /** Runs a possibly long read when its client has its turn. An error thrown by `read` fails the call. */
@@ -10,7 +10,7 @@ export function admitRead(context: ServiceContext, call: RpcCall, read: () => vo
       checkInstalled(context);
       if (!call.isCancelled) read();
     } catch (error) {
-      call.fail(toStatus(error));
+      failCall(context, call, error);
     }
   };
   context.slices.clients.admit(call, { weight: 0, begin });

@@ -7,6 +7,7 @@ import {
 } from "@quorate/api";
 import type { RpcMethod } from "@quorate/grpc";
 import { keyToBytes } from "@quorate/mvcc";
+import { ReadBudget } from "@quorate/platform/internal";
 import {
   checkLeaseGrantRequest,
   leaseGrantCostBytes,
@@ -85,6 +86,10 @@ async function timeToLive(
   }
   const attached = keys ? leases.keysOf(id) : [];
   context.access.checkKeys(reply.call, "read", attached);
-  const names = attached.map(keyToBytes);
+  const budget = new ReadBudget(context.member.state.store.memory);
+  const names = attached.map((key) => {
+    budget.take(key.length);
+    return keyToBytes(key);
+  });
   reply.ok({ header, id, ttl: remaining, grantedTtl: lease.ttlSeconds, keys: names });
 }

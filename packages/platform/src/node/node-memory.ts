@@ -1,0 +1,58 @@
+import { readFileSync } from "node:fs";
+import { totalmem } from "node:os";
+import { getHeapStatistics } from "node:v8";
+import type { Memory, MemoryForm } from "../read-budget.ts";
+import { collectGarbage } from "./v8-settings.ts";
+
+/** What a member holds outside of V8: Node's own data, stacks, and the pages of a commit. */
+const nativeBytes = 48 * 1024 * 1024;
+const maxReserveBytes = 256 * 1024 * 1024;
+
+/**
+ * The lowest limit of this process's cgroups and their parents, or else the machine's memory.
+ * `process.constrainedMemory` misses the parents, and takes a mere reservation for a limit.
+ */
+export function memoryLimitBytes(read: (path: string) => string = readOrNothing): number {
+  const groups = read("/proc/self/cgroup").matchAll(/^\d+:(memory|):(.*)$/gm);
+  const limits = [...groups].flatMap(([, controller, path = ""]) => {
+    const file = controller === "" ? "memory.max" : "memory.limit_in_bytes";
+    return path.split("/").map((_, at, names) => {
+      const folder = `/sys/fs/cgroup/${controller}${names.slice(0, at + 1).join("/")}`;
+      return Number(read(`${folder}/${file}`)) || Infinity;
+    });
+  });
+  return Math.min(totalmem(), ...limits);
+}
+
+/** The memory of this process. The limit is read each time, because a container can be resized. */
+export const nodeMemory: Memory = {
+  room(wanted, form) {
+    const room = measureRoom(form, 1);
+    if (room >= wanted) return room;
+    collectGarbage();
+    // With the same reserves, a read near the limit would collect garbage at every step.
+    return measureRoom(form, 1.4);
+  },
+};
+
+function measureRoom(form: MemoryForm, caution: number): number {
+  const heap = getHeapStatistics();
+  const limit = memoryLimitBytes();
+  const reserve = caution * Math.min(limit / 5, maxReserveBytes);
+  const used = nativeBytes + heap.total_physical_size + process.memoryUsage().arrayBuffers;
+  // Pages of files do not count: the kernel drops them when it must.
+  const [, kibibytes = 0] = /RssAnon:\s+(\d+)/.exec(readOrNothing("/proc/self/status")) ?? [];
+  const whole = limit - reserve / 4 - Math.max(used, 1024 * Number(kibibytes));
+  // The allocator seldom gives pieces back, so they must leave the heap room to grow.
+  const pieces = limit - reserve - used;
+  const objects = Math.min(whole, (1 - 0.2 * caution) * heap.heap_size_limit - heap.used_heap_size);
+  return Math.min(objects, pieces) < 0 ? -1 : { whole, pieces, objects }[form];
+}
+
+function readOrNothing(path: string): string {
+  try {
+    return readFileSync(path, "latin1");
+  } catch {
+    return "";
+  }
+}
