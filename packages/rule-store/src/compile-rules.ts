@@ -39,6 +39,11 @@ export function compileRules(
   );
   if (known !== undefined) return known.rules;
   const rules = new CompiledRules(withRuleOptions(decodeRuleSet(value), options, deletion));
+  // A version can take megabytes. The one before it stays for matchers that are behind.
+  const [, outdated] = compiled.filter(
+    (each) => each.rules.ruleSet.namespace === rules.ruleSet.namespace,
+  );
+  if (outdated !== undefined) compiled.splice(compiled.indexOf(outdated), 1);
   compiled.unshift({
     value: Buffer.from(value),
     options: options && Buffer.from(options),
