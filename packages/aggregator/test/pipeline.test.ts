@@ -219,3 +219,14 @@ test("the event loop turns while many silent series are closed, and a request th
   assert.equal(log.state.aggregation.seriesCount, 45_001);
   assert.deepEqual(standOf(await bed.recover()), standOf(log));
 });
+
+test("many changes of large rules lead to a checkpoint, even without samples", async () => {
+  const files = new SimFileSystem();
+  const large = rulesOf(`rules: [{ match: 'load{a="${"x".repeat(50_000)}"}', without: [pod] }]`);
+  const { log, scheduler } = await begin({ rules: large }, files);
+  const [before, config] = [pathOf(files, "journal"), log.state.config ?? assert.fail()];
+  for (let at = 0; at < 70; at++) log.state.configure({ ...config, receivers: [`${at}`] });
+  log.maintain();
+  await scheduler.advanceAndDrain(1_000);
+  assert.notEqual(pathOf(files, "journal"), before);
+});

@@ -238,6 +238,8 @@ export class StateMachine {
     if (this.shardSet !== config.shardSet)
       this.inheritedMillis = Math.max(this.closedMillis, this.closing?.endMillis ?? -Infinity);
     this.#rules = rulesOf(config, this.config, this.#rules);
+    for (const { ruleSet, options } of config.rules)
+      this.work += (ruleSet.length + (options?.length ?? 0)) / ruleBytesPerSample;
     [this.config, this.shardSet] = [config, config.shardSet];
     Object.assign(this.#options, config.settings, { version: config.version ?? firstLogVersion });
     const placement =
@@ -428,3 +430,5 @@ const replayed: Share = { use: "results" };
 const resultsPerSlice = 4_000;
 /** How many pass-through samples take as long to replay as one that is aggregated. */
 const passThroughPerSample = 4;
+/** The same for the bytes of rules, which a replay compiles at each change. */
+const ruleBytesPerSample = 2;
