@@ -6,7 +6,11 @@ import { compileRules } from "../src/compile-rules.ts";
 function compile(name: string, version: number) {
   const stamp = { nowNanos: 1n, cutoverNanos: 1n, author: "ann", newId: () => "id" };
   const { ruleSet } = createNamespace({ namespaces: [] }, name, undefined, stamp);
-  return compileRules(encodeRuleSet({ ...ruleSet, version }), undefined, undefined);
+  return compileRules(
+    encodeRuleSet({ ...ruleSet, cutoverNanos: BigInt(version) }),
+    undefined,
+    undefined,
+  );
 }
 
 test("only the last two versions of each namespace stay compiled", () => {
