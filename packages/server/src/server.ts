@@ -1,4 +1,5 @@
 /** Assembles storage, member, peers, services and listeners into one running server. */
+import { dirname } from "node:path";
 import { services } from "@quorate/api";
 import type { RpcMethodName } from "@quorate/telemetry";
 import {
@@ -250,7 +251,8 @@ async function startOn(
   const freeSpace = reportFreeSpace(options.member, storage.fileSystem, runtime);
   const history = warnOfGrowingHistory(options.member, () => historyOf(member), runtime);
   // What a member replays while it catches up did not happen now.
-  void member.joined.then(() => metrics.massDeletions.clear());
+  const deletionsPath = `${dirname(storage.snapshotDirectory)}/mass-deletions`;
+  void member.joined.then(() => metrics.massDeletions.keepIn(storage.fileSystem, deletionsPath));
   const ready = publisher.publish().then(() => member.joined);
   void address.hasMoved.then((hasMoved) => {
     if (hasMoved) publisher.publishPeerUrls(advertisePeerUrls);

@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
+import { setImmediate as turn } from "node:timers/promises";
+import { SimFileSystem } from "@quorate/platform/sim";
 import { renderMetrics } from "@quorate/telemetry";
 import { createNodeMetrics } from "../src/node/node-metrics.ts";
 
@@ -46,4 +48,16 @@ test("a mass deletion has 100 keys, or 10 that are a tenth of the store; the las
     metrics.massDeletions.add({ revision, deletedKeys: 100, keptKeys: 0 });
   for (const name of ["quorate_mass_deletion_keys", "quorate_mass_deletion_timestamp_seconds"])
     assert.match((await linesOf(name)).join(), /^(\{revision="1\d"\} \d+,?){10}$/);
+});
+
+test("mass deletions outlast a restart, with their times", async () => {
+  const files = new SimFileSystem();
+  await metrics.massDeletions.keepIn(files, "/deletions");
+  for (const revision of [7, 8])
+    metrics.massDeletions.add({ revision, deletedKeys: 100, keptKeys: 0 });
+  const before = await linesOf("quorate_mass_deletion");
+  await turn();
+  nowMillis += 1_000;
+  await metrics.massDeletions.keepIn(files, "/deletions");
+  assert.deepEqual([before.length, await linesOf("quorate_mass_deletion")], [4, before]);
 });

@@ -1,5 +1,6 @@
 import type { RangeDeletion } from "@quorate/mvcc";
-import type { Clock } from "@quorate/platform";
+import type { Clock, FileSystem } from "@quorate/platform";
+import { readText, replaceFile } from "@quorate/platform/internal";
 import type { MemberInstruments } from "@quorate/telemetry";
 
 type Instruments = Pick<
@@ -16,8 +17,11 @@ const maxKept = 10;
 export class MassDeletions {
   readonly #instruments: Instruments;
   readonly #clock: Clock;
-  /** The number of deleted keys by revision, oldest first. */
-  readonly #keys = new Map<number, number>();
+  /** The number of deleted keys and the time by revision, oldest first. */
+  readonly #kept = new Map<number, readonly [keys: number, millis: number]>();
+  #write: ((text: string) => Promise<void>) | undefined;
+  #isSaved = true;
+  #isSaving = false;
 
   constructor(instruments: Instruments, clock: Clock) {
     this.#instruments = instruments;
@@ -27,24 +31,48 @@ export class MassDeletions {
   add({ revision, deletedKeys, keptKeys }: RangeDeletion): void {
     if (deletedKeys < Math.max(10, Math.min(100, (deletedKeys + keptKeys) / 10))) return;
     // A transaction may delete several ranges.
-    const keys = (this.#keys.get(revision) ?? 0) + deletedKeys;
-    this.#keys.set(revision, keys);
+    this.#show(
+      revision,
+      (this.#kept.get(revision)?.[0] ?? 0) + deletedKeys,
+      this.#clock.wallMillis(),
+    );
+    this.#isSaved = false;
+    if (!this.#isSaving) void this.#save();
+  }
+
+  /**
+   * Forgets the deletions so far, shows those of a file, and keeps that up to date. A line has a revision, its keys
+   * and its time. The other members have such a file too, so errors are ignored.
+   */
+  async keepIn(files: FileSystem, path: string): Promise<void> {
+    this.#keepLast(0);
+    const text = (await readText(files, path).catch(() => undefined)) ?? "";
+    for (const [, revision, keys, millis] of text.matchAll(/^(\d+) (\d+) ([\d.]+)$/gm))
+      this.#show(Number(revision), Number(keys), Number(millis));
+    this.#write = (lines) => replaceFile(files, path, lines).catch(() => undefined);
+  }
+
+  async #save(): Promise<void> {
+    this.#isSaving = true;
+    while (!this.#isSaved) {
+      this.#isSaved = true;
+      await this.#write?.([...this.#kept].map((each) => `${each.flat().join(" ")}\n`).join(""));
+    }
+    this.#isSaving = false;
+  }
+
+  #show(revision: number, keys: number, millis: number): void {
+    this.#kept.set(revision, [keys, millis]);
     const labels = { revision: String(revision) };
     this.#instruments.quorate_mass_deletion_keys.with(labels).set(keys);
-    this.#instruments.quorate_mass_deletion_timestamp_seconds
-      .with(labels)
-      .set(this.#clock.wallMillis() / 1_000);
+    this.#instruments.quorate_mass_deletion_timestamp_seconds.with(labels).set(millis / 1_000);
     this.#keepLast(maxKept);
   }
 
-  clear(): void {
-    this.#keepLast(0);
-  }
-
   #keepLast(count: number): void {
-    for (const revision of this.#keys.keys()) {
-      if (this.#keys.size <= count) return;
-      this.#keys.delete(revision);
+    for (const revision of this.#kept.keys()) {
+      if (this.#kept.size <= count) return;
+      this.#kept.delete(revision);
       const labels = { revision: String(revision) };
       this.#instruments.quorate_mass_deletion_keys.remove(labels);
       this.#instruments.quorate_mass_deletion_timestamp_seconds.remove(labels);
