@@ -77,7 +77,7 @@ export const owners: Readonly<Record<string, Life>> = {
       await platform.end(child, signal, ID);
     }
   },
-  /** It is registered, leads and holds a lock. At last its credentials are revoked. */
+  /** An application is registered, leads and holds a lock. At last its credentials are revoked. */
   async application(platform, name) {
     const listed = readFileSync(platform.list);
     const rights = [`--register=${name}`, `--lock=${name}-lock`, `--lead=${name}-leader`];
@@ -116,6 +116,8 @@ export const owners: Readonly<Record<string, Life>> = {
       await using replica = await platform.startAggregator("aggregator", "three", id);
       await using router = await platform.startAggregator("router", "three", `${id}-router`);
       await scrape(platform, "router", "three");
+      // The command fails as long as it knows of routers that were killed.
+      assert.match(await platform.ctl("aggregator", "status").catch(String), new RegExp(`^${id} +0 +(?!no answer)\\w`, "m"));
       await platform.end(router, signal, `${id}-router`);
       await platform.end(replica, signal, id);
     }

@@ -176,6 +176,6 @@ export class Platform implements AsyncDisposable {
 
 async function run(words: readonly string[]): Promise<string> {
   const { code, stdout, stderr } = await quoratectl([...words, "--command-timeout=2m"]);
-  assert.equal(code, 0, `quoratectl ${words.join(" ")}: ${stderr}`);
+  assert.equal(code, 0, `quoratectl ${words.join(" ")}: ${stderr}\n${stdout}`);
   return stdout;
 }

@@ -360,6 +360,17 @@ test("a store is accepted", async () => {
   await succeed("quoratectl recover --accept --yes");
 });
 
+const isNightly = (process.env["QUORATE_CASES"] ?? "all") === "all";
+test("the store starts over", { skip: !isNightly && "only with QUORATE_CASES=all" }, async () => {
+  for (const line of ["recover --empty --yes", "init cluster.yaml --users --anew"]) {
+    assert.ok(page.includes(`\`quoratectl ${line}\``));
+    await succeed(`quoratectl ${line.replace(".yaml", ".json")}`);
+  }
+  ledger.excuseSince(0);
+  await succeed("quoratectl app add shop --write shop/ --write config/ --cluster cluster.json");
+  assert.equal(await client.get("kept"), undefined);
+});
+
 test("every block of the page was run", { skip: tmpfsMissing }, () => {
   assert.deepEqual([...notRun], []);
   assert.equal(page.match(/^```\w/gm)?.length, blocks.length);
