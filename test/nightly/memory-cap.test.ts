@@ -146,5 +146,5 @@ for (const [count, valueBytes] of [
       watchFrom(count / step + (valueBytes < 1e6 ? 4 : 3), 60),
     );
     await expect("a write", ok, callAt(at, kv.put, { key: keyOf(0) }));
-    assert.equal((await member.stop()).code, 0);
+    assert.equal((await member.stop()).signal, "SIGTERM");
   });
