@@ -19,7 +19,7 @@ export class MemoryCap implements Disposable {
     this.wrapper = ["sh", "-c", 'echo $$ > "$0/cgroup.procs" && exec "$@"', folder];
   }
 
-  /** Its processes must have ended. */
+  /** Removes the cgroup, whose processes must have ended. */
   [Symbol.dispose](): void {
     rmdirSync(this.#folder);
   }

@@ -9,7 +9,7 @@ export interface Memory {
   room(wanted: number, form: MemoryForm): number;
 }
 
-/** For simulations and tools. */
+/** The memory of simulations and tools. */
 export const unlimitedMemory: Memory = { room: () => Infinity };
 
 /** A read was refused for its size. The message is meant for the client. */

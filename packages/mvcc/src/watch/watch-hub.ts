@@ -384,7 +384,7 @@ export class WatchHub implements StreamHost {
     }
   }
 
-  /** Also ends a watcher whose events are too large: every client knows that it must then read anew. */
+  /** Ends a watcher, also one whose events are too large: every client knows that it must then read anew. */
   #endCompacted(watcher: Watcher, oldest = this.#source.compactRevision): void {
     this.#leaveSynced(watcher);
     this.#leaveUnsynced(watcher);
