@@ -117,7 +117,10 @@ export const owners: Readonly<Record<string, Life>> = {
       await using router = await platform.startAggregator("router", "three", `${id}-router`);
       await scrape(platform, "router", "three");
       // The command fails as long as it knows of routers that were killed.
-      assert.match(await platform.ctl("aggregator", "status").catch(String), new RegExp(`^${id} +0 +(?!no answer)\\w`, "m"));
+      assert.match(
+        await platform.ctl("aggregator", "status").catch(String),
+        new RegExp(`^${id} +0 +(?!no answer)\\w`, "m"),
+      );
       await platform.end(router, signal, `${id}-router`);
       await platform.end(replica, signal, id);
     }
