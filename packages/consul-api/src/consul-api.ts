@@ -192,7 +192,7 @@ function describe(error: unknown): HttpError | undefined {
   if (error.code === "no-space")
     return new HttpError(
       503,
-      'The store is over its quota and takes only deletions; "quoratectl doctor" says how to free space',
+      'The store is over its quota and takes no changes but deletions of keys and tokens; "quoratectl doctor" says how to free space',
     );
   if (["too-many-operations", "request-too-large"].includes(error.code))
     return new HttpError(

@@ -8,6 +8,8 @@ import { SimFileSystem } from "@quorate/platform/sim";
 import { Catalog, CatalogWriter, LocalNode, openNodeDirectory } from "@quorate/registry";
 import { until } from "../../../test/support/deadline.ts";
 import { startMemberInProcess } from "../../../test/support/member-in-process.ts";
+import { spanBelow } from "../src/acl/spans.ts";
+import { Snapshot } from "../src/kv/snapshot.ts";
 
 const cluster = await startMemberInProcess();
 const { endpoints } = cluster;
@@ -230,6 +232,15 @@ test("over the quota, the lock of an ended session is shown as free and can be d
   } finally {
     await root.maintenance.alarm({ ...alarm, action: 2 });
   }
+});
+
+test("a read of large values gets more time with each page", async () => {
+  await Promise.all(many(40, (at) => root.put(`large/${at}`, "x".repeat(100_000))));
+  const call = { signal: AbortSignal.timeout(60_000), deadlineMillis: 60_000 };
+  let [pages, renewals] = [0, 0];
+  const snapshot = new Snapshot(root, { call, renew: () => void (renewals += 1) });
+  for await (const _ of snapshot.pages(spanBelow("large/"))) pages += 1;
+  assert.ok(pages > 1 && renewals === pages);
 });
 
 test("a session waits for a check that its agent has accepted, and not yet stored", async (t) => {

@@ -51,9 +51,11 @@ export class Snapshot {
   async *pages(span: Span): AsyncGenerator<readonly KeyValue[], void, undefined> {
     const { call, renew } = this.patience;
     const options = { ...call, pageSize, revision: this.revision, serializable: this.isStale };
+    let pages = 0;
     for await (const { revision, kvs } of this.client.pages(span, options)) {
       this.revision ||= revision;
-      if (kvs.length === pageSize) renew();
+      // A long read gets more time while it makes progress. Pages after the first are cut by their bytes.
+      if (++pages > 1 || kvs.length === pageSize) renew();
       yield kvs;
     }
   }
