@@ -304,6 +304,8 @@ test("keys are deleted by mistake at the quota: the page, the doctor and the com
     texts.push((await shell(linesOf(name, values).lines[0] ?? "", one)).stderr);
   for (const text of texts)
     assert.deepEqual(text.match(/(?<=\$ ).*/g)?.slice(0, way.length), way, text);
+  const meant = await shell(`quoratectl doctor --meant ${revision}`, one);
+  assert.ok(meant.stderr.includes(`"${way[1]}"`), meant.stderr);
   await follow("The disk is full 2", values);
   assert.equal((await client.range({ prefix: "config/" })).count, keys.length);
   await shell(`quoratectl doctor --meant ${revision}`, one);

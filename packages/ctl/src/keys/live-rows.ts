@@ -17,12 +17,9 @@ export async function judgeLiveRow(
     (await client.get(Buffer.from(key, "latin1"))) !== undefined;
   if (isInQueue(wanted) || isInQueue(present) || /consul\/(sessions|held)\/[\da-f-]{36}/.test(id))
     return ofLock;
-  if (
-    /shard-sets\/\d+\/(in-sync$|sent\/|leader\/)|^\/quorate\/(accepted-store|settled-deletions)$/.test(
-      id,
-    )
-  )
+  if (/shard-sets\/\d+\/(in-sync$|sent\/|leader\/)|^\/quorate\/accepted-store$/.test(id))
     return ofProgram;
+  if (id === "/quorate/settled-deletions") return present ?? wanted;
   if (present?.lease && present.lease !== wanted?.lease) return "that another lease holds now";
   const consul = /^(.*?consul\/)kv\//s.exec(id)?.[1];
   if (consul !== undefined) {

@@ -85,9 +85,15 @@ export async function restoreKeys(
   });
   if (flags.dryRun || !flags.rev) return;
   // Otherwise the doctor would miss the keys that were left out, and those that their application deletes later.
-  const undone = (await readDeletions(context)).find(({ revision }) => revision - 1 === flags.rev);
-  if (undone && (undone.range?.prefix.startsWith(text) ?? source.pairs.size >= undone.keys))
-    await settleDeletions(client, [undone.revision]);
+  const undone = (await readDeletions(context, source.pairs)).filter(
+    ({ revision, keys, range }) =>
+      range?.isBack ?? (revision - 1 === flags.rev && source.pairs.size >= keys),
+  );
+  if (undone.length > 0)
+    await settleDeletions(
+      client,
+      undone.map(({ revision }) => revision),
+    );
 }
 
 async function writeSource(

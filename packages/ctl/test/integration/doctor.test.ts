@@ -85,6 +85,19 @@ test("doctor names what is wrong with the data, and its commands repair that", a
     },
   );
 
+  await t.test(
+    "a restore from an earlier revision ends it too, and brings back what was settled",
+    async () => {
+      await client.put("config/held", "", { lease: (await client.lease.grant(600)).id });
+      const { revision } = await client.put("config/1-0", "old");
+      await client.put("config/1-0", "new");
+      await client.delete({ prefix: "config/" });
+      await client.delete("/quorate/settled-deletions");
+      await type(cluster, "restore", "", `--rev=${revision}`, "--yes");
+      assert.deepEqual((await doctor(cluster)).codes, []);
+    },
+  );
+
   await t.test("a change of rules", async () => {
     const file = join(import.meta.dirname, "../../../../examples/rules/connections.yaml");
     await type(cluster, "rules", "apply", "-f", file, "--reason", "fewer series");

@@ -1,5 +1,5 @@
 import { type Client, compare, op } from "@quorate/client";
-import { NodeTimers, within } from "@quorate/platform";
+import { codeOf, NodeTimers, within } from "@quorate/platform";
 import { OperationError } from "../../io/operation-error.ts";
 import { callOptionsOf, type RequestOptions, timeoutOf } from "../../io/remote-calls.ts";
 import type { ClusterFacts } from "../../members/member-facts.ts";
@@ -48,7 +48,14 @@ export async function settleDeletions(client: Client, revisions: readonly number
     .txn()
     .if(compare.modRevision(settledKey, "==", row?.modRevision ?? 0))
     .then(op.put(settledKey, [...all].slice(-maxSettled).join()))
-    .commit();
+    .commit()
+    .catch((error: unknown) => {
+      if (codeOf(error) !== "no-space") throw error;
+      throw new OperationError(
+        "conflict",
+        `Cannot note that in a full store: to give up the deleted keys, run "quoratectl compact ${revision} --physical"`,
+      );
+    });
   if (!succeeded) await settleDeletions(client, revisions);
 }
 
@@ -56,12 +63,14 @@ export async function settleDeletions(client: Client, revisions: readonly number
  * Takes the unsettled mass deletions from the members' metrics, and looks their keys up in the history.
  *
  * @param client - Undefined if the store serves no reads.
+ * @param restored - Keys in Latin-1 that count as back, since a restore has written or named them.
  */
 export async function readDeletionFacts(
   client: Client | undefined,
   { members }: ClusterFacts,
   sinceMillis: number,
   options: RequestOptions,
+  restored?: Pick<ReadonlySet<string>, "has">,
 ): Promise<readonly DeletionFacts[]> {
   const all = members.flatMap(({ metrics }) => metrics ?? []);
   const noted = all.flatMap(({ massDeletions, nowMillis = 0 }) =>
@@ -81,7 +90,7 @@ export async function readDeletionFacts(
     if (settled?.includes(String(deletion.revision))) continue;
     const range =
       client !== undefined && isInHistory && deletion.keys <= maxKeysRead
-        ? await readRange(client, deletion.revision, options).catch(() => undefined)
+        ? await readRange(client, deletion.revision, options, restored).catch(() => undefined)
         : undefined;
     facts.push({ ...deletion, isInHistory, ...(range !== undefined && { range }) });
   }
@@ -92,6 +101,7 @@ async function readRange(
   client: Client,
   revision: number,
   options: RequestOptions,
+  restored: Pick<ReadonlySet<string>, "has"> | undefined,
 ): Promise<DeletionFacts["range"]> {
   await using watcher = client.watch({ prefix: "" }, { startRevision: revision, only: "deletes" });
   const batch = (await within(new NodeTimers(), timeoutOf(options), watcher.batches().next()))
@@ -103,7 +113,7 @@ async function readRange(
   if (first === undefined || last === undefined) return undefined;
   const range = { begin: first, end: Buffer.concat([last, Buffer.of(0)]) };
   const idOf = (key: Uint8Array): string => Buffer.from(key).toString("latin1");
-  const missing = new Set(keys.map(idOf));
+  const missing = new Set(keys.map(idOf).filter((id) => restored?.has(id) !== true));
   for await (const { kvs } of client.pages(range, { ...callOptionsOf(options), keysOnly: true }))
     for (const { key } of kvs) missing.delete(idOf(key));
   const [firstKey, lastKey] = [Buffer.from(first).toString(), Buffer.from(last).toString()];
