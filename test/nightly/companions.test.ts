@@ -1,5 +1,5 @@
 import { test } from "node:test";
-import { playDay } from "../companion-day.ts";
+import { playDay } from "../../packages/aggregator/test/companion-day.ts";
 
 for (const course of ["failovers", "first placement", "moves"] as const)
   for (const seed of [1, 2, 3])
