@@ -10,6 +10,7 @@ import { connect } from "@quorate/client";
 import { siteFolder } from "@quorate/console";
 import { createConsole } from "@quorate/console/internal";
 import { loadReaders } from "@quorate/operations/readers";
+import { NodeClock } from "@quorate/platform";
 import { TermHistory } from "../../packages/member/src/consensus/term-history.ts";
 import { freePorts } from "../support/free-port.ts";
 import { unpackFixture } from "./fixture.ts";
@@ -71,6 +72,9 @@ test("the store has the readers and the price of series, and the console finds t
 });
 
 test("tokens grant what they did, and go on sharing their role in the store", async (context) => {
+  // The token "twin" lasts a day, so the member gets the fixture's time, as the agent does.
+  const shiftMillis = programs.nowMillis - Date.now();
+  context.mock.method(NodeClock.prototype, "wallMillis", () => Date.now() + shiftMillis);
   const { folder, client } = await openFixture(context);
   // Otherwise the agent waits to see whether the one that was killed renews its lease.
   await client.lease.revoke((await client.get("/quorate/catalog/alive/host"))?.lease ?? 0n);

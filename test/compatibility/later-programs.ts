@@ -14,16 +14,16 @@ export const waitMillis = 120_000;
 export class LaterPrograms {
   readonly #firstScrapeMillis: number;
   readonly #lastScrapeMillis: number;
-  readonly #nowMillis: number;
+  readonly nowMillis: number;
 
   constructor(firstScrapeMillis: number, lastScrapeMillis: number) {
     this.#firstScrapeMillis = firstScrapeMillis;
     this.#lastScrapeMillis = lastScrapeMillis;
-    this.#nowMillis = lastScrapeMillis + 93_000;
+    this.nowMillis = lastScrapeMillis + 93_000;
   }
 
   start(name: string, words: readonly string[]): ChildProgram {
-    const clock = `--import=${new URL("./set-clock.mjs", import.meta.url).href}?${this.#nowMillis}`;
+    const clock = `--import=${new URL("./set-clock.mjs", import.meta.url).href}?${this.nowMillis}`;
     const main = join(import.meta.dirname, "../../node_modules/.bin", name);
     return new ChildProgram(process.execPath, [clock, main, ...words], {
       timeoutMillis: waitMillis,
@@ -65,7 +65,7 @@ export class LaterPrograms {
     receiver: Receiver,
     moreAt: (atMillis: number) => readonly Sample[] = () => [],
   ): Promise<readonly string[]> {
-    const [firstMillis, nowMillis] = [this.#firstScrapeMillis, this.#nowMillis];
+    const [firstMillis, nowMillis] = [this.#firstScrapeMillis, this.nowMillis];
     const send = async (first: number, last: number): Promise<void> => {
       const samples = steps(first, last, scrapeMillis).flatMap((atMillis) => [
         ...scrapeAt(atMillis),
@@ -87,7 +87,7 @@ export class LaterPrograms {
 
   /** Asserts that the series 1 and 2 hold the two places of the budget `shop`. */
   async assertAdmitted(url: string): Promise<void> {
-    const atMillis = this.#nowMillis;
+    const atMillis = this.nowMillis;
     const order = (id: string) =>
       write(url, [{ labels: { __name__: "orders", id, team: "shop" }, atMillis, value: 1 }]);
     assert.match((await order("3")).text, /budget/);
