@@ -375,6 +375,27 @@ test("LmdbBackend.defragment gives space back", async () => {
   await directory.dispose();
 });
 
+test("LmdbBackend.defragment does not leave it to LMDB to free the old file", async (t) => {
+  const directory = await temporaryDirectory();
+  const path = join(directory.path, "db");
+  const backend = await openLmdb(path);
+  const { close } = LmdbEnvironment.prototype;
+  const { open } = NodeFileSystem.prototype;
+  const closers = [];
+  t.mock.method(LmdbEnvironment.prototype, "close", async function () {
+    await close.call(this);
+    if (this.path === path) closers.push("LMDB");
+  });
+  t.mock.method(NodeFileSystem.prototype, "open", async function (name, mode) {
+    const file = await open.call(this, name, mode);
+    return name === path ? { close: () => (closers.push("a thread"), file.close()) } : file;
+  });
+  await backend.defragment();
+  assert.deepEqual(closers, ["LMDB", "a thread"]);
+  await backend.close();
+  await directory.dispose();
+});
+
 test("C25 LmdbBackend: a reader of the file sees whole units", { timeout: 60_000 }, async () => {
   const directory = await temporaryDirectory();
   const path = join(directory.path, "db");

@@ -419,6 +419,13 @@ export class FileBackend implements Backend {
    */
   async #swapIn(path: string): Promise<void> {
     await (await openSafely(this.#engine, path, this.#timers)).close();
+    // Whoever closes the old file last waits until the disk has freed it, a second for each gigabyte.
+    // LMDB closes it on the event loop.
+    const held = await this.#files.open(this.#path, "read");
+    await this.#reopen(path).finally(() => held.close());
+  }
+
+  async #reopen(path: string): Promise<void> {
     const old = this.#environment;
     try {
       await moveIntoPlace(this.#files, path, this.#path);
