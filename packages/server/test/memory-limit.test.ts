@@ -54,6 +54,8 @@ test("reads that do not fit are refused, and others are served", async () => {
   }
   assert.match(await call(kv.txn, { success: puts({ ignoreValue: true }) }), refused);
   assert.equal(store.currentRevision, 2, "that write was not proposed");
+  const byValue = { ...all, sortTarget: 4, sortOrder: 1, keysOnly: true } as const;
+  assert.match(await call(kv.range, byValue), refused, "a sort leaves as much as it takes");
   store.memory = { room: () => 10 * mebibyte };
   assert.equal(await call(kv.range, all), "ok", "its first pairs suggest 116 MiB");
   store.memory = { room: () => -1 };

@@ -28,21 +28,44 @@ export function memoryLimitBytes(read: (path: string) => string = readOrNothing)
 export const nodeMemory: Memory = {
   room(wanted, form) {
     const room = measureRoom(form, 1);
-    if (room >= wanted) return room;
+    if (room >= wanted && !mustReuseBuffers()) return room;
     collectGarbage();
+    liveBufferBytes = process.memoryUsage().arrayBuffers;
     // With the same reserves, a read near the limit would collect garbage at every step.
     return measureRoom(form, 1.4);
   },
 };
 
+/** The size of all buffers after the last collection here, or their least since. */
+let liveBufferBytes = 0;
+
+/**
+ * Whether the process is near its limit, and buffers have piled up. The allocator keeps the memory that their
+ * garbage has once taken, so collecting it only at the limit would free nothing.
+ */
+function mustReuseBuffers(): boolean {
+  const { arrayBuffers } = process.memoryUsage();
+  const limit = memoryLimitBytes();
+  liveBufferBytes = Math.min(liveBufferBytes, arrayBuffers);
+  const grownBytes = arrayBuffers - liveBufferBytes;
+  return grownBytes > reserveOf(limit) / 2 && anonymousBytes() > limit - 1.5 * reserveOf(limit);
+}
+
+function reserveOf(limit: number): number {
+  return Math.min(limit / 5, maxReserveBytes);
+}
+
+/** Pages of files do not count: the kernel drops them when it must. */
+function anonymousBytes(): number {
+  return 1024 * Number(/RssAnon:\s+(\d+)/.exec(readOrNothing("/proc/self/status"))?.[1] ?? 0);
+}
+
 function measureRoom(form: MemoryForm, caution: number): number {
   const heap = getHeapStatistics();
   const limit = memoryLimitBytes();
-  const reserve = caution * Math.min(limit / 5, maxReserveBytes);
+  const reserve = caution * reserveOf(limit);
   const used = nativeBytes + heap.total_physical_size + process.memoryUsage().arrayBuffers;
-  // Pages of files do not count: the kernel drops them when it must.
-  const [, kibibytes = 0] = /RssAnon:\s+(\d+)/.exec(readOrNothing("/proc/self/status")) ?? [];
-  const whole = limit - reserve / 4 - Math.max(used, 1024 * Number(kibibytes));
+  const whole = limit - reserve / 4 - Math.max(used, anonymousBytes());
   // The allocator seldom gives pieces back, so they must leave the heap room to grow.
   const pieces = limit - reserve - used;
   const objects = Math.min(whole, (1 - 0.2 * caution) * heap.heap_size_limit - heap.used_heap_size);
