@@ -51,6 +51,7 @@ const commands = {
   test: (given) => test(["logic", "smoke"], given),
   "test:integration": (given) => test(["integration"], given),
   "test:schedules": (given) => test(["schedules"], given),
+  "test:work": (given) => test(["work"], given),
   "test:interop": (given) => test(["interop"], given),
   "test:changed": (given) => test("affected", given),
   "test:nightly": (given) => test(["nightly"], given),

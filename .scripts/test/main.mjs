@@ -51,7 +51,7 @@ export function chooseAffectedFiles(range, fail) {
   const files = filesBelow();
   try {
     const changed = changedPaths(range);
-    const all = inTiers(files, [...plain, "interop"]);
+    const all = inTiers(files, [...plain, "work", "interop"]);
     const chosen = affectedBy(all, changed, readDependents(files));
     console.log(
       `Changed files: ${changed.length}. They can affect ${chosen.length} of ${all.length} test files.`,

@@ -17,6 +17,7 @@ export const tiers = {
   smoke: { command: "npm test", startsPrograms: true },
   integration: { command: "npm run test:integration", startsPrograms: true },
   schedules: { command: "npm run test:schedules", startsPrograms: false },
+  work: { command: "npm run test:work", startsPrograms: true },
   interop: { command: "npm run test:interop", startsPrograms: true },
   nightly: { command: "npm run test:nightly", startsPrograms: true },
   release: { command: "npm run test:release", startsPrograms: true },
@@ -35,12 +36,16 @@ const rows = [
   [/^test\/nightly\//, "nightly"],
   [/^test\/release\//, "release"],
   [/^test\/kubelet\//, "kubelet"],
+  [/^test\/work\/work\./, "work"],
   [/\/interop\//, "interop"],
   [/\/integration\//, "integration"],
   [/^test\/compatibility\/.*\.fuzz\./, "logic"],
   [/^(examples|test\/(access|compatibility|bench\/fleet))\//, "integration"],
   [/^test\/simulation\/schedules\//, "schedules"],
-  [/^(packages\/[^/]+\/test|test\/(bad-day|bench|documents|runner|simulation|support))\//, "logic"],
+  [
+    /^(packages\/[^/]+\/test|test\/(bad-day|bench|documents|runner|simulation|support|work))\//,
+    "logic",
+  ],
 ];
 
 /**

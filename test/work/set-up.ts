@@ -5,6 +5,7 @@ import { Agent, createServer, type IncomingMessage, request } from "node:http";
 import type { AddressInfo } from "node:net";
 import { buffer, text } from "node:stream/consumers";
 import { connect } from "@quorate/client";
+import { NodeTimers } from "@quorate/platform";
 import { RuleStore } from "@quorate/rule-store";
 import { parseRules, planChanges } from "@quorate/rules";
 import { compressSync } from "snappy";
@@ -88,14 +89,11 @@ export async function startAggregator(
 }
 
 async function storeRules(endpoints: readonly string[], rules: object): Promise<void> {
-  // These run on the real clock.
-  const millis = 600_000;
-  const limits = {
-    defaultDeadlineMillis: millis,
-    readAttemptMillis: millis,
-    connectMillis: millis,
-  };
-  await using client = connect({ endpoints, ...limits });
+  // The client's deadlines and pauses must not depend on the real clock.
+  const clock = { monotonicMillis: () => 0, wallMillis: () => 0 };
+  const timers = new NodeTimers();
+  timers.setTimer = () => ({ cancel: () => undefined });
+  await using client = connect({ endpoints, runtime: { clock, timers } });
   const store = new RuleStore(client);
   const options = { author: "test", cutoverNanos: 1n };
   const [document = {}] = parseRules(JSON.stringify(rules));

@@ -9,41 +9,14 @@ import type { CountedPrograms, Work } from "./counted-programs.ts";
 import { startStore } from "./set-up.ts";
 
 const { kv, lease, lock, maintenance, watch } = api.services;
-const keys = { keyPrefix: "key/", keyCount: 100, valueBytes: 256, isSerializable: false };
+/** Values are short, since the many cheap tokens of checksums would hide a change in the rest. */
+const keys = { keyPrefix: "key/", keyCount: 100, valueBytes: 16, isSerializable: false };
 const watchers = 100;
+/** Writes are counted with their commit to the database, which follows within this time. */
+const commitMillis = 500;
 
-export async function countStore(
-  programs: CountedPrograms,
-  size = 3,
-): Promise<Record<string, Work>> {
-  const leader = await findLeader(programs, await startStore(programs, size));
-  const connect = () => programs.finish(GrpcConnection.connect(leader, 5_000));
-  let connection = await connect();
-  const call = (path: string, request: Uint8Array) =>
-    programs.finish(callOnce(connection, path, request));
-  /** Writes include the commit to the database, which follows within half a second. */
-  const count = async (rounds: number, each: number, act: () => Promise<unknown>, millis = 500) => {
-    // A connection compresses the path of only its first method.
-    connection = await connect();
-    await act();
-    await programs.pass(millis);
-    return await programs.count(rounds * each, async () => {
-      for (let round = 0; round < rounds; round++) await act();
-      await programs.pass(millis);
-    });
-  };
-  const countRequests = (kind: "put" | "range" | "txn", rounds: number, length: number) => {
-    const source = requestSource({ kind, ...keys });
-    const send = async (_: unknown, at: number): Promise<void> => {
-      const request = source.request(at).subarray(prefixBytes);
-      const response = await callOnce(connection, source.path(at), request);
-      assert.ok(source.isRight(response, 0, response.length), `a wrong response to a ${kind}`);
-    };
-    const act = () => programs.finish(Promise.all(Array.from({ length }, send)));
-    return count(rounds, length, act, kind === "range" ? 0 : undefined);
-  };
-
-  await programs.pass(1_000);
+export async function countMember(programs: CountedPrograms): Promise<Record<string, Work>> {
+  const { connect, count, countRequests } = await start(programs, 1);
   const work: Record<string, Work> = {
     "a Put alone": await countRequests("put", 50, 1),
     "a Put among many": await countRequests("put", 5, 100),
@@ -52,9 +25,12 @@ export async function countStore(
     "a transaction": await countRequests("txn", 5, 100),
   };
 
+  const connection = await connect();
+  const call = (path: string, request: Uint8Array) =>
+    programs.finish(callOnce(connection, path, request));
   const key = Buffer.from("name");
   await call(lease.leaseGrant.path, api.encodeLeaseGrantRequest({ id: 1n, ttl: 600 }));
-  work["a lock"] = await count(20, 1, async () => {
+  work["a lock"] = await count(20, 1, commitMillis, async () => {
     const held = await call(lock.lock.path, api.encodeLockRequest({ name: key, lease: 1n }));
     await call(lock.unlock.path, api.encodeUnlockRequest(api.decodeLockResponse(held)));
   });
@@ -67,12 +43,54 @@ export async function countStore(
     connection
       .open(watch.watch.path, { onMessage: () => void responses++, onEnd: () => undefined })
       .send(prefixed(create));
-  work["a watch event"] = await count(20, watchers, async () => {
-    responses = 0;
+  let expected = watchers;
+  work["a watch event"] = await count(20, watchers, commitMillis, async () => {
     await call(kv.put.path, api.encodePutRequest({ key, value: Buffer.alloc(keys.valueBytes) }));
-    assert.equal(responses, watchers);
+    expected += watchers;
   });
+  assert.equal(responses, expected, "responses to the watchers");
   return work;
+}
+
+export async function countCluster(programs: CountedPrograms): Promise<Record<string, Work>> {
+  const { countRequests } = await start(programs, 3);
+  return {
+    "a Put alone, on three members": await countRequests("put", 30, 1),
+    "a Put among many, on three members": await countRequests("put", 5, 100),
+  };
+}
+
+async function start(programs: CountedPrograms, size: number) {
+  const leader = await findLeader(programs, await startStore(programs, size));
+  await programs.pass(1_000);
+  const connect = () => programs.finish(GrpcConnection.connect(leader, 5_000));
+  /** Counts `rounds` of `each` operations and the `millis` after them. A round before them warms up. */
+  const count = async (
+    rounds: number,
+    each: number,
+    millis: number,
+    act: () => Promise<unknown>,
+  ) => {
+    await act();
+    await programs.pass(millis);
+    return await programs.count(rounds * each, async () => {
+      for (let round = 0; round < rounds; round++) await act();
+      await programs.pass(millis);
+    });
+  };
+  const countRequests = async (kind: "put" | "range" | "txn", rounds: number, length: number) => {
+    // A connection compresses the path of only its first method.
+    const [connection, source] = [await connect(), requestSource({ kind, ...keys })];
+    const send = async (_: unknown, at: number): Promise<void> => {
+      const request = source.request(at).subarray(prefixBytes);
+      const response = await callOnce(connection, source.path(at), request);
+      assert.ok(source.isRight(response, 0, response.length), `a wrong response to a ${kind}`);
+    };
+    return await count(rounds, length, kind === "range" ? 0 : commitMillis, () =>
+      programs.finish(Promise.all(Array.from({ length }, send))),
+    );
+  };
+  return { connect, count, countRequests };
 }
 
 async function findLeader(programs: CountedPrograms, endpoints: string[]): Promise<string> {
