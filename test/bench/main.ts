@@ -8,6 +8,8 @@ import { promisify } from "node:util";
 
 import { etcdBinary } from "../support/etcd-process.ts";
 import { measureAggregator } from "./aggregator/aggregator-bench.ts";
+import { vmagent, vmagentVersion } from "./aggregator/contenders.ts";
+import { measureMix } from "./aggregator/mix-bench.ts";
 import { measureReplicas } from "./aggregator/replicas-bench.ts";
 import { measureConsole } from "./console/console-bench.ts";
 import { measureDiscovery } from "./discovery/discovery-bench.ts";
@@ -74,7 +76,12 @@ async function run(options: BenchOptions): Promise<void> {
     for await (const line of measureSuggest(options.scale.series * 10))
       process.stdout.write(`${line}\n`);
   const hasAggregator = groups.includes("aggregator");
+  if (hasAggregator && vmagent !== undefined)
+    process.stdout.write(`compared with ${await vmagentVersion(vmagent)}\n`);
   if (hasAggregator)
+    for await (const line of measureMix(options.scale.series, parts))
+      process.stdout.write(`${line}\n`);
+  if (hasAggregator && parts.length === 0)
     for await (const line of measureAggregator([options.scale.series, options.scale.series * 10]))
       process.stdout.write(`${line}\n`);
   const hasReplicas = groups.includes("replicas");

@@ -1,5 +1,5 @@
 /**
- * What aggregation costs, beside the vmagent that VMAGENT_BINARY names. Both get the same requests
+ * What one kind of sample costs, beside the vmagent that VMAGENT_BINARY names. Both get the same requests
  * at the same time, four at once, as fast as the slower one responds. Figures are of the whole
  * process, and the aggregator writes its journal.
  */
@@ -16,7 +16,7 @@ import {
   startAggregator,
   startVmagent,
   summed,
-  vmagentVersion,
+  vmagent,
 } from "./contenders.ts";
 import { requestSeries, SeriesLoad } from "./series-load.ts";
 
@@ -26,10 +26,9 @@ const waitMillis = 600_000;
 const checkpointSamples = 1_600_000;
 /** V8 gives back what a start has used only after some time without work. */
 const idleMillis = 30_000;
-const vmagent = process.env["VMAGENT_BINARY"];
 
 /** The aggregator's figure, and vmagent's if it has one. */
-type Row = readonly [title: string, figures: readonly number[]];
+export type Row = readonly [title: string, figures: readonly number[]];
 
 /** How the series of a load get to a contender. */
 interface Delivery {
@@ -43,7 +42,6 @@ interface Delivery {
 
 /** Measures each number of series and yields its table. */
 export async function* measureAggregator(counts: readonly number[]): AsyncGenerator<string> {
-  if (vmagent !== undefined) yield `compared with ${await vmagentVersion(vmagent)}`;
   let smaller: { readonly count: number; readonly bytes: readonly number[] } | undefined;
   for (const count of counts) {
     const load = new SeriesLoad(summed, count);
@@ -51,29 +49,36 @@ export async function* measureAggregator(counts: readonly number[]): AsyncGenera
     const { count: fewer, bytes: before } = (smaller ??= { count, bytes });
     const further = bytes.map((all, at) => (all - (before[at] ?? 0)) / (count - fewer));
     if (count > fewer) rows.push(["bytes a further series", further]);
-    rows.push(await measurePassing(count));
     if (count === counts[0])
       rows.push(
+        await measurePassing(count),
         await measureStatsd(load),
         await measureOtlp(load),
         await measureChurn(load),
         ...(await measureIdle(load)),
       );
-    yield tableOf(count, rows);
+    yield tableOf(`one metric, ${digits(count)} series`, rows);
   }
   // Each of the four shard sets gets as many series as the first table has.
   const count = 4 * (counts[0] ?? 0);
-  yield tableOf(count, await measureRouting(new SeriesLoad(summed, count)));
+  yield tableOf(
+    `one metric, ${digits(count)} series`,
+    await measureRouting(new SeriesLoad(summed, count)),
+  );
 }
 
-function tableOf(count: number, rows: readonly Row[]): string {
-  const columns = ["aggregator", "vmagent", "ratio"].map((title) => {
+export function tableOf(
+  heading: string,
+  rows: readonly Row[],
+  names: readonly string[] = ["aggregator", "vmagent"],
+): string {
+  const columns = [...names, "ratio"].map((title) => {
     return { title, align: "right" as const };
   });
   const lines = rows.map(([title, [ours = Number.NaN, theirs = Number.NaN]]) => {
     return { cells: [title, ...[ours, theirs, ours / theirs].map(digits)] };
   });
-  return `\n${layOut([{ title: `${digits(count)} series`, align: "left" }, ...columns], lines)}`;
+  return `\n${layOut([{ title: heading, align: "left" }, ...columns], lines)}`;
 }
 
 async function measureSums(load: SeriesLoad): Promise<{ rows: Row[]; bytes: readonly number[] }> {

@@ -1,25 +1,27 @@
-/** The aggregator and vmagent with the same rule, and a receiver that counts what they send. */
-import { once } from "node:events";
+/** The aggregator and vmagent with the same rules, each with a receiver of its own. */
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
-import { createServer } from "node:http";
-import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "@quorate/client";
 import { PlacementStore } from "@quorate/placement";
-import protobuf from "protobufjs";
-import { uncompressSync } from "snappy";
-import { AggregatorProgram } from "../../support/aggregator-program.ts";
+import { AggregatorProgram, type AggregatorSetup } from "../../support/aggregator-program.ts";
 import { ChildProgram } from "../../support/child-program.ts";
 import { untilExactly } from "../../support/deadline.ts";
 import { freePorts } from "../../support/free-port.ts";
+import { Receiver } from "./receiver.ts";
 
+export const vmagent = process.env["VMAGENT_BINARY"];
 /** The metric that is summed without the labels of its pod, by the minute. */
 export const summed = "http_server_requests_total";
-const podLabels = ["instance", "node", "pod"];
+export const podLabels = ["instance", "node", "pod"];
 const rollup = { newName: `${summed}:sum`, excludeBy: podLabels, aggregation: ["Sum"] };
 const targets = [{ pipeline: [{ rollup }], storagePolicies: ["1m:40d"] }];
 const rules = { rollupRules: [{ name: "without pods", filter: `__name__:${summed}`, targets }] };
+const vmagentRule = {
+  match: summed,
+  interval: "1m",
+  without: [...podLabels, "service.instance.id"],
+};
 const shardSetCount = 4;
 
 /** A program that is measured. */
@@ -48,7 +50,7 @@ export interface Router extends Contender {
 
 /** @param originals - What becomes of samples that no rule is about. */
 export async function startAggregator(originals: "drop" | "send"): Promise<Aggregator> {
-  const receiver = await startReceiver();
+  const receiver = await Receiver.start();
   // On 127.0.0.1, a free port is reserved by a UDP socket.
   const statsd = { host: "127.0.0.2", port: (await freePorts(1))[0] ?? 0 };
   const program = await AggregatorProgram.start({
@@ -59,7 +61,7 @@ export async function startAggregator(originals: "drop" | "send"): Promise<Aggre
     ],
   });
   return {
-    ...{ url: program.url, otlpPath: "/v1/metrics", statsd, sent: receiver.samples },
+    ...{ url: program.url, otlpPath: "/v1/metrics", statsd, sent: () => receiver.samples },
     get pid() {
       return program.pid;
     },
@@ -73,31 +75,38 @@ export async function startAggregator(originals: "drop" | "send"): Promise<Aggre
   };
 }
 
-/** The replicas of one shard set. The first one leads. */
-export interface Replicas extends AsyncDisposable {
+/** Processes that share a load, and their receiver. */
+export interface Layout extends AsyncDisposable {
+  readonly name: string;
   readonly urls: readonly string[];
   readonly pids: readonly number[];
+  readonly receiver: Receiver;
+}
+
+/** The replicas of one shard set. The first one leads. */
+export interface Replicas extends Layout {
   /** How many samples have reached the leader's rule, or with `send` the receiver. */
   done(): Promise<number>;
 }
 
-/** @param release - The directory of another build's commands. */
 export async function startReplicas(
   count: 1 | 2,
   originals: "drop" | "send",
-  release?: string,
+  setup: Partial<Pick<AggregatorSetup, "rules" | "release">> = {},
 ): Promise<Replicas> {
-  const receiver = await startReceiver();
+  const receiver = await Receiver.start();
   const flags = [`--remote-write-url=${receiver.url}`, `--originals=${originals}`];
-  const leader = await AggregatorProgram.start({ rules, flags, release });
+  const leader = await AggregatorProgram.start({ rules, flags, ...setup });
   const urls = (await freePorts(count - 1)).map((port) => `http://127.0.0.1:${port}`);
   const followers = await Promise.all(urls.map((url) => leader.startOther("b", url, flags)));
   return {
+    name: count === 1 ? "the aggregator" : "the pair",
+    receiver,
     urls: [leader.url, ...urls],
     pids: [leader, ...followers].map(({ pid }) => pid),
     done: async () =>
       originals === "send"
-        ? receiver.samples()
+        ? receiver.samples
         : await sumOf(leader.url, "quorate_aggregator_samples_total"),
     async [Symbol.asyncDispose]() {
       for (const program of [...followers, leader]) await program[Symbol.asyncDispose]();
@@ -147,14 +156,14 @@ export async function vmagentVersion(binary: string): Promise<string> {
 export async function startVmagent(
   binary: string,
   role: "aggregator" | "router" = "aggregator",
-): Promise<Contender> {
-  const receiver = await startReceiver();
+  own: readonly object[] = [vmagentRule],
+): Promise<Contender & Layout> {
+  const receiver = await Receiver.start();
   const directory = await mkdtemp(join(tmpdir(), "quorate-bench-"));
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
-  const without = [...podLabels, "service.instance.id"];
   // It keeps series as long as the aggregator does.
-  const rule = { match: summed, interval: "1m", staleness_interval: "1h", without };
-  await writeFile(join(directory, "rules.yml"), JSON.stringify([{ ...rule, outputs: ["total"] }]));
+  const totals = own.map((rule) => ({ ...rule, staleness_interval: "1h", outputs: ["total"] }));
+  await writeFile(join(directory, "rules.yml"), JSON.stringify(totals));
   const flags = {
     aggregator: [
       `-remoteWrite.url=${receiver.url}`,
@@ -173,10 +182,12 @@ export async function startVmagent(
   const url = `http://${address}`;
   await untilExactly(120_000, "vmagent", () => fetch(`${url}/health`).catch(() => undefined));
   return {
-    ...{ url, otlpPath: "/opentelemetry/v1/metrics", pid: program.pid, sent: receiver.samples },
+    ...{ name: "vmagent", url, urls: [url], pid: program.pid, pids: [program.pid], receiver },
+    otlpPath: "/opentelemetry/v1/metrics",
+    sent: () => receiver.samples,
     aggregated: async () =>
       role === "router"
-        ? receiver.samples()
+        ? receiver.samples
         : await sumOf(url, "vm_streamaggr_matched_samples_total"),
     async [Symbol.asyncDispose]() {
       await program[Symbol.asyncDispose]();
@@ -192,36 +203,4 @@ async function sumOf(url: string, metric: string): Promise<number> {
   return lines
     .filter((line) => line.startsWith(metric))
     .reduce((sum, line) => sum + Number(line.split(" ").at(-1)), 0);
-}
-
-async function startReceiver(): Promise<{ url: string; samples(): number; close(): void }> {
-  let samples = 0;
-  const server = createServer((request, response) => {
-    request.toArray().then(
-      (chunks) => {
-        samples += countSamples(uncompressSync(Buffer.concat(chunks)) as Buffer);
-        response.writeHead(204).end();
-      },
-      () => response.destroy(),
-    );
-  });
-  await once(server.unref().listen(0, "127.0.0.1"), "listening");
-  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/api/v1/write`;
-  return { url, samples: () => samples, close: () => server.close() };
-}
-
-function countSamples(request: Uint8Array): number {
-  const reader = new protobuf.Reader(request);
-  let samples = 0;
-  while (reader.pos < reader.len) {
-    const isSeries = reader.uint32() === 0x0a;
-    const end = reader.uint32() + reader.pos;
-    while (isSeries && reader.pos < end) {
-      const tag = reader.uint32();
-      if (tag === 0x12) samples += 1;
-      reader.skipType(tag & 7);
-    }
-    reader.pos = end;
-  }
-  return samples;
 }

@@ -29,9 +29,9 @@ export async function* measureReplicas(count: number): AsyncGenerator<string> {
   ] as const) {
     const originals = metric === summed ? "drop" : "send";
     await using alone = await startReplicas(1, originals);
-    await using aloneBefore = await startReplicas(1, originals, earlier);
+    await using aloneBefore = await startReplicas(1, originals, { release: earlier });
     await using pair = await startReplicas(2, originals);
-    await using pairBefore = await startReplicas(2, originals, earlier);
+    await using pairBefore = await startReplicas(2, originals, { release: earlier });
     await using balanced = await startReplicas(2, originals);
     const micros = await measure(new SeriesLoad(metric, count), [
       ...[alone, aloneBefore, pair, pairBefore].map((each) => [each, toAll] as const),
