@@ -165,9 +165,11 @@ export class Reader {
 
   /** Reads a length and checks that so many bytes are left in the message. */
   length(): number {
-    const first = this.#shortVarint();
-    if (first < 0) this.#varint();
-    const length = first >= 0 ? first : this.#unsigned();
+    let length = this.#shortVarint();
+    if (length < 0) {
+      this.#varint();
+      length = this.#unsigned();
+    }
     if (length > this.end - this.offset) throw this.#failure("length runs over the end");
     return length;
   }

@@ -120,6 +120,16 @@ export class MessageQueue implements BodySource {
   #copyMessage(target: Uint8Array, offset: number, room: number): number {
     let at = offset;
     const end = offset + room;
+    // Hot: a frame seldom ends within a prefix.
+    if (this.#headLeft === messageHeadBytes && room >= messageHeadBytes) {
+      const bytes = this.#messageBytes;
+      target[at++] = 0;
+      target[at++] = bytes >>> 24;
+      target[at++] = bytes >>> 16;
+      target[at++] = bytes >>> 8;
+      target[at++] = bytes;
+      this.#headLeft = 0;
+    }
     while (this.#headLeft > 0 && at < end) {
       target[at] = this.#headByte(messageHeadBytes - this.#headLeft);
       this.#headLeft -= 1;

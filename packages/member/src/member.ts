@@ -480,7 +480,7 @@ export class Member {
   }
 
   #startReadRound(): void {
-    if (this.leader === undefined) return;
+    if (this.#reads[0].size + this.#reads[1].size === 0 || this.leader === undefined) return;
     for (const reads of this.#reads) {
       const requestId = reads.startRound();
       if (requestId === undefined) continue;

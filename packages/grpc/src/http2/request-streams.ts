@@ -268,8 +268,9 @@ export class RequestStreams implements StreamConnection {
     }
     this.table.use(id);
     const { nowMillis } = this.#owner;
-    const isAboveLimit = this.table.size >= this.#options.maxConcurrentStreams;
-    const isFull = this.table.size >= maxOpenStreams || this.#sender.isFull;
+    const { size } = this.table;
+    const isAboveLimit = size >= this.#options.maxConcurrentStreams;
+    const isFull = size >= maxOpenStreams || this.#sender.isFull;
     if (isAboveLimit || this.#owner.isRefusing || isFull) {
       this.#sender.controlNumber(FrameType.RST_STREAM, id, ErrorCode.REFUSED_STREAM);
       this.table.removeReset(id);

@@ -12,6 +12,7 @@ const minRoomBytes = maxFrameBytes + frameHeadBytes + 512;
 export class WriteBuffer {
   bytes: Buffer = Buffer.allocUnsafeSlow(capacityBytes);
   length = 0;
+  #words = wordsOf(this.bytes);
 
   /** Whether it should be written before more is added. */
   get isFull(): boolean {
@@ -32,6 +33,7 @@ export class WriteBuffer {
   /** Starts over in new memory, because the socket still needs the old one. */
   replace(): void {
     this.bytes = Buffer.allocUnsafeSlow(capacityBytes);
+    this.#words = wordsOf(this.bytes);
     this.length = 0;
   }
 
@@ -46,17 +48,11 @@ export class WriteBuffer {
    * Adds the head of a frame, whose payload the caller adds. Hot: three for each unary response.
    */
   frameHead(length: number, type: number, flags: number, streamId: number): void {
-    const { bytes } = this;
+    const words = this.#words;
     const at = this.length;
-    bytes[at] = length >>> 16;
-    bytes[at + 1] = length >>> 8;
-    bytes[at + 2] = length;
-    bytes[at + 3] = type;
-    bytes[at + 4] = flags;
-    bytes[at + 5] = streamId >>> 24;
-    bytes[at + 6] = streamId >>> 16;
-    bytes[at + 7] = streamId >>> 8;
-    bytes[at + 8] = streamId;
+    words.setInt32(at, (length << 8) | type);
+    words.setUint8(at + 4, flags);
+    words.setInt32(at + 5, streamId);
     this.length = at + frameHeadBytes;
   }
 
@@ -101,5 +97,10 @@ export class WriteBuffer {
     const larger = Buffer.allocUnsafeSlow(Math.max(this.bytes.length * 2, this.length + length));
     this.bytes.copy(larger, 0, 0, this.length);
     this.bytes = larger;
+    this.#words = wordsOf(larger);
   }
+}
+
+function wordsOf({ buffer, byteOffset, length }: Buffer): DataView {
+  return new DataView(buffer, byteOffset, length);
 }

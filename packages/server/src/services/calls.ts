@@ -58,7 +58,7 @@ function checkDiagnosticCall(
   hasLeader: boolean = member.leader !== undefined,
 ): void {
   if (!isServedByLearner && member.isLearner) throw learnerError(call);
-  if (call.header("hasleader") === "true" && !hasLeader) throw new ServiceError("no-leader");
+  if (!hasLeader && call.header("hasleader") === "true") throw new ServiceError("no-leader");
   if (member.isRestoring) throw new ServiceError("timeout-applied-index");
 }
 

@@ -155,15 +155,11 @@ export class ClientQueues {
   // Hot: once for each write.
   admit(call: RpcCall, request: QueuedRequest): void {
     const connection = this.#connectionOf(call);
-    const queue = request.weight > 0 ? connection.client.writes : connection;
-    const { tasks, waitingCount } = queue.client;
-    // Otherwise each connection of a client would get time beside that client's turns.
-    const isIdle = tasks + waitingCount === 0;
-    const hasTime = request.weight > 0 || (isIdle && this.#spentMillis < directMillis);
-    if (queue.waitingWeight > 0 || !hasTime || !this.#hasRoom(queue, request))
-      this.#enqueue(queue, call, request);
-    else if (request.weight > 0) this.#begin(queue.client, request);
-    else this.#readDirectly(queue.client, request);
+    const { client } = connection;
+    if (request.weight === 0) this.#admitRead(connection, call, request);
+    else if (client.writes.waitingWeight === 0 && this.#hasRoom(client.writes, request))
+      this.#begin(client, request);
+    else this.#enqueue(client.writes, call, request);
   }
 
   /**
@@ -217,7 +213,11 @@ export class ClientQueues {
     request.begin(client);
   }
 
-  #readDirectly(client: Client, request: QueuedRequest): void {
+  #admitRead(queue: RequestQueue, call: RpcCall, request: QueuedRequest): void {
+    const { client } = queue;
+    // Otherwise each connection of a client would get time beside that client's turns.
+    const isIdle = client.tasks + client.waitingCount === 0;
+    if (!isIdle || this.#spentMillis >= directMillis) return this.#enqueue(queue, call, request);
     const beginMillis = this.#clock.monotonicMillis();
     request.begin(client);
     this.#spentMillis += this.#clock.monotonicMillis() - beginMillis;

@@ -19,14 +19,16 @@ export class HeaderEncoder {
   }
 
   /** The size of field 1, which holds the header, with its tag and length. */
-  fieldSize(values: HeaderValues): number {
-    return 2 + this.#size(values);
+  fieldSize({ revision, raftTerm }: HeaderValues): number {
+    const revisionSize = revision === 0 ? 0 : 1 + int64Size(revision);
+    const termSize = raftTerm === 0 ? 0 : 1 + uint64Size(raftTerm);
+    return 2 + this.#ids.length + revisionSize + termSize;
   }
 
   /** Writes field 1. The writer must have room for {@link HeaderEncoder.fieldSize} bytes. */
   writeField(writer: Writer, values: HeaderValues): void {
     writer.byte(0x0a);
-    writer.byte(this.#size(values)); // Two ids, two varints: always below 128 bytes.
+    const lengthAt = writer.offset++;
     writer.raw(this.#ids);
     if (values.revision !== 0) {
       writer.byte(0x18);
@@ -36,6 +38,8 @@ export class HeaderEncoder {
       writer.byte(0x20);
       writer.varint(values.raftTerm);
     }
+    // Two ids, two varints: always below 128 bytes.
+    writer.bytes[lengthAt] = writer.offset - lengthAt - 1;
   }
 
   /** Field 1 in an array of its own: the whole response to most writes. */
@@ -53,11 +57,5 @@ export class HeaderEncoder {
     const field = this.fresh(revision, raftTerm);
     this.#last = { revision, raftTerm, field };
     return field;
-  }
-
-  #size({ revision, raftTerm }: HeaderValues): number {
-    const revisionSize = revision === 0 ? 0 : 1 + int64Size(revision);
-    const termSize = raftTerm === 0 ? 0 : 1 + uint64Size(raftTerm);
-    return this.#ids.length + revisionSize + termSize;
   }
 }

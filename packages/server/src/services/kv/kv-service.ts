@@ -82,7 +82,7 @@ function checkKeptValues(context: ServiceContext, request: TxnRequest, call: Una
 }
 
 function keptKeys({ success, failure }: TxnRequest, keys: Key[]): Key[] {
-  for (const { request } of success.concat(failure)) {
+  for (const { request } of failure.length === 0 ? success : success.concat(failure)) {
     if (request?.case === "requestTxn") keptKeys(request.value, keys);
     else if (request?.case === "requestPut" && request.value.ignoreValue)
       keys.push(keyFromBytes(request.value.key));
