@@ -1,5 +1,6 @@
 import { RE2JS } from "re2js";
 import type { Literals } from "../filter/pattern.ts";
+import type { IndexedClause } from "../match/filter-index.ts";
 
 /** The operators of PromQL's selectors. */
 export type MatchOperator = "=" | "!=" | "=~" | "!~";
@@ -37,4 +38,27 @@ export class LabelMatcher {
     if (this.#values === undefined || this.operator.startsWith("!")) return undefined;
     return { kind: "values", values: [...this.#values] };
   }
+
+  /** Conditions that follow from this one, and that an index can look up. @internal */
+  clauses(): readonly IndexedClause[] {
+    if (this.operator.startsWith("!") || this.#values?.has("")) return [];
+    const parts = partsOf(this.#regexp?.re2().prefilter).map((values) => ({
+      kind: "parts" as const,
+      values,
+    }));
+    return (this.#values ? [this.literals()] : parts).map((each) => ({
+      tag: this.label,
+      pattern: { literals: () => each },
+    }));
+  }
+}
+
+/** What `re2js` knows each match to contain: with type 1 a text, with 2 all of `subs`, with 3 one of them. */
+type Prefilter = { readonly type: number; readonly str: string; readonly subs: Prefilter[] };
+
+/** Lists of texts. Each match contains a text of every list. */
+function partsOf(needed: Prefilter | null | undefined): readonly (readonly string[])[] {
+  if (needed?.type === 1) return [[needed.str]];
+  if (needed?.type === 2) return needed.subs.flatMap(partsOf);
+  return needed?.type === 3 ? [needed.subs.flatMap((each) => partsOf(each)[0] ?? "")] : [];
 }

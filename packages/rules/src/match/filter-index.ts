@@ -15,18 +15,31 @@
  * other services.
  */
 import type { Literals } from "../filter/pattern.ts";
-import type { FilterClause, TagFilter } from "../filter/tag-filter.ts";
 import type { Tag } from "../model.ts";
 import { LiteralTree } from "./literal-tree.ts";
 
+/** What a value must be, start with or end with, or texts of which it must contain one. */
+type Needed = Literals | { readonly kind: "parts"; readonly values: readonly string[] };
+
+/** A condition that only a metric with the tag can meet. */
+export interface IndexedClause {
+  readonly tag: string;
+  readonly pattern: { literals(): Needed | undefined };
+}
+
+interface Filter {
+  readonly clauses: readonly IndexedClause[];
+  matches(tags: readonly Tag[]): boolean;
+}
+
 /** An index over filters, which it names by their positions. */
 export class FilterIndex {
-  readonly #filters: readonly TagFilter[];
+  readonly #filters: readonly Filter[];
   readonly #byTag = new Map<string, TagEntry>();
   /** The filters without a clause, which match every metric. */
   readonly #matchAll: number[] = [];
 
-  constructor(filters: readonly TagFilter[]) {
+  constructor(filters: readonly Filter[]) {
     this.#filters = filters;
     const sharing = countSharing(filters);
     for (const [position, { clauses }] of filters.entries()) {
@@ -51,11 +64,16 @@ export class FilterIndex {
       entry.starts.visit(value, tryOne);
       entry.ends.visit(value, tryOne);
       entry.others.forEach(tryOne);
+      if (entry.parts === undefined) continue;
+      const contained = new Set<number>();
+      for (let at = 0; at < value.length; at++)
+        entry.parts.visit(value, (position) => contained.add(position), at);
+      contained.forEach(tryOne);
     }
     return found.length < 2 ? found : found.sort((a, b) => a - b);
   }
 
-  #file({ tag, pattern }: FilterClause, position: number): void {
+  #file({ tag, pattern }: IndexedClause, position: number): void {
     let entry = this.#byTag.get(tag);
     if (entry === undefined) this.#byTag.set(tag, (entry = emptyEntry()));
     const literals = pattern.literals();
@@ -69,6 +87,10 @@ export class FilterIndex {
           if (positions === undefined) entry.values.set(value, [position]);
           else positions.push(position);
         }
+        break;
+      case "parts":
+        for (const text of literals.values)
+          (entry.parts ??= new LiteralTree("start")).add(text, position);
         break;
       case "start":
         entry.starts.add(literals.text, position);
@@ -84,6 +106,7 @@ interface TagEntry {
   readonly values: Map<string, number[]>;
   readonly starts: LiteralTree;
   readonly ends: LiteralTree;
+  parts?: LiteralTree;
   /** Tried for every metric that has the tag. */
   readonly others: number[];
 }
@@ -98,7 +121,7 @@ function emptyEntry(): TagEntry {
 }
 
 /** How many filters have a clause with the same literal. */
-function countSharing(filters: readonly TagFilter[]): ReadonlyMap<string, number> {
+function countSharing(filters: readonly Filter[]): ReadonlyMap<string, number> {
   const counts = new Map<string, number>();
   for (const { clauses } of filters)
     for (const clause of clauses)
@@ -106,22 +129,23 @@ function countSharing(filters: readonly TagFilter[]): ReadonlyMap<string, number
   return counts;
 }
 
-function sharedBy(clause: FilterClause, sharing: ReadonlyMap<string, number>): number {
+function sharedBy(clause: IndexedClause, sharing: ReadonlyMap<string, number>): number {
   const counts = keysOf(clause).map((key) => sharing.get(key) ?? 0);
   return counts.reduce((most, count) => Math.max(most, count), 0);
 }
 
-function keysOf({ tag, pattern }: FilterClause): readonly string[] {
+function keysOf({ tag, pattern }: IndexedClause): readonly string[] {
   // The counts only guide a choice, so the start of a very long tag will do.
   const start = tag.slice(0, 100);
   return textsOf(pattern.literals()).map((text) => `${start}:${text}`);
 }
 
-function textsOf(literals: Literals | undefined): readonly string[] {
+function textsOf(literals: Needed | undefined): readonly string[] {
   switch (literals?.kind) {
     case undefined:
       return ["*"];
     case "values":
+    case "parts":
       return literals.values;
     case "start":
       return [`${literals.text}*`];

@@ -30,9 +30,9 @@ export class LiteralTree {
   }
 
   /** Calls `visit` with the item of each text that `value` starts, or ends, with; of long texts, only 128 characters count. */
-  visit(value: string, visit: (item: number) => void): void {
+  visit(value: string, visit: (item: number) => void, skipped: number = 0): void {
     let node: Node | undefined = this.#root;
-    for (let index = 0; node !== undefined; index++) {
+    for (let index = skipped; node !== undefined; index++) {
       for (const item of node.items) visit(item);
       node = index < value.length ? node.next.get(this.#codeAt(value, index)) : undefined;
     }

@@ -5,11 +5,13 @@ import {
   type CompiledRules,
   type FilterClause,
   keepsLabel,
+  type LabelMatcher,
   type Metric,
   namespaceOf,
   type Rollup,
   type Version,
 } from "@quorate/rules";
+import { CandidateIndex } from "@quorate/rules/internal";
 import { typeLabel } from "./series-type.ts";
 
 /** A time range between two cut-overs, in which the rules that can match one metric name do not change. */
@@ -31,7 +33,7 @@ export interface Scope {
 export type AnyVersion = Version | AggregationVersion;
 
 /** A pattern for one label's value, from an M3 filter or a PromQL selector. */
-type Pattern = Pick<FilterClause["pattern"], "text" | "matches" | "literals">;
+type Condition = FilterClause | LabelMatcher;
 
 /** The rules of all namespaces, indexed by the labels and patterns that they match on. */
 export class RuleIndex {
@@ -41,21 +43,25 @@ export class RuleIndex {
   readonly #patterns = new Map<string, PatternSet>();
   /** All versions of mapping and rollup rules. */
   readonly #all: readonly Version[];
+  readonly #bySnapshot = new Map<object, Version>();
   /** When each version of an aggregation rule ends, by rule id and cut-over. */
   readonly #ends = new Map<string, number>();
   readonly #namespaceOf = new Map<AnyVersion, string>();
+  /** The last scope for each number of candidates. Rules that name no metric are the candidates of all names. */
+  readonly #scopes = new Map<number, readonly [Scope, readonly AnyVersion[]]>();
 
   /** @param salt - The settings that also affect plans. They become part of each scope's signature. */
   constructor(namespaces: ReadonlyMap<string, CompiledRules>, salt: string) {
     this.#namespaces = namespaces;
     this.#salt = JSON.stringify([salt, [...namespaces.keys()].sort()]);
-    const add = (label: string, pattern: Pattern): void => {
+    const add = (label: string, pattern: Condition): void => {
       this.#patterns.set(label, (this.#patterns.get(label) ?? new PatternSet()).add(pattern));
     };
     for (const [namespace, { versions, aggregations }] of namespaces) {
       for (const version of versions) {
         this.#namespaceOf.set(version, namespace);
-        for (const { tag, pattern } of version.filter.clauses) add(tag, pattern);
+        this.#bySnapshot.set(version.snapshot, version);
+        for (const clause of version.filter.clauses) add(clause.tag, clause);
       }
       for (const version of aggregations.versions) {
         this.#namespaceOf.set(version, namespace);
@@ -87,7 +93,7 @@ export class RuleIndex {
   /** A string that is equal for all values of a label that no rule tells apart. */
   classOf(label: string, value: string): string {
     const isNamespace = namespaceLabels.includes(label) && this.#namespaces.has(value);
-    const matching = this.#patterns.get(label)?.matching(value) ?? [];
+    const matching = this.#patterns.get(label)?.matching(label, value) ?? [];
     return JSON.stringify([isNamespace && value, ...matching]);
   }
 
@@ -99,7 +105,7 @@ export class RuleIndex {
    */
   candidates(name: string, hasNameLabel: boolean): readonly AnyVersion[] {
     const fitting = (tag: string): ReadonlySet<string> =>
-      new Set(this.#patterns.get(tag)?.matching(name));
+      new Set(this.#patterns.get(tag)?.matching(tag, name));
     const [inName, inLabel] = [fitting("__name__"), fitting("name")];
     const ofM3 = this.#all.filter(({ filter }) =>
       filter.clauses.every(({ tag, pattern: { text } }) => {
@@ -119,6 +125,9 @@ export class RuleIndex {
    * @param candidates - The result of {@link RuleIndex.candidates}.
    */
   scopeAt(candidates: readonly AnyVersion[], atMillis: number): Scope {
+    const [last, same] = this.#scopes.get(candidates.length) ?? [];
+    const isSame = last !== undefined && candidates.every((each, at) => each === same?.[at]);
+    if (isSame && last.fromMillis <= atMillis && atMillis < last.untilMillis) return last;
     let [fromMillis, untilMillis] = [-Infinity, Infinity];
     const hash = createHash("sha256").update(this.#salt);
     for (const version of candidates) {
@@ -142,7 +151,10 @@ export class RuleIndex {
     if (waitedMillis > fromMillis) hash.update(`${fromMillis} ${waitedMillis}`);
     else waitedMillis = -Infinity;
     const signature = hash.digest("base64").slice(0, 22);
-    return { fromMillis, untilMillis, waitedMillis, isEmpty: fromMillis === -Infinity, signature };
+    const isEmpty = fromMillis === -Infinity;
+    const scope = { fromMillis, untilMillis, waitedMillis, isEmpty, signature };
+    this.#scopes.set(candidates.length, [scope, candidates]);
+    return scope;
   }
 
   match(metric: Metric, atMillis: number): Matched {
@@ -171,10 +183,10 @@ export class RuleIndex {
   }
 
   #rollupsOf(metric: Metric, atMillis: number): readonly Rollup[] {
-    return (this.#rulesOf(metric)?.versions ?? []).flatMap((version): Rollup[] => {
-      const isInForce = version.fromMillis <= atMillis && atMillis < version.untilMillis;
-      if (version.kind !== "rollup" || !isInForce || !version.filter.matches(metric.tags))
-        return [];
+    const matching = this.#rulesOf(metric)?.matchingRules(metric, atMillis) ?? [];
+    return matching.flatMap(({ snapshot }): Rollup[] => {
+      const version = this.#bySnapshot.get(snapshot);
+      if (version?.kind !== "rollup") return [];
       const steps = version.targets.flatMap(({ first, rest }) => [first, ...rest]);
       return steps.filter((step) => step?.type === "rollup");
     });
@@ -192,29 +204,26 @@ const namespaceLabels = ["namespace", "__m3_namespace__"];
 class PatternSet {
   /** Whether all patterns are `*`, so that the label's value never matters. */
   isTrivial = true;
-  readonly #texts = new Set<string>();
-  readonly #byValue = new Map<string, string[]>();
-  readonly #others: Pattern[] = [];
+  readonly #byText = new Map<string, Condition>();
+  #index: CandidateIndex<Condition> | undefined;
 
-  add(pattern: Pattern): this {
-    const { text } = pattern;
-    if (this.#texts.has(text)) return this;
-    this.#texts.add(text);
+  add(condition: Condition): this {
+    const { text } = patternOf(condition);
+    this.#byText.set(text, condition);
     this.isTrivial &&= text === "*";
-    const literals = pattern.literals();
-    if (literals?.kind !== "values") this.#others.push(pattern);
-    else {
-      for (const value of literals.values.filter((each) => pattern.matches(each)))
-        this.#byValue.set(value, [...(this.#byValue.get(value) ?? []), text]);
-    }
     return this;
   }
 
-  /** The texts of the patterns that match a value. */
-  matching(value: string): readonly string[] {
-    const others = this.#others.filter((pattern) => pattern.matches(value));
-    return [...(this.#byValue.get(value) ?? []), ...others.map(({ text }) => text)];
+  /** The texts of the patterns that match a value of the label. All must have been added. */
+  matching(name: string, value: string): readonly string[] {
+    this.#index ??= new CandidateIndex([...this.#byText.values()], (each) => [[each]]);
+    const found = this.#index.find([{ name, value }]).map(patternOf);
+    return found.filter((pattern) => pattern.matches(value)).map(({ text }) => text);
   }
+}
+
+function patternOf(condition: Condition): Pick<LabelMatcher, "text" | "matches"> {
+  return "pattern" in condition ? condition.pattern : condition;
 }
 
 const texts = new WeakMap<AnyVersion, string>();
