@@ -34,16 +34,17 @@ export class BatchSelection {
     this.#sampleCount += 1;
   }
 
-  /**
-   * Selects the series from index `begin` up to but excluding `end`, with all their samples. The caller
-   * must pass a `begin` of at least 1.
-   */
+  /** Selects the series from index `begin` up to but excluding `end`, with all their samples. */
   keepWhole(begin: number, end: number): void {
     const { layout, seriesCount, sampleCount } = this.#batch;
-    const firstSample = layout[(begin - 1) * seriesLayout.stride + seriesLayout.samplesEnd] ?? 0;
+    const firstSample =
+      begin === 0 ? 0 : (layout[(begin - 1) * seriesLayout.stride + seriesLayout.samplesEnd] ?? 0);
     const endSample = layout[(end - 1) * seriesLayout.stride + seriesLayout.samplesEnd] ?? 0;
-    (this.#series ??= new Uint8Array(seriesCount)).fill(1, begin, end);
-    (this.#samples ??= new Uint8Array(sampleCount)).fill(1, firstSample, endSample);
+    const series = (this.#series ??= new Uint8Array(seriesCount));
+    const samples = (this.#samples ??= new Uint8Array(sampleCount));
+    // Most runs are too short for `fill`, which is a call into C++.
+    for (let at = begin; at < end; at++) series[at] = 1;
+    for (let at = firstSample; at < endSample; at++) samples[at] = 1;
     this.#sampleCount += endSample - firstSample;
   }
 
@@ -94,7 +95,9 @@ export class BatchSelection {
       new InputBudget("samples", false),
       scratch.take("selected", bytes.length),
     );
-    this.#copySeries(writer);
+    const areWhole = this.#copySeries(writer);
+    if (areWhole && this.#markers.length + kept.length + this.#batch.histograms.size === 0)
+      return this.#indexed(writer.finish(), scratch);
     for (const [key, timestampMillis] of this.#markers) {
       writer.beginSeries(key);
       writer.sample(timestampMillis, staleMarker);
@@ -105,7 +108,51 @@ export class BatchSelection {
     return this.#hasStartTimes ? { ...selected, hasStartTimes: true } : selected;
   }
 
-  #copySeries(writer: BatchWriter): void {
+  /** Makes the batch of series that were copied whole from their old index, which may share its memory. */
+  // Hot: saves parsing and hashing each pass-through series again.
+  #indexed(bytes: Uint8Array, scratch: Scratch): SeriesBatch {
+    const batch = this.#batch;
+    const { stride, begin, end, samplesEnd, exemplars } = seriesLayout;
+    const layout = new Int32Array(scratch.take("layout", 4 * stride * batch.seriesCount));
+    const numbers = new Float64Array(scratch.take("numbers", 16 * batch.sampleCount));
+    let seriesCount = 0;
+    let sampleCount = 0;
+    let exemplarCount = 0;
+    for (let series = 0, lastSample = 0, offset = 0; series < batch.seriesCount; series++) {
+      const from = series * stride;
+      let sample = lastSample;
+      lastSample = batch.layout[from + samplesEnd] ?? 0;
+      if (!this.hasSeries(series)) continue;
+      const to = seriesCount++ * stride;
+      const shift = offset - (batch.layout[from + begin] ?? 0);
+      for (let column = 0; column < stride; column++)
+        layout[to + column] = (batch.layout[from + column] ?? 0) + (column <= end ? shift : 0);
+      for (; sample < lastSample; sample++, sampleCount++) {
+        numbers[2 * sampleCount] = batch.numbers[2 * sample] ?? 0;
+        numbers[2 * sampleCount + 1] = batch.numbers[2 * sample + 1] ?? 0;
+      }
+      layout[to + samplesEnd] = sampleCount;
+      exemplarCount += layout[to + exemplars] ?? 0;
+      offset = layout[to + end] ?? 0;
+    }
+    return {
+      bytes,
+      compressed: undefined,
+      seriesCount,
+      layout,
+      isHashed: batch.isHashed,
+      sampleCount,
+      numbers,
+      histograms: batch.histograms,
+      exemplarCount,
+      metadata: [],
+      skipped: [],
+    };
+  }
+
+  /** @returns Whether all selected series were copied as they are. */
+  #copySeries(writer: BatchWriter): boolean {
+    let areWhole = true;
     const { bytes, layout, seriesCount } = this.#batch;
     const notes = new NotesReader(this.#batch);
     // Adjacent series that are selected completely are copied as one run of bytes.
@@ -127,10 +174,12 @@ export class BatchSelection {
       runBegin = isWhole ? begin : end;
       runEnd = end;
       if (isWhole) continue;
+      areWhole = false;
       notes.read(layout[place + seriesLayout.notesBegin] ?? 0, end);
       this.#copyFields(writer, place, first, notes.startMillis);
     }
     writer.raw(bytes.subarray(runBegin, runEnd));
+    return areWhole;
   }
 
   /**

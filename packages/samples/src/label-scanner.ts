@@ -16,9 +16,11 @@ export class LabelScanner {
   end = 0;
   /** The 64-bit hash of the scanned labels. Valid only if `scan` returned true. */
   readonly hash: Int32Array = new Int32Array(2);
-  readonly #bytes: Buffer;
+  readonly #bytes: Uint8Array;
   readonly #view: DataView;
-  #begin = 0;
+  /** The offsets of the series' two-byte lengths, whose first byte is neither ASCII nor text. */
+  readonly #longLengths: number[] = [];
+  #longCount = 0;
   /** The offset just past the varint that `#length` read last. */
   #at = 0;
   /**
@@ -30,7 +32,7 @@ export class LabelScanner {
   #labelEnd = 0;
 
   constructor(bytes: Uint8Array) {
-    this.#bytes = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+    this.#bytes = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   }
 
@@ -48,6 +50,7 @@ export class LabelScanner {
     let before = 0;
     let beforeEnd = 0;
     let firstBefore = 0;
+    this.#longCount = 0;
     // An encoded label takes at least six bytes.
     while (at + 6 <= limit) {
       // Read four bytes at once: the label's tag and length, and the name's tag and length (0a .. 0a
@@ -79,9 +82,11 @@ export class LabelScanner {
       firstBefore = first;
       at = end;
     }
-    this.#begin = begin;
     this.end = at;
-    return hasName && (hashLabels(view, begin, at, this.hash, 0) || this.#isText());
+    if (!hasName) return false;
+    while (this.#longCount > 0 && (this.#longLengths[this.#longCount - 1] ?? 0) >= at)
+      this.#longCount -= 1;
+    return hashLabels(view, begin, at, this.hash, 0) === this.#longCount || this.#isText(begin);
   }
 
   /**
@@ -108,6 +113,7 @@ export class LabelScanner {
     if (first < 0x80) return first;
     const second = this.#bytes[at + 1] ?? 0;
     this.#at = at + 2;
+    this.#longLengths[this.#longCount++] = at;
     return second === 0 || second >= 0x80 ? -1 : (first & 0x7f) | (second << 7);
   }
 
@@ -127,20 +133,12 @@ export class LabelScanner {
     return view.getInt32(at) === 0x5f5f6e61 && view.getInt32(at + 4) === 0x6d655f5f;
   }
 
-  /**
-   * Whether all label names and values are UTF-8. Each is checked separately, because the length bytes
-   * between them need not be valid UTF-8.
-   */
-  #isText(): boolean {
-    let at = this.#begin;
-    while (at < this.end) {
-      this.#length(at + 1);
-      for (let field = 0; field < 2; field++) {
-        const size = this.#length(this.#at + 1);
-        at = this.#at + size;
-        if (!isUtf8(this.#bytes.subarray(this.#at, at))) return false;
-        this.#at = at;
-      }
+  /** Whether all label names and values are UTF-8. The tags and short lengths between them are ASCII. */
+  #isText(begin: number): boolean {
+    for (let index = 0; index <= this.#longCount; index++) {
+      const end = index < this.#longCount ? (this.#longLengths[index] ?? 0) : this.end;
+      if (!isUtf8(this.#bytes.subarray(begin, end))) return false;
+      begin = end + 1;
     }
     return true;
   }

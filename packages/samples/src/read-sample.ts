@@ -30,28 +30,30 @@ export function readSample(reader: Reader, view: DataView, consumer: SampleConsu
 }
 
 /**
- * Fast path for the usual encoding of a sample: a value, then a six-byte timestamp. Returns false for
- * others.
+ * Fast path for the usual encoding of a sample: a value unless it is 0, then a six-byte timestamp. Returns
+ * false for others.
  *
  * ```text
  * 10 | 09 .. .. .. .. .. .. .. .. | 10 .. .. .. .. .. ..
+ * 07 |                              10 .. .. .. .. .. ..
  * ```
  */
 function readUsualSample(reader: Reader, view: DataView, consumer: SampleConsumer): boolean {
   const { offset: at, end, bytes } = reader;
-  if (at + 17 > end || bytes[at] !== 0x10 || bytes[at + 1] !== 0x09 || bytes[at + 10] !== 0x10) {
-    return false;
-  }
-  const low = view.getInt32(at + 11, true);
-  const fifth = bytes[at + 15] ?? 0;
-  const sixth = bytes[at + 16] ?? 0;
+  const isZero = bytes[at] === 0x07;
+  const time = at + (isZero ? 2 : 11);
+  if (time + 6 > end || bytes[time - 1] !== 0x10) return false;
+  if (!isZero && (bytes[at] !== 0x10 || bytes[at + 1] !== 0x09)) return false;
+  const low = view.getInt32(time, true);
+  const fifth = bytes[time + 4] ?? 0;
+  const sixth = bytes[time + 5] ?? 0;
   // The timestamp is a six-byte varint if the first five bytes have the continuation bit and the sixth
   // does not.
   if ((low & 0x80808080) !== (0x80808080 | 0) || fifth < 0x80 || sixth >= 0x80) return false;
   const first28 =
     (low & 0x7f) | ((low >>> 1) & 0x3f80) | ((low >>> 2) & 0x1fc000) | ((low >>> 3) & 0xfe00000);
   const last14 = (fifth & 0x7f) | (sixth << 7);
-  consumer.sample(last14 * 0x10000000 + first28, view.getFloat64(at + 2, true));
-  reader.offset = at + 17;
+  consumer.sample(last14 * 0x10000000 + first28, isZero ? 0 : view.getFloat64(at + 2, true));
+  reader.offset = time + 6;
   return true;
 }

@@ -3,6 +3,9 @@ import { readFileSync } from "node:fs";
 import { describe, test } from "node:test";
 import { prometheusMetric, type Tag } from "@quorate/rules";
 import { fc } from "../../../test/support/property.ts";
+import { BatchSelection } from "../src/batch-selection.ts";
+import { Scratch } from "../src/scratch.ts";
+import { seriesLayout } from "../src/series-batch.ts";
 import { InputError } from "../src/input-error.ts";
 import { readBatch } from "../src/read-batch.ts";
 import { readInput } from "../src/read-input.ts";
@@ -105,11 +108,15 @@ describe("readInput of remote write", () => {
     });
 
     test(`skips series of ${format} that are not UTF-8`, () => {
-      const bytes = request(format, [{ labels: labels("__name__=up,job=a?b"), samples }]);
-      bytes[bytes.indexOf(0x3f)] = 0xff;
-      const { series, counts } = read(format, bytes);
-      assert.deepEqual(series, []);
-      assert.equal(counts.skipped[0]?.example, 'Series "up" has labels that are not UTF-8');
+      const long = "x".repeat(190);
+      for (const rest of ["job=a?b", `a=?,id=${long}`, `id=?${long}`, `id=${long},job=ä?`]) {
+        const bytes = request(format, [{ labels: labels(`__name__=up,${rest}`), samples }]);
+        assert.equal(read(format, bytes).series.length, 1);
+        bytes[bytes.indexOf(0x3f)] = 0xff;
+        const { series, counts } = read(format, bytes);
+        assert.deepEqual(series, []);
+        assert.equal(counts.skipped[0]?.example, 'Series "up" has labels that are not UTF-8');
+      }
     });
 
     test(`counts exemplars of ${format}`, () => {
@@ -437,4 +444,34 @@ describe("readInput of remote write", () => {
     for (const [format, bytes, message] of cases)
       assert.throws(() => read(format, bytes), { name: "InputError", message });
   });
+});
+
+test("a selection of whole series has the index that its bytes give, also in the memory of its source", () => {
+  const drawn = fc.record({ isKept: fc.boolean(), count: fc.nat(3), exemplars: fc.nat(1) });
+  const readInto = (scratch, bytes) => readBatch({ format: "prometheus-1", bytes }, { scratch });
+  const indexOf = ({ layout, seriesCount, numbers, sampleCount, exemplarCount }) => [
+    layout.slice(0, seriesCount * seriesLayout.stride),
+    numbers.slice(0, 2 * sampleCount),
+    exemplarCount,
+  ];
+  fc.assert(
+    fc.property(fc.array(drawn), (all) => {
+      const series = all.map(({ count, exemplars }, at) => ({
+        labels: [{ name: "__name__", value: "up".repeat(1 + 20 * at) }],
+        samples: Array.from({ length: count }, (_, value) => ({
+          value,
+          timestamp: receivedMillis + at,
+        })),
+        exemplars: Array(exemplars).fill({}),
+      }));
+      const scratch = new Scratch();
+      const selection = new BatchSelection(
+        readInto(scratch, request("prometheus-1", series)),
+        false,
+      );
+      for (const [at, { isKept }] of all.entries()) if (isKept) selection.keepWhole(at, at + 1);
+      const part = selection.finish(scratch);
+      if (part) assert.deepEqual(indexOf(part), indexOf(readInto(new Scratch(), part.bytes)));
+    }),
+  );
 });
