@@ -11,7 +11,8 @@
  */
 import { Reader } from "@quorate/api";
 import { assert, varintSize, writeVarint } from "@quorate/encoding";
-import { compressSync, uncompressSync } from "snappy";
+import { uncompressSync } from "snappy";
+import { compress } from "./compress.ts";
 import { defaultDestination, type Destination } from "./destination.ts";
 import type { Flush } from "./flush.ts";
 import { countSamples, type Extras, findExtras } from "./write-request.ts";
@@ -62,20 +63,23 @@ export function encodeQueued(request: QueuedRequest): Uint8Array {
   const source = sources.get(request);
   if (source !== undefined) return source;
   const { body, ...envelope } = request;
+  return withEnvelope(envelope, [body]);
+}
+
+function withEnvelope(envelope: Envelope, body: readonly Uint8Array[]): Uint8Array {
   const json = JSON.stringify(envelope);
   const jsonBytes = Buffer.byteLength(json);
-  const bytes = Buffer.allocUnsafe(1 + varintSize(jsonBytes) + jsonBytes + body.length);
-  bytes[0] = envelopeTag;
-  const begin = writeVarint(bytes, 1, jsonBytes);
-  bytes.set(body, begin + bytes.write(json, begin));
-  return bytes;
+  const head = Buffer.allocUnsafe(1 + varintSize(jsonBytes) + jsonBytes);
+  head[0] = envelopeTag;
+  head.write(json, writeVarint(head, 1, jsonBytes));
+  return Buffer.concat([head, ...body]);
 }
 
 /** Decodes the output of {@link encodeQueued}. The body shares its memory with `bytes`. */
 export function decodeQueued(bytes: Uint8Array): QueuedRequest {
   if (bytes[0] !== envelopeTag) return { destination: defaultDestination, body: bytes };
   const reader = new Reader(bytes, 1);
-  const envelope = toEnvelope(reader.string());
+  const envelope = toEnvelope(bufferOf(reader.view()).toString());
   const request = { ...envelope, body: bytes.subarray(reader.offset) };
   sources.set(request, bytes);
   return request;
@@ -90,7 +94,7 @@ export function plainBody({ body, isCompressed }: QueuedRequest): Uint8Array {
 
 /** The body of a request compressed with Snappy, as it is sent. */
 export function compressedBody({ body, isCompressed }: QueuedRequest): Uint8Array {
-  return isCompressed === true ? body : compressSync(bufferOf(body));
+  return isCompressed === true ? body : compress(body);
 }
 
 /** The number of samples in a request, native histograms included. */
@@ -124,12 +128,13 @@ export function joinQueued(requests: readonly [QueuedRequest, ...QueuedRequest[]
     Object.assign(extras, extrasOf(request));
     return reader.bytes.subarray(reader.offset);
   });
-  const body = Buffer.concat([varintOf(size), ...elements]);
+  const { body: _, ...first } = requests[0];
   const newestMillis = requests.reduce(
     (newest, each) => Math.max(newest, each.newestMillis ?? 0),
     0,
   );
-  return { ...requests[0], newestMillis, samples, extras, isCompressed: true, body };
+  const envelope = { ...first, newestMillis, samples, extras, isCompressed: true };
+  return decodeQueued(withEnvelope(envelope, [varintOf(size), ...elements]));
 }
 
 const tenantParts = new WeakMap<Flush, ReadonlyMap<string, Flush>>();

@@ -1,5 +1,5 @@
 import type { InputCounts, SeriesBatch } from "@quorate/samples";
-import { compressSync } from "snappy";
+import { compress } from "./compress.ts";
 
 /**
  * What a shard set does with some samples:
@@ -110,7 +110,7 @@ export function isDivided({ samples, isSingle }: RoutedPart): boolean {
 
 /** A whole batch, compressed. */
 export function compressedOf({ bytes, compressed }: SeriesBatch): Uint8Array {
-  return compressed ?? compressSync(bytes);
+  return compressed ?? compress(bytes);
 }
 
 /** The counts for a sender's response, if none of the batch is rejected. */

@@ -1,4 +1,4 @@
-import { compressSync } from "snappy";
+import { compress } from "../model/compress.ts";
 import {
   compressedBody,
   extrasOf,
@@ -53,7 +53,7 @@ export class Outgoing {
   get version2(): { readonly body: Uint8Array; readonly rest: Uint8Array } {
     if (this.#version2 !== undefined) return this.#version2;
     const { body, rest } = toVersion2(plainBody(this.request));
-    return (this.#version2 = { body: compressSync(body), rest });
+    return (this.#version2 = { body: compress(body), rest });
   }
 
   /** Another request for the same tenant. */

@@ -10,7 +10,7 @@
 import type { Placement } from "@quorate/placement";
 import type { CompiledRules } from "@quorate/rules";
 import { hashedLayoutOf, NotesReader, type SeriesBatch, seriesLayout } from "@quorate/samples";
-import { compressSync } from "snappy";
+import { compress } from "../model/compress.ts";
 import { lookbackMillis } from "../aggregate/counter.ts";
 import type { SeriesType } from "../aggregate/matching/series-type.ts";
 import { spreadOfLabels } from "../model/ownership.ts";
@@ -107,7 +107,7 @@ export class Splitter {
           use: lane.use,
           fromMillis: Number.isFinite(fromMillis) ? fromMillis : undefined,
           untilMillis: Number.isFinite(untilMillis) ? untilMillis : undefined,
-          compressed: isWhole ? compressedOf(batch) : compressSync(this.#copy(batch, lane)),
+          compressed: isWhole ? compressedOf(batch) : compress(this.#copy(batch, lane)),
           samples: lane.samples,
         });
       }

@@ -143,6 +143,21 @@ test("pass-through samples arrive complete and in order, however a sender reorde
   );
 });
 
+test("a late sample has only its own series sorted", async () => {
+  const { rounds, pass, add } = await createSetting(true);
+  add([sample("a", 110), sample("b", 110)]);
+  add([sample("c", 110)]);
+  add([sample("a", 100)]);
+  await pass(latenessMillis + 500);
+  const sent = rounds.flatMap(({ requests }) => requests);
+  const sorted = sent.filter((each) => decodeQueued(each).round === undefined);
+  assert.deepEqual(
+    rowsOf(sorted).map(([, time]) => time),
+    [100, 110],
+  );
+  assert.equal(rowsOf(sent).length, 4);
+});
+
 test("a late sample halfway through two uneven steps is not taken for a copy", async () => {
   const { rounds, pass, add } = await createSetting(true);
   for (const time of [100, 110, 122, 111]) add([sample("a", time)]);

@@ -5,8 +5,8 @@
  * rounds, one after the other. The requests of a round share no series and go out in parallel.
  *
  * - Usually the rounds are those assigned on arrival, and no request is decompressed.
- * - Each flush waits for a short delay. If an out-of-order request arrives meanwhile, everything up to
- *   it is sorted. The delay then becomes the lateness, until no request has been late for ten minutes.
+ * - Each flush waits for a short delay. If an out-of-order request arrives meanwhile, its series are
+ *   sorted. The delay then becomes the lateness, until no request has been late for ten minutes.
  * - After an outage, a request may ask for a longer delay; see `overtaking.ts`.
  * - Samples that come too late for that are sent in requests of their own, after any that were sorted.
  * - A backlog of small rounds is merged into one, since each round costs a round trip to the receiver.
@@ -25,6 +25,7 @@ import {
 } from "../../model/queued-request.ts";
 import { patienceMillis } from "../../model/times.ts";
 import { ReorderBuffer } from "./reorder-buffer.ts";
+import { hashesOf, splitByHashes } from "./series-hashes.ts";
 import { requestSeriesMax } from "../../model/write-request.ts";
 
 /** How long pass-through samples are held back, in case older samples of their series still arrive. */
@@ -63,7 +64,7 @@ interface Waiting {
   readonly readMillis: number;
   readonly samples: number;
   readonly sizeBytes: number;
-  /** The flush's requests. All but those with old samples may have moved to the reorder buffer. */
+  /** The flush's requests. Those that are out of order may have moved to the reorder buffer. */
   requests: readonly QueuedRequest[];
 }
 
@@ -94,6 +95,8 @@ export class PassThroughFeed {
   readonly #nextTurn: () => Promise<void>;
   readonly #expectsDisorder: (() => boolean) | undefined;
   readonly #buffer = new ReorderBuffer();
+  /** The hashes of the series of buffered out-of-order requests, with the `endMillis` of the last one. */
+  readonly #lateSeries = new Map<number, number>();
   readonly #waiting: Waiting[] = [];
   #waitingSamples = 0;
   #waitingBytes = 0;
@@ -138,30 +141,46 @@ export class PassThroughFeed {
     const isSlow = isBacklog && rounds.length > 2 && samples < rounds.length * smallRoundSamples;
     if (!isSlow && first.endMillis > this.#late.endMillis)
       return { untilMillis: endMillis, rounds: joined(rounds, endMillis), isSorted: false };
-    const overtaken = this.#waiting.filter((each) => each.endMillis <= this.#late.endMillis);
-    for (const each of [...due, ...overtaken]) {
-      const fresh = each.requests.filter(({ isOld }) => isOld !== true);
-      for (const request of each.requests)
-        this.#sortedMillis = Math.max(this.#sortedMillis, request.newestMillis ?? 0);
-      if (fresh.length === 0) continue;
-      for (const request of fresh) this.#buffer.add(request, each.endMillis);
-      each.requests = each.requests.filter(({ isOld }) => isOld === true);
+    for (const each of [...due, ...this.#waiting])
+      if (each.requests.some(({ isLate }) => isLate)) await this.#bufferLate(each);
+    const old = due.flatMap(({ requests }) => requests.filter(({ isOld }) => isOld === true));
+    for (const each of due) {
+      each.requests = each.requests.flatMap((request) => {
+        if (request.isOld === true) return [];
+        const [held, rest] = isSlow ? [request] : splitByHashes(request, this.#lateSeries);
+        if (held !== undefined) this.#hold(held, each);
+        return rest ?? [];
+      });
       if (each.samples > 0) await this.#nextTurn();
     }
-    const [doubtful = [], others = []] = this.#buffer.release(endMillis);
+    for (const [hash, untilMillis] of this.#lateSeries)
+      if (untilMillis <= endMillis) this.#lateSeries.delete(hash);
+    const newestMillis = Math.min(endMillis, this.#sortedMillis);
+    const sorted = this.#buffer
+      .release(endMillis)
+      .map((requests) => requests.map((each) => ({ ...each, newestMillis })));
     // An old sample may still be newer than those of a backlog, which the receiver would reject after it.
     // So it waits until its own flush is due, and goes last.
-    const sorted = [doubtful, others, joinSmall(due.flatMap(({ requests }) => requests))].filter(
-      ({ length }) => length > 0,
-    );
-    const newestMillis = Math.min(endMillis, this.#sortedMillis);
-    const flushes = sorted.map((requests) =>
-      flushOf(
-        requests.map((each) => ({ ...each, newestMillis })),
-        endMillis,
-      ),
-    );
+    const flushes = [...sorted, ...[...roundsOf(due), old].map(joinSmall)]
+      .filter(({ length }) => length > 0)
+      .map((requests) => flushOf(requests, endMillis));
     return { untilMillis: endMillis, rounds: flushes, isSorted: true };
+  }
+
+  /** Moves the out-of-order requests of a flush to the reorder buffer. */
+  async #bufferLate(flush: Waiting): Promise<void> {
+    const late = flush.requests.filter(({ isLate }) => isLate === true);
+    flush.requests = flush.requests.filter(({ isLate }) => isLate !== true);
+    for (const request of late) {
+      for (const hash of hashesOf(request)) this.#lateSeries.set(hash, flush.endMillis);
+      this.#hold(request, flush);
+      await this.#nextTurn();
+    }
+  }
+
+  #hold(request: QueuedRequest, { endMillis }: Waiting): void {
+    this.#sortedMillis = Math.max(this.#sortedMillis, request.newestMillis ?? 0);
+    this.#buffer.add(request, endMillis);
   }
 
   /**

@@ -1,10 +1,17 @@
-import { BatchSelection, hashedLayoutOf, type SeriesBatch, seriesLayout } from "@quorate/samples";
+import {
+  BatchSelection,
+  hashedLayoutOf,
+  Scratch,
+  type SeriesBatch,
+  seriesLayout,
+} from "@quorate/samples";
 import { defaultDestination } from "../../model/destination.ts";
 import { type Flush, passThroughWindow } from "../../model/flush.ts";
 import { spreadOfLabels } from "../../model/ownership.ts";
 import { compressedBody, encodeQueued, type Envelope } from "../../model/queued-request.ts";
 import { type Extras, findExtras } from "../../model/write-request.ts";
 import { Overtaking } from "./overtaking.ts";
+import { rememberHashes } from "./series-hashes.ts";
 import { type SeriesOrder, verdicts } from "./series-order.ts";
 
 /** The circumstances in which pass-through samples arrived. */
@@ -27,6 +34,7 @@ const stepMillis = 2 ** -8;
 export class PassThroughWriter {
   readonly #order: SeriesOrder;
   readonly #overtaking: Overtaking;
+  readonly #scratch = new Scratch();
   #round = 0;
 
   /** @param heldMillis - The longest that samples are held back for older ones, except after an outage. */
@@ -51,18 +59,25 @@ export class PassThroughWriter {
       const destination = { ...defaultDestination, tenant };
       const body = part.compressed ?? compressedBody({ destination, body: part.bytes });
       const extras = extrasOfBatch(part, batch);
-      let newestMillis = 0;
-      for (let at = 0; at < part.sampleCount; at++)
-        newestMillis = Math.max(newestMillis, part.numbers[2 * at] ?? 0);
-      newestMillis = Math.min(newestMillis, nowMillis);
+      const newestMillis = Math.min(newestOf(part), nowMillis);
       const common = { samples: part.sampleCount, isCompressed: true, round: this.#round };
-      requests.push(
-        encodeQueued({ destination, ...common, ...envelope, newestMillis, extras, body }),
-      );
+      const encoded = encodeQueued({
+        destination,
+        ...common,
+        ...envelope,
+        newestMillis,
+        extras,
+        body,
+      });
+      rememberHashes(encoded, part);
+      requests.push(encoded);
       samples += part.sampleCount;
     };
-    for (const [movedMillis, part] of byMove(batch, arrival)) {
-      if (part === undefined) continue;
+    for (const [movedMillis, moved] of byMove(batch, arrival)) {
+      if (moved === undefined) continue;
+      const part = moved.isHashed
+        ? moved
+        : { ...moved, layout: hashedLayoutOf(moved), isHashed: true };
       const found = this.#order.add(
         tenant,
         part,
@@ -72,17 +87,29 @@ export class PassThroughWriter {
       // The number of a round is derived from the time, so that it differs from those of earlier leaders.
       if (found.beginsRound) this.#round = Math.max(this.#round + 1, Math.ceil(endMillis * 1_000));
       const { isLate, verdicts: all } = found;
-      add(all === undefined ? part : select(part, all, verdicts.send, true), {
+      add(all === undefined ? part : select(part, all, verdicts.send, true, this.#scratch), {
         isLate,
         waitMillis: this.#overtaking.waitFor(part, found, nowMillis),
         movedMillis,
       });
       if (all?.includes(verdicts.old) === true)
-        add(select(part, all, verdicts.old, false), { isOld: true, mayBeCopy, movedMillis });
+        add(select(part, all, verdicts.old, false, this.#scratch), {
+          isOld: true,
+          mayBeCopy,
+          movedMillis,
+        });
     }
     if (requests.length === 0) return undefined;
     return { windowMillis: passThroughWindow, endMillis, requests, samples };
   }
+}
+
+// A function of its own: V8 compiles all of a function that has a hot loop, and again for each new shape in it.
+function newestOf({ numbers, sampleCount }: SeriesBatch): number {
+  let newestMillis = 0;
+  for (let at = 0; at < sampleCount; at++)
+    newestMillis = Math.max(newestMillis, numbers[2 * at] ?? 0);
+  return newestMillis;
 }
 
 /** Splits a batch by the cut-over at which its series moved here, oldest first. */
@@ -108,6 +135,7 @@ function select(
   all: ArrayLike<number>,
   value: number,
   hasRest: boolean,
+  scratch?: Scratch,
 ): SeriesBatch | undefined {
   const selection = new BatchSelection(batch, hasRest);
   for (let series = 0, at = 0; series < batch.seriesCount; series++) {
@@ -115,7 +143,7 @@ function select(
     if (at === end && hasRest) selection.keepSeries(series);
     for (; at < end; at++) if (all[at] === value) selection.keepSample(series, at);
   }
-  return selection.finish();
+  return selection.finish(scratch);
 }
 
 /** What remote write 2.0 would add to a part of a batch. Only one with native histograms has to be read again. */

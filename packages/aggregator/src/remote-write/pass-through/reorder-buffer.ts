@@ -30,7 +30,7 @@ export class ReorderBuffer {
     const isLate = request.isLate === true;
     for (const { key, tag, timeMillis, bytes } of pointsOf(body)) {
       const points = held.series.get(key);
-      const last = points?.at(-1);
+      const last = points?.findLast((each) => each.endMillis <= endMillis);
       // An exemplar whose sample was in an earlier request gets that sample's timestamp.
       const time = timeMillis === -Infinity ? (last?.timeMillis ?? timeMillis) : timeMillis;
       // Copy the bytes, or a single buffered sample would keep its whole request in memory.
@@ -91,7 +91,9 @@ export class ReorderBuffer {
 function inOrder(points: HeldPoint[]): HeldPoint[] {
   if (points.every((point, at) => at === 0 || point.timeMillis > (points[at - 1]?.timeMillis ?? 0)))
     return points;
-  const sorted = points.toSorted((a, b) => a.timeMillis - b.timeMillis || 0);
+  const sorted = points.toSorted(
+    (a, b) => a.timeMillis - b.timeMillis || a.endMillis - b.endMillis,
+  );
   let seen: Set<string> | undefined;
   return sorted.filter(({ timeMillis, bytes }, at) => {
     const isFirst = sorted[at - 1]?.timeMillis !== timeMillis;
