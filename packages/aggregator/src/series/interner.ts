@@ -11,7 +11,6 @@
  * Every string must have at least four bytes, because they are read four at a time.
  */
 import { randomInt } from "node:crypto";
-import { shortLived } from "./short-lived.ts";
 
 /** A snapshot of all strings of an {@link Interner}, as a checkpoint saves them. */
 export interface InternerImage {
@@ -165,21 +164,12 @@ export class Interner {
 
   /** A snapshot of the strings. It shares the arena, which is safe because bytes are never overwritten. */
   image(): InternerImage {
-    const places = new Int32Array(shortLived(8 * this.#end), 0, 2 * this.#end);
-    // V8 is slow to write single numbers to a short-lived buffer.
-    const run = new Int32Array(2 * 1024);
-    for (let id = 0; id < this.#end; id += run.length / 2)
-      places.set(this.#placesFrom(id, run), 2 * id);
-    return { arena: this.#usedArena(), places };
-  }
-
-  #placesFrom(first: number, into: Int32Array): Int32Array {
-    const count = Math.min(into.length / 2, this.#end - first);
-    for (let at = 0; at < count; at++) {
-      into[2 * at] = this.offsetOf(first + at);
-      into[2 * at + 1] = this.lengthOf(first + at);
+    const places = new Int32Array(2 * this.#end);
+    for (let id = 0; id < this.#end; id++) {
+      places[2 * id] = this.offsetOf(id);
+      places[2 * id + 1] = this.lengthOf(id);
     }
-    return into.subarray(0, 2 * count);
+    return { arena: this.#usedArena(), places };
   }
 
   #grow(length: number): void {

@@ -1,5 +1,4 @@
 import { absent, reserve } from "./interner.ts";
-import { free, shortLived } from "./short-lived.ts";
 
 /** The bits of {@link SeriesState.flags}. Checkpoints store them, so their values must not change. */
 export const seriesFlags = {
@@ -157,7 +156,7 @@ export class StateArray {
 
   write(at: number, state: SeriesState, owner: number): void {
     if (at < this.#unsavedEnd && at >= this.#unsavedBegin)
-      this.#copies[at >> blockBits] ??= copyOf(this.#block(at >> blockBits));
+      this.#copies[at >> blockBits] ??= this.#block(at >> blockBits).slice();
     const numbers = this.#numbers;
     numbers[4 * at] = state.lastMillis;
     numbers[4 * at + 1] = isMarker(state.flags) ? state.beforeMarkerMillis : state.lastValue;
@@ -187,7 +186,7 @@ export class StateArray {
       const copy = this.#copies[block];
       this.#unsavedBegin += 1 << blockBits;
       yield copy ?? this.#block(block);
-      if (copy !== undefined) free(copy.buffer);
+      this.#copies[block] = undefined;
     }
   }
 
@@ -201,10 +200,4 @@ export class StateArray {
 export interface Blocks {
   readonly totalBytes: number;
   readonly blocks: Iterable<Uint8Array>;
-}
-
-function copyOf(bytes: Uint8Array): Uint8Array {
-  const copy = new Uint8Array(shortLived(bytes.length), 0, bytes.length);
-  copy.set(bytes);
-  return copy;
 }

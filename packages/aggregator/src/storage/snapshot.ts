@@ -3,7 +3,6 @@ import type { Output } from "../aggregate/output.ts";
 import type { Binding } from "../aggregate/matching/binding.ts";
 import type { Blocks } from "../series/series-state.ts";
 import type { TableImage } from "../series/series-table.ts";
-import { free } from "../series/short-lived.ts";
 import type { SavedState } from "./saved-state.ts";
 
 const blockBytes = 1024 * 1024;
@@ -77,7 +76,7 @@ function* tableParts({
     ["row-arena", blocksOf(rows.arena)],
     ["history", blocksOf(history.entries)],
   ] as const;
-  // Each block is copied: states may change before it is encoded, and V8 reads a short-lived buffer slowly.
+  // Each block is copied: states may change before it is encoded.
   let block = new Uint8Array();
   for (const [name, { totalBytes, blocks }] of arrays) {
     for (const bytes of blocks) {
@@ -93,7 +92,6 @@ function blocksOf({ buffer, byteOffset, byteLength: totalBytes }: ArrayBufferVie
   function* blocks(): Generator<Uint8Array> {
     for (let at = 0; at < totalBytes; at += blockBytes)
       yield new Uint8Array(buffer, byteOffset + at, Math.min(blockBytes, totalBytes - at));
-    free(buffer);
   }
   return { totalBytes, blocks: blocks() };
 }
