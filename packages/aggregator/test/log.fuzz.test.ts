@@ -31,6 +31,8 @@ const sample = fc.record({
 });
 const step = fc.record({
   samples: fc.array(sample, { maxLength: 20, size: "max" }),
+  /** With much that passes through, an entry has only the series that are aggregated. */
+  padding: fc.constantFrom(1, 2_000),
   /** What metadata says that `size` is: a counter or a gauge. */
   type: fc.constantFrom(undefined, undefined, 1, 2),
   /** The request comes after some seconds, or right after the leader's next entries, such as those of a closing. */
@@ -78,7 +80,7 @@ fuzz(
     };
     const leader = await lead(log);
     const writes = [leader.write(batchOf(ballast))];
-    for (const { samples, type, wait, follower: fate } of steps) {
+    for (const { samples, padding, type, wait, follower: fate } of steps) {
       if (typeof wait === "number") await scheduler.advanceAndDrain(wait * 1_000);
       const [index, endMillis] = [log.index, clock.wallMillis() + 15_000];
       if (wait === "entry")
@@ -87,6 +89,11 @@ fuzz(
         const seconds = Math.floor(clock.wallMillis() / 1_000) - ageSeconds;
         return [`${name}{job="${job}",pod="${pod}",zone="${zone}"}`, seconds, value];
       });
+      given.splice(3, 0, [
+        `padding{text="${"x".repeat(padding)}"}`,
+        Math.floor(clock.wallMillis() / 1_000),
+        1,
+      ]);
       const metadata = type && Uint8Array.of(0x08, type, 0x12, 4, ...Buffer.from("size"));
       writes.push(leader.write(batchOf(given, metadata)));
       if (fate === "saves") void follower.copy(follow);

@@ -21,6 +21,7 @@ import {
   staleMarker,
 } from "@quorate/samples";
 import { limitBuckets } from "@quorate/samples/internal";
+import { contentOf, fieldEnd, type SeriesRef } from "../series/series-ref.ts";
 import { type Gap, GapTable } from "./gap-table.ts";
 import { divide, type GapContext, mergeGaps, shareOf } from "./gaps.ts";
 import { maxBuckets, sumOfActive } from "./histogram-total.ts";
@@ -39,6 +40,7 @@ export interface CompanionContext extends GapContext {
 }
 
 const prefix = "quorate-late-";
+const prefixWord = Buffer.from(prefix).readInt32BE();
 /** Gaps that overlap need a companion each. Any more are spread. */
 const maxCompanions = 8;
 /** Gaps that amount to less than this share of one window are spread, as they are not worth a series. */
@@ -50,6 +52,17 @@ const samplesPerWindow = 4;
 export function totalKeyOf(key: SeriesKey): SeriesKey {
   if (!key.includes(prefix)) return key;
   return encodeLabels(decodeLabels(key).filter(({ value }) => !value.startsWith(prefix)));
+}
+
+/** The number of a series' labels, without any that may mark it as a companion. */
+export function countOwnLabels({ bytes, begin, end }: SeriesRef): number {
+  let count = 0;
+  for (let at = begin; at < end;) {
+    const value = contentOf(bytes, fieldEnd(bytes, contentOf(bytes, at)));
+    at = fieldEnd(bytes, at);
+    if (at - value < prefix.length || bytes.getInt32(value) !== prefixWord) count += 1;
+  }
+  return count;
 }
 
 /** Records in which closed windows a late increase would have counted: that of its sample, or all of a gap. */

@@ -12,15 +12,15 @@ import type { Selection, Disposition } from "./matching/selector.ts";
 import type { SeriesType } from "./matching/series-type.ts";
 import { absent, viewOf } from "../series/interner.ts";
 import { maxLabelBytes, SeriesIndex } from "../series/series-index.ts";
-import { fieldEnd, SeriesRef } from "../series/series-ref.ts";
+import { SeriesRef } from "../series/series-ref.ts";
 import { seriesFlags, SeriesState } from "../series/series-state.ts";
 import type { Aggregation } from "./aggregation.ts";
 import { type Rejection, rejections, Sample } from "../model/sample.ts";
 import type { Share } from "../model/routed-part.ts";
-import { totalKeyOf } from "./companions.ts";
+import { countOwnLabels, totalKeyOf } from "./companions.ts";
 import { lookbackMillis } from "./counter.ts";
-import { countNameRun } from "./name-run.ts";
 import { RowFinder } from "./row-finder.ts";
+import { UntouchedNames } from "./untouched-names.ts";
 
 /** The circumstances in which a batch of samples was received. */
 export interface Arrival {
@@ -49,6 +49,8 @@ export interface IngestResult {
   readonly rejectedExemplars: number;
   /** The samples of the batch that are forwarded unchanged. */
   readonly passThrough: BatchSelection;
+  /** The offsets at which each run of series with a row begins and ends. No other series changes the state. */
+  readonly tracked: readonly number[];
   readonly newSeries: number;
   /** The newest timestamp in the batch, apart from those rejected as future; -Infinity if there is none. */
   readonly newestMillis: number;
@@ -70,7 +72,7 @@ export class Ingester {
   readonly #series = new SeriesRef();
   readonly #sample = new Sample();
   /**
-   * Series that got a staleness marker because a new rule drops them, by the cut-over of that rule. A
+   * Series without a row that got a staleness marker because a new rule drops them, by the cut-over of that rule. A
    * series can be dropped again by a later rule, and then needs another marker.
    */
   readonly #ended = new Map<number, SeriesIndex>();
@@ -82,11 +84,9 @@ export class Ingester {
   #row = absent;
   /** How many samples of the current series have not been rejected. Repeated ones count as accepted. */
   #notRejected = 0;
-  /**
-   * Whether the current series passes through or is dropped. Set only if no rule can match its metric
-   * name.
-   */
-  #untouched: Disposition | undefined;
+  /** Whether the last sample was accepted, and no rule can match its metric name. */
+  #isUntouched = false;
+  #untouched = new UntouchedNames(0);
 
   constructor(aggregation: Aggregation) {
     this.#aggregation = aggregation;
@@ -111,6 +111,8 @@ export class Ingester {
     this.#rejected = new Map();
     this.#oldestMillis = Infinity;
     binder.begin(tenant, batch.metadata);
+    if (this.#untouched.generation !== binder.generation || this.#untouched.isFull)
+      this.#untouched = new UntouchedNames(binder.generation);
     this.#isWithoutEffect = true;
     for (const fromMillis of this.#ended.keys())
       if (receivedMillis > fromMillis + 2 * lookbackMillis) this.#ended.delete(fromMillis);
@@ -121,6 +123,7 @@ export class Ingester {
     this.#rows.begin(batch, tenant);
     let newestMillis = -Infinity;
     let rejectedExemplars = 0;
+    const tracked: number[] = [];
     for (let index = 0, at = 0; index < batch.seriesCount; index++) {
       const end = layout[index * seriesLayout.stride + seriesLayout.samplesEnd] ?? 0;
       const isTooLong = !this.#begin(batch, index, notes);
@@ -133,7 +136,7 @@ export class Ingester {
       }
       const isRejectable = at < end || isTooLong;
       this.#notRejected = end - at;
-      this.#untouched = undefined;
+      this.#isUntouched = false;
       for (; at < end; at++) {
         const atMillis = numbers[2 * at] ?? 0;
         const value = numbers[2 * at + 1] ?? 0;
@@ -141,7 +144,8 @@ export class Ingester {
         sample.isMarker = isStaleMarker(value);
         sample.value = sample.isMarker ? Number.NaN : value;
         sample.isSuperseded = at + 1 < end && numbers[2 * at + 2] === atMillis;
-        sample.histogram = this.#untouched = undefined;
+        sample.histogram = undefined;
+        this.#isUntouched = false;
         const histogram = batch.histograms.size === 0 ? undefined : batch.histograms.get(at);
         if (isTooLong || atMillis > receivedMillis + maxFutureMillis) {
           this.#reject(isTooLong ? "labelsTooLong" : "future", histogram !== undefined);
@@ -157,11 +161,16 @@ export class Ingester {
         } else if (disposition.wasPassedThrough)
           this.#markDroppedSeriesStale(disposition, passThrough);
       }
-      if (isNew && this.#row !== absent) this.#rows.learn(batch, index, series, this.#row);
+      if (this.#row !== absent) {
+        if (isNew) this.#rows.learn(batch, index, series, this.#row);
+        const begin = layout[index * seriesLayout.stride + seriesLayout.begin] ?? 0;
+        if (tracked.length === 0 || tracked[tracked.length - 1] !== begin) tracked.push(begin, 0);
+        tracked[tracked.length - 1] = layout[index * seriesLayout.stride + seriesLayout.end] ?? 0;
+      }
       if (isRejectable && this.#notRejected === 0)
         rejectedExemplars += layout[index * seriesLayout.stride + seriesLayout.exemplars] ?? 0;
-      if (this.#untouched === undefined) continue;
-      const count = this.#ingestNameRun(batch, index, this.#untouched, passThrough);
+      if (!this.#isUntouched || !canRepeat) continue;
+      const count = this.#ingestUntouched(batch, index, notes, passThrough);
       index += count;
       at += count;
     }
@@ -172,6 +181,7 @@ export class Ingester {
       rejected: this.#rejected,
       rejectedExemplars,
       passThrough,
+      tracked,
       newSeries,
       newestMillis,
       oldestMillis: this.#oldestMillis,
@@ -250,25 +260,36 @@ export class Ingester {
   }
 
   /**
-   * A shortcut after a series whose name no rule matches: gives the same disposition to the following
-   * series of that name, such as the other buckets of a histogram, without looking them up.
+   * A shortcut for the series after `last` that have one float sample and an untouched name.
    *
    * @returns How many series it has handled.
    */
-  #ingestNameRun(
-    batch: SeriesBatch,
-    index: number,
-    { isPassedThrough }: Disposition,
+  // Hot: test/bench/aggregator.
+  #ingestUntouched(
+    { layout, numbers, histograms, seriesCount }: SeriesBatch,
+    last: number,
+    notes: NotesReader,
     passThrough: BatchSelection,
   ): number {
-    const { table } = this.#aggregation;
-    const { bytes, begin } = this.#series;
-    const count = countNameRun(batch, bytes, index);
-    // A former rule may have left series of this name in the series table, so each must be looked up.
-    if (count === 0 || table.index.hasLabel(bytes, begin, fieldEnd(bytes, begin))) return 0;
-    if (isPassedThrough && this.#passes(this.#sample.atMillis))
-      passThrough.keepWhole(index + 1, index + 1 + count);
-    return count;
+    const { stride, labelsBegin, labelsEnd, notesBegin, end, samplesEnd } = seriesLayout;
+    const series = this.#series;
+    // The timestamp of the last sample has been checked.
+    const { atMillis } = this.#sample;
+    const isOwn = this.#passes(atMillis);
+    const hasHistograms = histograms.size > 0;
+    let index = last + 1;
+    for (let at = layout[last * stride + samplesEnd] ?? 0; index < seriesCount; index++, at++) {
+      const place = index * stride;
+      if (layout[place + samplesEnd] !== at + 1 || numbers[2 * at] !== atMillis) break;
+      series.begin = layout[place + labelsBegin] ?? 0;
+      if ((layout[place + labelsEnd] ?? 0) - series.begin > maxLabelBytes) break;
+      if (hasHistograms && histograms.has(at)) break;
+      notes.read(layout[place + notesBegin] ?? 0, layout[place + end] ?? 0);
+      const passes = this.#untouched.passes(series, notes.kind);
+      if (passes === undefined) break;
+      if (passes && isOwn) passThrough.keepSample(index, at);
+    }
+    return index - last - 1;
   }
 
   #ingestHistogram(
@@ -318,9 +339,13 @@ export class Ingester {
       known !== undefined && known.statedType === type && binder.revalidate(known, atMillis)
         ? known
         : this.#bindingOf(binder.select(this.#series, type, atMillis), type);
+    const lastMillis = table.states.lastMillisAt(this.#row);
+    const isMarked = lastMillis >= (binding === known ? binding.fromMillis : atMillis);
     if (binding.isTracked) this.#track(binding);
     else if (tracker.release(this.#row, binding, atMillis)) this.#isWithoutEffect = false;
-    return binding;
+    // The first sample under the rule has had the series' staleness marker sent.
+    if (!binding.wasPassedThrough || !binding.isTracked || !isMarked) return binding;
+    return binding.isUnfit || binding.isPassedThrough ? binding : dropped;
   }
 
   /**
@@ -342,7 +367,8 @@ export class Ingester {
     const selection = onlyPasses
       ? binder.select(series, type, atMillis)
       : binder.selectNew(series, type, atMillis);
-    if (selection.isUntouched) this.#untouched = selection;
+    this.#isUntouched = selection.isUntouched;
+    this.#untouched.learn(series, type, selection, table.index);
     if (!selection.isTracked || onlyPasses) return selection;
     if (this.#isEcho(selection.metric.name)) return selection;
     if (table.index.size >= options.maxSeries || table.index.isFull) {
@@ -385,7 +411,8 @@ export class Ingester {
    */
   #isEcho(name: string): boolean {
     const { outputs } = this.#aggregation;
-    if (!outputs.counts.has(name)) return false;
+    const maxLabels = outputs.maxLabels.get(name);
+    if (maxLabels === undefined || countOwnLabels(this.#series) > maxLabels) return false;
     const { atMillis } = this.#sample;
     const isOurTime = ({ windowMillis, closedMillis }: (typeof outputs.groups)[number]): boolean =>
       atMillis <= closedMillis &&
@@ -398,16 +425,21 @@ export class Ingester {
   }
 
   /** Passes a staleness marker through in place of the first sample of a series that a new rule drops. */
-  #markDroppedSeriesStale({ fromMillis }: Disposition, passThrough: BatchSelection): void {
+  #markDroppedSeriesStale(
+    { fromMillis, isTracked, isUnfit }: Disposition,
+    passThrough: BatchSelection,
+  ): void {
     const { outputs } = this.#aggregation;
     const series = this.#series;
     const { atMillis } = this.#sample;
     const untilMillis = fromMillis + lookbackMillis;
     if (atMillis >= untilMillis || !this.#passes(atMillis)) return;
-    const ended = this.#ended.get(fromMillis) ?? new SeriesIndex();
-    this.#ended.set(fromMillis, ended);
-    if (ended.isFull || ended.find(series) !== absent) return;
-    ended.add(series);
+    if (this.#row === absent || !isTracked || isUnfit) {
+      const ended = this.#ended.get(fromMillis) ?? new SeriesIndex();
+      this.#ended.set(fromMillis, ended);
+      if (ended.isFull || ended.find(series) !== absent) return;
+      ended.add(series);
+    }
     const key = series.key();
     // No marker is sent if an output continues the series under the same labels.
     if (outputs.sending(key, series.tenant).length === 0) passThrough.addMarker(key, atMillis);

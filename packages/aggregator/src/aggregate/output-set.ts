@@ -25,6 +25,8 @@ export class OutputSet {
   readonly schedules: Map<number, FlushSchedule> = new Map();
   /** The number of output series for each metric name. */
   readonly counts: Map<string, number> = new Map();
+  /** The most labels that an output series of each metric name has had. */
+  readonly maxLabels: Map<string, number> = new Map();
   /** Outputs by tenant, label set and stream. Outputs under one key differ only in how they are computed. */
   readonly #byPlace = new Map<string, Output[]>();
   /** Interned metric names, so that outputs of the same name share one string. */
@@ -146,7 +148,6 @@ export class OutputSet {
   }
 
   /** The outputs that write the series with this label set and tenant. */
-  // Hot: once for each new series of a rule that keeps the name.
   sending(key: SeriesKey, tenant: string): readonly Output[] {
     let outputs = this.#at(key, tenant);
     for (const other of [withoutType(key), withoutQuantile(key)])
@@ -191,9 +192,11 @@ export class OutputSet {
     if (count > 0) {
       this.counts.set(name, count);
       this.#names.set(name, name);
+      this.maxLabels.set(name, Math.max(this.maxLabels.get(name) ?? 0, ...keys.map(countLabels)));
     } else {
       this.counts.delete(name);
       this.#names.delete(name);
+      this.maxLabels.delete(name);
     }
   }
 }
@@ -212,6 +215,17 @@ function sharesReceivers(one: Plan, other: Plan): boolean {
     (one.isFinest && other.isFinest) ||
     one.storagePolicies.some((policy) => other.storagePolicies.includes(policy))
   );
+}
+
+function countLabels(key: SeriesKey): number {
+  let count = 0;
+  for (let at = 1; at < key.length; count++) {
+    let length = 0;
+    for (let shift = 0, byte = 0x80; byte >= 0x80; shift += 7)
+      length |= ((byte = key.charCodeAt(at++)) & 0x7f) << shift;
+    at += length + 1;
+  }
+  return count;
 }
 
 function withoutQuantile(key: SeriesKey): SeriesKey {

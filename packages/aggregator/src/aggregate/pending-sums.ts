@@ -12,7 +12,6 @@
  * windows, before those are closed or saved.
  */
 import { roomFor } from "../series/interner.ts";
-import { lookbackMillis } from "./counter.ts";
 import { IncreaseSum } from "./kinds/increase-sum.ts";
 import { type Disposition, typeNumber } from "./matching/selector.ts";
 import type { SeriesType } from "./matching/series-type.ts";
@@ -100,9 +99,7 @@ export class PendingSums {
     const { id, type, statedType, outputs } = binding;
     if ((type !== "counter" && type !== "gauge") || binding.generation !== generation) return;
     if (this.covers(id, generation, statedType, atMillis, atMillis)) return;
-    // A series that a new rule drops may get a staleness marker during the first minutes.
-    let fromMillis = binding.fromMillis + (binding.wasPassedThrough ? lookbackMillis : 0);
-    let untilMillis = binding.untilMillis;
+    let { fromMillis, untilMillis } = binding;
     let hasSums = false;
     let bits = binding.isPassedThrough ? passes : 0;
     for (const output of outputs) {

@@ -207,30 +207,53 @@ export class Tracker {
     lags: ReadonlyMap<Output, CatchUp>,
     routedMillis?: number,
   ): Generator<undefined> {
+    // To most outputs, a series that is on time only adds one live series. After a binding's first such series,
+    // the others are counted here, because reaching its windows misses the processor's cache.
+    const tallies = new Int32Array(this.#bindings.all.length);
+    const state = this.#state;
     for (let row = 0, work = 0; row < this.#table.index.end; row++) {
       if (work >= rowsPerStep) work = (yield) ?? 0;
       const binding = this.#liveBinding(row, endMillis, lags.size > 0 ? Infinity : undefined);
       if (binding === undefined) continue;
       work += 1;
-      const isLive = endMillis - this.#state.lastMillis <= this.#lookbackMillis;
-      const { outputs, fromMillis } = isLive
-        ? this.#bindingAt(row, binding, endMillis - 1)
-        : binding;
+      const { owner, lastMillis } = state;
+      const isLive = endMillis - lastMillis <= this.#lookbackMillis;
+      const isOnTime =
+        isLive &&
+        (state.flags & mayHaveEnded) === 0 &&
+        !isOverdue(state, lastMillis, endMillis) &&
+        (routedMillis === undefined ||
+          !wasSilentAt(state, Math.max(routedMillis, endMillis), group));
+      const tally = tallies[owner] ?? 0;
+      if (isOnTime && tally > 0) {
+        tallies[owner] = tally + 1;
+        continue;
+      }
+      const current = isLive ? this.#bindingAt(row, binding, endMillis - 1) : binding;
+      const { outputs, fromMillis } = current;
+      let onlyCounts = isOnTime && current === binding;
       // A shard or a rule can come back. The staleness markers of the time between went to other shard sets.
       if (
         routedMillis !== undefined &&
-        wasSilentAt(this.#state, Math.max(routedMillis, fromMillis), group)
+        wasSilentAt(state, Math.max(routedMillis, fromMillis), group)
       )
         continue;
       for (const output of outputs) {
         if (output.group !== group) continue;
         const own = lags.size === 0 ? undefined : lags.get(output);
+        onlyCounts &&= own === undefined && output.consumes !== "latest";
         // A lagging output may still have open windows from before its rule took effect.
-        const sinceMillis = Math.max(this.#state.lastMillis, isLive ? fromMillis : -Infinity);
+        const sinceMillis = Math.max(lastMillis, isLive ? fromMillis : -Infinity);
         const afterMillis = own === undefined ? endMillis - 1 : sinceMillis;
-        this.#carry(row, output, this.#state, afterMillis, own?.untilMillis ?? endMillis, 1);
+        this.#carry(row, output, state, afterMillis, own?.untilMillis ?? endMillis, 1);
       }
+      if (onlyCounts) tallies[owner] = 1;
     }
+    tallies.forEach((tally, owner) => {
+      for (const output of (tally > 1 && this.#bindings.get(owner)?.outputs) || [])
+        if (output.group === group && output.closedMillis < endMillis)
+          output.windowAt(endMillis - 1).liveSeries += tally - 1;
+    });
   }
 
   /** Whether the rules in force at `atMillis` map the series in a row to the output. */

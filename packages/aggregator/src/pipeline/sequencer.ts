@@ -7,6 +7,7 @@ import { lookbackMillis } from "../aggregate/counter.ts";
 import type { MetricTypes } from "../aggregate/matching/series-type.ts";
 import { gatePassThrough } from "../budgets/gates.ts";
 import { InputGuard } from "../budgets/input-guard.ts";
+import { compress } from "../model/compress.ts";
 import { passThroughWindow } from "../model/flush.ts";
 import { NotReadyError } from "../model/not-ready-error.ts";
 import {
@@ -187,6 +188,12 @@ export class Sequencer {
     const samplesBefore = tally.samples;
     const counts = tally.add(source, batch, ingested, receivedMillis);
     taps?.offer(tenant, batch, types);
+    const { beganMillis } = state.aggregation.tracker;
+    // Refused series go by their offsets, and any series may have had the very first sample.
+    const isWhole = refused.length > 0 || beganMillis !== entry.beganMillis;
+    const logged = isWithoutEffect
+      ? undefined
+      : (!isWhole && this.#extract(batch, ingested.tracked)) || part.compressed;
     const passing = ingested.passThrough.finish(this.#scratch);
     const nowMillis = senders.clock.wallMillis();
     const afterMillis = log.queue.lastEndMillis(passThroughWindow);
@@ -205,8 +212,8 @@ export class Sequencer {
       samples: tally.samples - samplesBefore,
       newestMillis,
       oldestMillis,
-      beganMillis: state.aggregation.tracker.beganMillis,
-      batch: isWithoutEffect ? undefined : part.compressed,
+      beganMillis,
+      batch: logged,
       refused: refused.length > 0 && !isWithoutEffect ? refused : undefined,
       types: types.version === typesVersion ? undefined : types.exceptions,
       originals,
@@ -215,6 +222,19 @@ export class Sequencer {
     if (canRepeat || log.diskProblem === undefined)
       await this.#committed(passing === undefined ? "written" : "synced");
     return counts;
+  }
+
+  /** Compresses some runs of a batch's bytes; undefined if that would spare followers less than it costs. */
+  #extract({ bytes }: SeriesBatch, runs: readonly number[]): Uint8Array | undefined {
+    const size = runs.reduce((sum, offset, at) => (at % 2 === 0 ? sum - offset : sum + offset), 0);
+    if (2 * size > bytes.length) return undefined;
+    const extract = new Uint8Array(this.#scratch.take("selected", size), 0, size);
+    for (let at = 0, offset = 0; at < runs.length; at += 2) {
+      const run = bytes.subarray(runs[at], runs[at + 1]);
+      extract.set(run, offset);
+      offset += run.length;
+    }
+    return compress(extract);
   }
 
   /**

@@ -81,7 +81,7 @@ export interface RequestEntry extends Pick<RoutedPart, "windowsMillis" | "expect
   readonly beganMillis: number;
   /** The identity of a batch of StatsD, whose samples cannot be repeated. */
   readonly lines?: (LinesId & { readonly isSingle: boolean }) | undefined;
-  /** The batch, compressed with Snappy; absent if it changes no series. */
+  /** The batch, or at least its series that have a row, compressed with Snappy; absent if it changes none. */
   readonly batch?: Uint8Array | undefined;
   /** The offsets in the batch of the new series that a budget has rejected. */
   readonly refused?: readonly number[] | undefined;

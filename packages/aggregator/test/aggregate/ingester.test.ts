@@ -80,6 +80,20 @@ test("the shortcut for consecutive series of an unmatched metric still checks li
   assert.deepEqual(Object.values(it.close(60)).toSorted(), [10, 8]);
 });
 
+test("a name that no rule has concerned is aggregated once one does", () => {
+  const it = new Harness(rollup(), { passesOriginals: true });
+  const scrape = (seconds: number) =>
+    it.add([
+      ["other", seconds, 1],
+      ['up{pod="1"}', seconds, 5],
+    ]);
+  scrape(0);
+  it.rules = rulesOf("rules: [{ match: up, without: [pod], interval: 1m }]", it.rules, 60);
+  it.aggregation.binder.invalidate();
+  for (const seconds of [30, 45, 70]) scrape(seconds);
+  assert.deepEqual(Object.values(it.close(120)), [5]);
+});
+
 test("a forgotten series frees its place, and its first value does not count when it returns", () => {
   const it = new Harness(rollup(), { maxSeries: 1, seriesTtlMillis: 100_000 });
   const counter = (name: number) => `requests_total{route="/${name}"}`;
@@ -114,11 +128,13 @@ test("samples pass through unchanged, or as the last of each window under a mapp
 });
 
 test("a pass-through series that a new rule drops gets one staleness marker", () => {
-  const it = new Harness(rollup(), { passesOriginals: true });
   const drop = `mappingRules: [{ name: drop, filter: "name:up env:dev", dropPolicy: drop_must }]`;
-  it.rules = rulesOf(drop, it.rules, 60);
-  for (const seconds of [50, 65, 80]) it.add([['up{env="dev"}', seconds, 1]]);
-  assert.deepEqual(it.passed, { "up{env=dev} @50": 1, "up{env=dev} @65": "stale" });
+  for (const rule of [drop, "rules: [{ match: up, without: [env], interval: 1m }]"]) {
+    const it = new Harness(rollup(), { passesOriginals: true });
+    it.rules = rulesOf(rule, it.rules, 60);
+    for (const seconds of [50, 65, 80, 70, 125]) it.add([['up{env="dev"}', seconds, 1]]);
+    assert.deepEqual(it.passed, { "up{env=dev} @50": 1, "up{env=dev} @65": "stale" });
+  }
 });
 
 test("a pass-through series gets another staleness marker when a rule drops it a second time", () => {
