@@ -54,11 +54,21 @@ export class BatchScanner implements SampleConsumer {
     this.#numbers = new Float64Array(scratch.take("numbers", 16 * expected));
   }
 
+  /** Works like {@link BatchScanner.scan}, but gives up at the first part that needs a rewrite. */
+  scanIfNormal(compressed: Uint8Array | undefined): SeriesBatch | undefined {
+    const batch = this.scan(compressed, [], true);
+    return this.needsRewrite ? undefined : batch;
+  }
+
   /** @throws DecodeError if the request is not valid protobuf; InputError if it exceeds a limit. */
-  scan(compressed: Uint8Array | undefined, skipped: readonly Skipped[]): SeriesBatch {
+  scan(
+    compressed: Uint8Array | undefined,
+    skipped: readonly Skipped[],
+    givesUp = false,
+  ): SeriesBatch {
     const reader = this.#reader;
     const maxSeries = this.budget.max("series");
-    while (reader.offset < reader.end) {
+    while (reader.offset < reader.end && !(givesUp && this.needsRewrite)) {
       const begin = reader.offset;
       const tag = reader.tag();
       if (tag === 0x0a) {

@@ -2,9 +2,15 @@ import { Reader } from "@quorate/api";
 import { BatchWriter } from "./batch-writer.ts";
 import { InputBudget } from "./input-limits.ts";
 import type { SeriesKey } from "./labels.ts";
+import type { NativeHistogram } from "./native-histogram.ts";
 import { rereadBatch } from "./read-batch.ts";
 import { Scratch } from "./scratch.ts";
-import { NotesReader, type SeriesBatch, seriesLayout } from "./series-batch.ts";
+import {
+  NotesReader,
+  type OpaqueHistogram,
+  type SeriesBatch,
+  seriesLayout,
+} from "./series-batch.ts";
 import { staleMarker } from "./stale-marker.ts";
 
 /** Selects series and samples of a batch, and copies their bytes into a new remote write request. */
@@ -96,7 +102,7 @@ export class BatchSelection {
       scratch.take("selected", bytes.length),
     );
     const areWhole = this.#copySeries(writer);
-    if (areWhole && this.#markers.length + kept.length + this.#batch.histograms.size === 0)
+    if (areWhole && this.#markers.length + kept.length === 0)
       return this.#indexed(writer.finish(), scratch);
     for (const [key, timestampMillis] of this.#markers) {
       writer.beginSeries(key);
@@ -118,6 +124,7 @@ export class BatchSelection {
     let seriesCount = 0;
     let sampleCount = 0;
     let exemplarCount = 0;
+    const histograms = new Map<number, NativeHistogram | OpaqueHistogram>();
     for (let series = 0, lastSample = 0, offset = 0; series < batch.seriesCount; series++) {
       const from = series * stride;
       let sample = lastSample;
@@ -130,6 +137,8 @@ export class BatchSelection {
       for (; sample < lastSample; sample++, sampleCount++) {
         numbers[2 * sampleCount] = batch.numbers[2 * sample] ?? 0;
         numbers[2 * sampleCount + 1] = batch.numbers[2 * sample + 1] ?? 0;
+        const histogram = batch.histograms.size === 0 ? undefined : batch.histograms.get(sample);
+        if (histogram !== undefined) histograms.set(sampleCount, histogram);
       }
       layout[to + samplesEnd] = sampleCount;
       exemplarCount += layout[to + exemplars] ?? 0;
@@ -143,7 +152,7 @@ export class BatchSelection {
       isHashed: batch.isHashed,
       sampleCount,
       numbers,
-      histograms: batch.histograms,
+      histograms,
       exemplarCount,
       metadata: [],
       skipped: [],

@@ -15,6 +15,7 @@ import type { Input, InputFormat, PackedInput } from "./sample-sink.ts";
 import { type SeriesBatch, seriesLayout } from "./series-batch.ts";
 import { maxInputBytes } from "./http-input.ts";
 import { Scratch } from "./scratch.ts";
+import { sortLabels } from "./sort-labels.ts";
 import { unpack } from "./unpack.ts";
 import { readStatsd } from "./statsd/read-statsd.ts";
 
@@ -47,9 +48,14 @@ export function readBatch(
     new InputBudget(titles[format], options.isConfirmed !== true);
   try {
     if (format === "prometheus-1") {
-      const scanner = new BatchScanner(bytes, createBudget(), false, scratch);
-      const batch = scanner.scan(compressed, []);
-      if (!scanner.needsRewrite) return withoutInvalid(batch);
+      const scannerOf = (plain: Uint8Array): BatchScanner =>
+        new BatchScanner(plain, createBudget(), false, scratch);
+      const batch = scannerOf(bytes).scanIfNormal(compressed);
+      if (batch !== undefined) return withoutInvalid(batch);
+      // This scan also enforces the limits for a rewrite.
+      const scanner = scannerOf(sortLabels(bytes, createBudget(), scratch));
+      const sorted = scanner.scan(undefined, []);
+      if (!scanner.needsRewrite) return withoutInvalid(sorted);
     }
     // Estimate the translated size. Remote write 2.0 expands most, because it sends each string only
     // once.

@@ -475,3 +475,35 @@ test("a selection of whole series has the index that its bytes give, also in the
     }),
   );
 });
+
+test("labels in any order and empty ones give the key of the sorted ones, in a request as large as vmagent's", () => {
+  const names = ["A", "a", "a_", "ab", "job", "ä", "n".repeat(130)];
+  const values = ["", "x", "v".repeat(200)];
+  const keysOf = (bytes) => {
+    const batch = readBatch({ format: "prometheus-1", bytes });
+    return Buffer.from(batch.bytes).toString("latin1");
+  };
+  const name = { name: "__name__", value: "up" };
+  const bytesOf = (all) =>
+    request(
+      "prometheus-1",
+      all.map((labels) => ({ labels, samples: [{ timestamp: 1 }] })),
+    );
+  const tidy = (labels) =>
+    labels.filter(({ value }) => value !== "").sort((a, b) => (a.name < b.name ? -1 : 1));
+  fc.assert(
+    fc.property(fc.array(fc.shuffledSubarray(names), { maxLength: 3 }), (drawn) => {
+      const all = drawn.map((each) => [
+        name,
+        ...each.map((text, at) => ({ name: text, value: values[at % 3] })),
+      ]);
+      assert.equal(keysOf(bytesOf(all)), keysOf(bytesOf(all.map(tidy))));
+    }),
+  );
+  const many = [
+    name,
+    ...Array.from({ length: 20 }, (_, at) => ({ name: `l${20 - at}`, value: "x" })),
+  ];
+  const bytes = Buffer.concat(Array(10_000).fill(bytesOf([many])));
+  assert.equal(readBatch({ format: "prometheus-1", bytes }).seriesCount, 10_000);
+});
