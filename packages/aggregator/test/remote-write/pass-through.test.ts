@@ -146,8 +146,7 @@ test("pass-through samples arrive complete and in order, however a sender reorde
 test("a late sample has only its own series sorted", async () => {
   const { rounds, pass, add } = await createSetting(true);
   add([sample("a", 110), sample("b", 110)]);
-  add([sample("c", 110)]);
-  add([sample("a", 100)]);
+  add([sample("a", 100), sample("c", 110)]);
   await pass(latenessMillis + 500);
   const sent = rounds.flatMap(({ requests }) => requests);
   const sorted = sent.filter((each) => decodeQueued(each).round === undefined);

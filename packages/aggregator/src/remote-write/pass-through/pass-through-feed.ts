@@ -5,7 +5,7 @@
  * rounds, one after the other. The requests of a round share no series and go out in parallel.
  *
  * - Usually the rounds are those assigned on arrival, and no request is decompressed.
- * - Each flush waits for a short delay. If an out-of-order request arrives meanwhile, its series are
+ * - Each flush waits for a short delay. If an out-of-order request arrives meanwhile, its late series are
  *   sorted. The delay then becomes the lateness, until no request has been late for ten minutes.
  * - After an outage, a request may ask for a longer delay; see `overtaking.ts`.
  * - Samples that come too late for that are sent in requests of their own, after any that were sorted.
@@ -25,7 +25,7 @@ import {
 } from "../../model/queued-request.ts";
 import { patienceMillis } from "../../model/times.ts";
 import { ReorderBuffer } from "./reorder-buffer.ts";
-import { hashesOf, splitByHashes } from "./series-hashes.ts";
+import { lateHashesOf, splitByHashes } from "./series-hashes.ts";
 import { requestSeriesMax } from "../../model/write-request.ts";
 
 /** How long pass-through samples are held back, in case older samples of their series still arrive. */
@@ -64,7 +64,7 @@ interface Waiting {
   readonly readMillis: number;
   readonly samples: number;
   readonly sizeBytes: number;
-  /** The flush's requests. Those that are out of order may have moved to the reorder buffer. */
+  /** The flush's requests. Series that are out of order may have moved to the reorder buffer. */
   requests: readonly QueuedRequest[];
 }
 
@@ -95,7 +95,7 @@ export class PassThroughFeed {
   readonly #nextTurn: () => Promise<void>;
   readonly #expectsDisorder: (() => boolean) | undefined;
   readonly #buffer = new ReorderBuffer();
-  /** The hashes of the series of buffered out-of-order requests, with the `endMillis` of the last one. */
+  /** The hashes of the buffered out-of-order series, each with the `endMillis` of its last late flush. */
   readonly #lateSeries = new Map<number, number>();
   readonly #waiting: Waiting[] = [];
   #waitingSamples = 0;
@@ -167,15 +167,17 @@ export class PassThroughFeed {
     return { untilMillis: endMillis, rounds: flushes, isSorted: true };
   }
 
-  /** Moves the out-of-order requests of a flush to the reorder buffer. */
+  /** Moves the out-of-order series of a flush to the reorder buffer. */
   async #bufferLate(flush: Waiting): Promise<void> {
-    const late = flush.requests.filter(({ isLate }) => isLate === true);
-    flush.requests = flush.requests.filter(({ isLate }) => isLate !== true);
-    for (const request of late) {
-      for (const hash of hashesOf(request)) this.#lateSeries.set(hash, flush.endMillis);
-      this.#hold(request, flush);
-      await this.#nextTurn();
-    }
+    flush.requests = flush.requests.flatMap((request) => {
+      if (request.isLate !== true) return request;
+      const hashes = lateHashesOf(request);
+      for (const hash of hashes) this.#lateSeries.set(hash, flush.endMillis);
+      const [held, rest] = splitByHashes(request, hashes);
+      if (held !== undefined) this.#hold(held, flush);
+      return rest ?? [];
+    });
+    await this.#nextTurn();
   }
 
   #hold(request: QueuedRequest, { endMillis }: Waiting): void {

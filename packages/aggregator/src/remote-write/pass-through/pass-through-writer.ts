@@ -11,7 +11,7 @@ import { spreadOfLabels } from "../../model/ownership.ts";
 import { compressedBody, encodeQueued, type Envelope } from "../../model/queued-request.ts";
 import { type Extras, findExtras } from "../../model/write-request.ts";
 import { Overtaking } from "./overtaking.ts";
-import { rememberHashes } from "./series-hashes.ts";
+import { hashAt, rememberHashes } from "./series-hashes.ts";
 import { type SeriesOrder, verdicts } from "./series-order.ts";
 
 /** The circumstances in which pass-through samples arrived. */
@@ -54,7 +54,11 @@ export class PassThroughWriter {
     const endMillis = Math.max(afterMillis + stepMillis, Math.floor(nowMillis));
     const requests: Uint8Array[] = [];
     let samples = 0;
-    const add = (part: SeriesBatch | undefined, envelope: Partial<Envelope>): void => {
+    const add = (
+      part: SeriesBatch | undefined,
+      envelope: Partial<Envelope>,
+      late: readonly number[] = [],
+    ): void => {
       if (part === undefined) return;
       const destination = { ...defaultDestination, tenant };
       const body = part.compressed ?? compressedBody({ destination, body: part.bytes });
@@ -69,7 +73,7 @@ export class PassThroughWriter {
         extras,
         body,
       });
-      rememberHashes(encoded, part);
+      rememberHashes(encoded, part, late);
       requests.push(encoded);
       samples += part.sampleCount;
     };
@@ -87,11 +91,11 @@ export class PassThroughWriter {
       // The number of a round is derived from the time, so that it differs from those of earlier leaders.
       if (found.beginsRound) this.#round = Math.max(this.#round + 1, Math.ceil(endMillis * 1_000));
       const { isLate, verdicts: all } = found;
-      add(all === undefined ? part : select(part, all, verdicts.send, true, this.#scratch), {
-        isLate,
-        waitMillis: this.#overtaking.waitFor(part, found, nowMillis),
-        movedMillis,
-      });
+      add(
+        all === undefined ? part : select(part, all, verdicts.send, true, this.#scratch),
+        { isLate, waitMillis: this.#overtaking.waitFor(part, found, nowMillis), movedMillis },
+        found.lateSeries.map((series) => hashAt(part.layout, series)),
+      );
       if (all?.includes(verdicts.old) === true)
         add(select(part, all, verdicts.old, false, this.#scratch), {
           isOld: true,

@@ -43,6 +43,8 @@ export interface Position {
   beginsRound: boolean;
   /** Whether a sample to send is older than one that its series had earlier. */
   isLate: boolean;
+  /** The index of the series of each such sample. */
+  readonly lateSeries: number[];
   /** How many samples skip a step of their series' run, and the oldest timestamp before such a hole. */
   holes: number;
   holeMillis: number;
@@ -115,6 +117,7 @@ export class SeriesOrder {
     const found: Position = {
       beginsRound: false,
       isLate: false,
+      lateSeries: [],
       holes: 0,
       holeMillis: Infinity,
       verdicts: undefined,
@@ -194,8 +197,10 @@ export class SeriesOrder {
           continue;
         }
         const verdict = this.#judge(at, -millis, checksum, time);
-        if (verdict === verdicts.send) isSent = found.isLate = true;
-        else (found.verdicts ??= new Uint8Array(sampleCount))[sample] = verdict;
+        if (verdict === verdicts.send) {
+          isSent = found.isLate = true;
+          found.lateSeries.push(first + i);
+        } else (found.verdicts ??= new Uint8Array(sampleCount))[sample] = verdict;
       }
       if (!isSent) continue;
       const seenIn = words[at + word.request] ?? 0;
