@@ -97,10 +97,10 @@ export interface IncomingSnapshot {
   /**
    * All bytes have arrived: makes them durable and passes the message to consensus.
    *
-   * @param sha256 - The sender's checksum of all bytes.
+   * @param sha256 - The sender's checksum of all bytes, unless the transport has compared one.
    * @throws when the bytes that arrived have another one.
    */
-  finish(sha256: Uint8Array): Promise<void>;
+  finish(sha256?: Uint8Array): Promise<void>;
   /** The stream broke: removes what has arrived. */
   abort(): Promise<void>;
 }

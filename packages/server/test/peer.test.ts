@@ -151,6 +151,28 @@ test("streamSnapshot fails if the receiver disconnects, is silent or refuses", a
   await assert.rejects(refused, /Snapshot was refused: row 7 is damaged/);
 });
 
+test("a snapshot ends with a CRC that must match, or with a SHA-256 for an earlier release", async (context) => {
+  const digests = [];
+  const finish = (sha256) => Promise.resolve(void digests.push(sha256?.length));
+  const { port } = await startListener(context, { finish });
+  await sendState(`http://127.0.0.1:${port}`, oneChunk());
+  const earlier = await listen(context, (socket) => {
+    send(socket, FrameKind.welcome);
+    const reader = new FrameReader((kind, payload) => {
+      if (kind === FrameKind.snapshotEnd)
+        void finish(payload).then(() => send(socket, FrameKind.welcome));
+    });
+    socket.on("data", (chunk: Buffer) => reader.push(chunk));
+  });
+  await sendState(earlier, oneChunk());
+  const socket = dial(context, port, snapshotHello);
+  await once(socket, "data");
+  send(socket, FrameKind.snapshotChunk, Buffer.alloc(10));
+  send(socket, FrameKind.snapshotEnd, Buffer.alloc(4));
+  assert.match(String(Buffer.concat(await socket.toArray())), /not what the sender sent/);
+  assert.deepEqual(digests, [undefined, 32]);
+});
+
 test("FrameReader accepts a frame of exactly its limit, and no longer one", () => {
   const kinds: number[] = [];
   const frameOf = (bytes: number) =>

@@ -115,7 +115,7 @@ export class SnapshotReceiver implements IncomingSnapshot {
     return removed.catch(() => undefined);
   }
 
-  async finish(sha256: Uint8Array): Promise<void> {
+  async finish(sha256?: Uint8Array): Promise<void> {
     this.#requireWanted();
     this.#isEnding = true;
     let isOk = false;

@@ -21,7 +21,7 @@ import type { JoinResponder } from "./join-frames.ts";
 import type { PeerReports } from "./peer-reports.ts";
 import type { PeerSockets } from "./peer-sockets.ts";
 import { listenHost, parsePeerUrl } from "./peer-url.ts";
-import { SnapshotFileReceiver } from "./snapshot-file-receiver.ts";
+import { acceptsCrc, SnapshotFileReceiver } from "./snapshot-file-receiver.ts";
 
 /** The longest frame accepted before the hello. */
 export const maxHelloBytes: number = 4 * 1024;
@@ -244,7 +244,10 @@ class IncomingConnection {
     this.#hello = hello;
     this.#dependencies.reports.admitted(this.#caller, hello);
     this.#reader.trust();
-    this.#write(FrameKind.welcome, new Uint8Array(0));
+    this.#write(
+      FrameKind.welcome,
+      Uint8Array.from(hello.purpose === "snapshot" ? [acceptsCrc] : []),
+    );
     this.#closeWhenSilent();
     if (this.#snapshotReceiver !== undefined) this.#sendPongs();
   }

@@ -1,11 +1,15 @@
 import type { Socket } from "node:net";
+import { crc32 } from "node:zlib";
 import { FrameKind, type IncomingSnapshot } from "@quorate/member";
 import { type Logger, messageOf } from "@quorate/platform";
 import { encodeFrame } from "./frame.ts";
 import { encodeRefusal } from "./handshake.ts";
 
+/** The content of a receiver's first welcome. That of 0.4.0 and earlier is empty, and asks for a SHA-256. */
+export const acceptsCrc = 1;
+
 /**
- * Receives one snapshot stream: a frame with the raft message, chunks, a frame with the SHA-256.
+ * Receives one snapshot stream: a frame with the raft message, chunks, a frame with their CRC-32 or SHA-256.
  *
  * The socket is paused while the sink writes, so that the sender is no faster than this disk. The
  * response to the last frame is a welcome, which means that the snapshot is durable, or a refusal
@@ -19,6 +23,7 @@ export class SnapshotFileReceiver {
   #isFinished = false;
   #hasFailed = false;
   #pending = 0;
+  #crc = 0;
 
   constructor(socket: Socket, sink: IncomingSnapshot, logger: Logger) {
     this.#socket = socket;
@@ -78,14 +83,18 @@ export class SnapshotFileReceiver {
       return;
     }
     if (kind === FrameKind.snapshotChunk) {
+      this.#crc = crc32(payload, this.#crc);
       await this.#sink.write(payload);
       return;
     }
     if (kind !== FrameKind.snapshotEnd) {
       throw new Error(`Cannot receive snapshot: unexpected frame of kind ${kind}`);
     }
+    const isCrc = payload.length === 4;
+    if (isCrc && Buffer.from(payload).readUInt32LE() !== this.#crc)
+      throw new Error("Cannot receive snapshot: it is not what the sender sent");
     this.#isFinished = true;
-    await this.#sink.finish(payload);
+    await this.#sink.finish(isCrc ? undefined : payload);
     for (const chunk of encodeFrame(FrameKind.welcome, [])) this.#socket.write(chunk);
   }
 }
