@@ -179,7 +179,7 @@ export const serviceMutants: readonly Mutant[] = [
     row: "V2",
     fault: "lets callers wait that ask for a leader",
     file: "packages/server/src/services/calls.ts",
-    find: 'call.header("hasleader") === "true" && !hasLeader',
+    find: '!hasLeader && call.header("hasleader") === "true"',
     replace: "call.isCancelled && !hasLeader",
   },
   {
