@@ -45,7 +45,7 @@ export class BatchScanner implements SampleConsumer {
    */
   constructor(bytes: Uint8Array, budget: InputBudget, isNormal: boolean, scratch: Scratch) {
     this.budget = budget;
-    this.#reader = new Reader(bytes);
+    this.#reader = new Reader(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length));
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     this.#labels = isNormal ? undefined : new LabelScanner(bytes);
     // Estimate the number of series: few are shorter than 128 bytes.

@@ -11,7 +11,7 @@ const seed = 0x5bd1_e995;
  * `into[place + 1]`. Each round reads eight bytes. Labels are always longer than that, so the last round
  * may overlap the one before.
  *
- * @returns How many bytes are not ASCII; those of the overlap count twice. Counting here saves a second pass.
+ * @returns Whether all bytes are ASCII. Checking this here saves a second pass.
  */
 // Hot: runs once for each series.
 export function hashLabels(
@@ -20,28 +20,28 @@ export function hashLabels(
   end: number,
   into: Int32Array,
   place: number,
-): number {
+): boolean {
   let low = seed | 0;
   let high = ~seed ^ (end - begin);
-  let beyondAscii = 0;
+  let bits = 0;
   const last = (end - 8) | 0;
-  for (let at = begin | 0; ; at = (at + 8) | 0) {
-    if (at > last) at = last;
+  for (let at = begin | 0; at < last; at = (at + 8) | 0) {
     const first = view.getInt32(at, true);
     const second = view.getInt32((at + 4) | 0, true);
     const a = Math.imul(low ^ first, 0x9e3779b1);
     const b = Math.imul(high ^ second, 0x85ebca77);
-    if (((first | second) & 0x80808080) !== 0) {
-      const counts = ((first >>> 7) & 0x01010101) + ((second >>> 7) & 0x01010101);
-      beyondAscii = (beyondAscii + (Math.imul(counts, 0x01010101) >>> 24)) | 0;
-    }
+    bits |= first | second;
     low = (((a << 15) | (a >>> 17)) + b) | 0;
     high = ((b << 13) | (b >>> 19)) ^ low;
-    if (at === last) break;
   }
-  into[place] = low;
-  into[place + 1] = high;
-  return beyondAscii;
+  // The last round stands apart, since branches make the loop half as slow again.
+  const first = view.getInt32(last, true);
+  const second = view.getInt32(last + 4, true);
+  const a = Math.imul(low ^ first, 0x9e3779b1);
+  const b = Math.imul(high ^ second, 0x85ebca77);
+  into[place] = low = (((a << 15) | (a >>> 17)) + b) | 0;
+  into[place + 1] = ((b << 13) | (b >>> 19)) ^ low;
+  return ((bits | first | second) & 0x80808080) === 0;
 }
 
 /**

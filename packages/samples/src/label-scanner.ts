@@ -1,5 +1,5 @@
-import { isUtf8 } from "node:buffer";
 import { hashLabels } from "./label-hash.ts";
+import { Text } from "./text.ts";
 
 /**
  * Checks whether the labels of a remote write series are already in canonical form: sorted by name, none
@@ -83,10 +83,7 @@ export class LabelScanner {
       at = end;
     }
     this.end = at;
-    if (!hasName) return false;
-    while (this.#longCount > 0 && (this.#longLengths[this.#longCount - 1] ?? 0) >= at)
-      this.#longCount -= 1;
-    return hashLabels(view, begin, at, this.hash, 0) === this.#longCount || this.#isText(begin);
+    return hasName && (hashLabels(view, begin, at, this.hash, 0) || this.#isText(begin));
   }
 
   /**
@@ -135,9 +132,10 @@ export class LabelScanner {
 
   /** Whether all label names and values are UTF-8. The tags and short lengths between them are ASCII. */
   #isText(begin: number): boolean {
-    for (let index = 0; index <= this.#longCount; index++) {
-      const end = index < this.#longCount ? (this.#longLengths[index] ?? 0) : this.end;
-      if (!isUtf8(this.#bytes.subarray(begin, end))) return false;
+    for (let index = 0; begin < this.end; index++) {
+      const next = index < this.#longCount ? (this.#longLengths[index] ?? 0) : this.end;
+      const end = Math.min(next, this.end);
+      if (!new Text(this.#view, begin, end - begin).isUtf8()) return false;
       begin = end + 1;
     }
     return true;

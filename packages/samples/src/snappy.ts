@@ -35,7 +35,9 @@ export function uncompressSnappy(
   // Reject an impossible length before allocating: three compressed bytes expand to at most 64.
   if (length > 22 * packed.length) fail();
   const output = new Uint8Array(allocate(length + slackBytes));
-  if (readElements(packed, at, output, length) !== length) fail();
+  // Buffers have several shapes, and V8 would compile the loop again for each.
+  const plain = new Uint8Array(packed.buffer, packed.byteOffset, packed.length);
+  if (readElements(plain, at, output, length) !== length) fail();
   return output.subarray(0, length);
 }
 

@@ -80,7 +80,7 @@ export class Ingester {
   #rejected = new Map<Rejection, Rejected>();
   #isWithoutEffect = true;
   #oldestMillis = Infinity;
-  #share: Share = whole;
+  #share = { use: whole.use, fromMillis: -Infinity, untilMillis: Infinity };
   #row = absent;
   /** How many samples of the current series have not been rejected. Repeated ones count as accepted. */
   #notRejected = 0;
@@ -100,12 +100,14 @@ export class Ingester {
     { tenant, receivedMillis, canRepeat, mayBeCopy }: Arrival,
     share: Share = whole,
   ): IngestResult {
-    this.#share = share;
+    // V8 would compile the hot code again for each shape of `share`.
+    const { use, fromMillis = -Infinity, untilMillis = Infinity } = share;
+    this.#share = { use, fromMillis, untilMillis };
     const { table, binder, options } = this.#aggregation;
     const { layout, numbers } = batch;
     const [series, sample, notes] = [this.#series, this.#sample, new NotesReader(batch)];
     const passesUntimed =
-      options.passesOriginals && (share.use === "originals" || this.#passes(receivedMillis));
+      options.passesOriginals && (use === "originals" || this.#passes(receivedMillis));
     const passThrough = new BatchSelection(batch, passesUntimed);
     const seriesBefore = table.index.size;
     this.#rejected = new Map();
@@ -114,8 +116,8 @@ export class Ingester {
     if (this.#untouched.generation !== binder.generation || this.#untouched.isFull)
       this.#untouched = new UntouchedNames(binder.generation);
     this.#isWithoutEffect = true;
-    for (const fromMillis of this.#ended.keys())
-      if (receivedMillis > fromMillis + 2 * lookbackMillis) this.#ended.delete(fromMillis);
+    for (const millis of this.#ended.keys())
+      if (receivedMillis > millis + 2 * lookbackMillis) this.#ended.delete(millis);
     series.bytes = viewOf(batch.bytes);
     series.tenant = tenant;
     sample.canRepeat = canRepeat;
@@ -191,7 +193,7 @@ export class Ingester {
 
   /** Whether this instance is the one that passes the batch's samples with this timestamp through. */
   #passes(atMillis: number): boolean {
-    const { use, fromMillis = -Infinity, untilMillis = Infinity } = this.#share;
+    const { use, fromMillis, untilMillis } = this.#share;
     if (use === "all") return this.#aggregation.options.ownership.passesThrough(atMillis);
     return use === "originals" && fromMillis <= atMillis && atMillis < untilMillis;
   }

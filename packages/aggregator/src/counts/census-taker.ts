@@ -87,7 +87,7 @@ export class CensusTaker {
     const hash = this.#hash;
     const end = label < 0 ? label : fieldEnd(bytes, label);
     // A label that is too short to hash has no value, and so counts as absent.
-    if (end - label < 8) hash.fill(0);
+    if (end - label < 8) hash[0] = hash[1] = 0;
     else hashLabels(bytes, label, end, hash, 0);
     return mix(Math.imul(hash[0] ?? 0, 0x9e37_79b1) ^ (hash[1] ?? 0));
   }

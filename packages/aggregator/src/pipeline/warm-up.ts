@@ -13,7 +13,7 @@ import {
   planChanges,
 } from "@quorate/rules";
 import { encodeLabels, readBatch, Scratch, type SeriesKey } from "@quorate/samples";
-import { compressSync } from "snappy";
+import { compress } from "../model/compress.ts";
 import { SeriesSamples, SeriesWriter } from "../model/write-request.ts";
 import { configOf } from "./config.ts";
 import { Log, type LogDependencies, type LogOptions } from "./log.ts";
@@ -82,6 +82,10 @@ export async function warmUp(
       await sequencer.write(part, counter?.add(String(left), batch) ?? batch);
       await nextTurn(timers);
     }
+    if (left < logs) continue;
+    // The first close changes fields that V8 has taken for constant, which discards the code that reads them.
+    term.append({ kind: "close", windowMillis: 60_000, endMillis: receivedMillis });
+    term.append({ kind: "done" });
   }
 }
 
@@ -99,9 +103,10 @@ function keysOf(request: number): readonly SeriesKey[] {
     const pod = request * pods + Math.floor(at / podSeries);
     return encodeLabels([
       { name: "__name__", value: names[pod % names.length] ?? "" },
-      { name: "cluster", value: "a label that all series have, ".repeat(3) },
+      { name: "cluster", value: "a label that all series have, ".repeat(pod % 7 === 0 ? 5 : 3) },
       { name: "code", value: String(at % podSeries) },
       { name: "job", value: "pods" },
+      ...(pod % 5 === 0 ? [] : [{ name: "namespace", value: `team-${pod % 11}` }]),
       { name: "pod", value: `pod-${pod}` },
       { name: "service", value: `service-${pod % 13}` },
     ]);
@@ -115,6 +120,5 @@ function bodyOf(keys: readonly SeriesKey[], atMillis: number): Uint8Array {
     samples.add(atMillis, (at * atMillis) / 7);
     writer.write(key, samples);
   }
-  // Real requests arrive in a `Buffer` of Node's, so the compressor's result is copied into one.
-  return Buffer.from(compressSync(Buffer.from(writer.take())));
+  return compress(writer.take());
 }
