@@ -14,7 +14,7 @@ const usual = {
   points: (timestamp: number, value: number, _at: number): object => ({
     samples: [{ timestamp, value }],
   }),
-  arrange: (series: object[], _scrape: number) => series,
+  arrange: (series: { labels: object[] }[], _scrape: number): unknown[] => series,
   tenants: [""],
   rules: { rules: [rule] } as object,
 };
@@ -37,8 +37,7 @@ const variations: Record<string, Partial<typeof usual>> = {
   },
   "requests of 100 series": { requestSeries: 100 },
   "another order in each scrape": {
-    arrange: (all, scrape) =>
-      all.map((_, at) => all[(at * [1_009, 2_003, 3_001][scrape % 3]) % all.length]),
+    arrange: (all, scrape) => all.map((_, at) => all[(at * (1_001 + 1_010 * scrape)) % all.length]),
   },
   "a timestamp for each series": {
     points: (time, value, at) => usual.points(time - at, value, at),

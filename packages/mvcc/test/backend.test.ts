@@ -381,15 +381,19 @@ test("LmdbBackend.defragment does not leave it to LMDB to free the old file", as
   const backend = await openLmdb(path);
   const { close } = LmdbEnvironment.prototype;
   const { open } = NodeFileSystem.prototype;
-  const closers = [];
-  t.mock.method(LmdbEnvironment.prototype, "close", async function () {
+  const closers: string[] = [];
+  t.mock.method(LmdbEnvironment.prototype, "close", async function (this: LmdbEnvironment) {
     await close.call(this);
     if (this.path === path) closers.push("LMDB");
   });
-  t.mock.method(NodeFileSystem.prototype, "open", async function (name, mode) {
-    const file = await open.call(this, name, mode);
-    return name === path ? { close: () => (closers.push("a thread"), file.close()) } : file;
-  });
+  t.mock.method(
+    NodeFileSystem.prototype,
+    "open",
+    async function (this: NodeFileSystem, name: string, mode: "read") {
+      const file = await open.call(this, name, mode);
+      return name === path ? { close: () => (closers.push("a thread"), file.close()) } : file;
+    },
+  );
   await backend.defragment();
   assert.deepEqual(closers, ["LMDB", "a thread"]);
   await backend.close();

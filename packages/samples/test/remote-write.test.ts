@@ -5,7 +5,7 @@ import { prometheusMetric, type Tag } from "@quorate/rules";
 import { fc } from "../../../test/support/property.ts";
 import { BatchSelection } from "../src/batch-selection.ts";
 import { Scratch } from "../src/scratch.ts";
-import { seriesLayout } from "../src/series-batch.ts";
+import { type SeriesBatch, seriesLayout } from "../src/series-batch.ts";
 import { InputError } from "../src/input-error.ts";
 import { readBatch } from "../src/read-batch.ts";
 import { readInput } from "../src/read-input.ts";
@@ -446,10 +446,12 @@ describe("readInput of remote write", () => {
   });
 });
 
+const readInto = (scratch: Scratch, bytes: Uint8Array) =>
+  readBatch({ format: "prometheus-1", source: "", receivedMillis, bytes }, { scratch });
+
 test("a selection of whole series has the index that its bytes give, also in the memory of its source", () => {
   const drawn = fc.record({ isKept: fc.boolean(), count: fc.nat(3), exemplars: fc.nat(1) });
-  const readInto = (scratch, bytes) => readBatch({ format: "prometheus-1", bytes }, { scratch });
-  const indexOf = ({ layout, seriesCount, numbers, sampleCount, exemplarCount }) => [
+  const indexOf = ({ layout, seriesCount, numbers, sampleCount, exemplarCount }: SeriesBatch) => [
     layout.slice(0, seriesCount * seriesLayout.stride),
     numbers.slice(0, 2 * sampleCount),
     exemplarCount,
@@ -479,23 +481,23 @@ test("a selection of whole series has the index that its bytes give, also in the
 test("labels in any order and empty ones give the key of the sorted ones, in a request as large as vmagent's", () => {
   const names = ["A", "a", "a_", "ab", "job", "ä", "n".repeat(130)];
   const values = ["", "x", "v".repeat(200)];
-  const keysOf = (bytes) => {
-    const batch = readBatch({ format: "prometheus-1", bytes });
+  const keysOf = (bytes: Uint8Array) => {
+    const batch = readInto(new Scratch(), bytes);
     return Buffer.from(batch.bytes).toString("latin1");
   };
   const name = { name: "__name__", value: "up" };
-  const bytesOf = (all) =>
+  const bytesOf = (all: Tag[][]) =>
     request(
       "prometheus-1",
-      all.map((labels) => ({ labels, samples: [{ timestamp: 1 }] })),
+      all.map((labels) => ({ labels, samples: [{ value: 1, timestamp: 1 }] })),
     );
-  const tidy = (labels) =>
+  const tidy = (labels: Tag[]) =>
     labels.filter(({ value }) => value !== "").sort((a, b) => (a.name < b.name ? -1 : 1));
   fc.assert(
     fc.property(fc.array(fc.shuffledSubarray(names), { maxLength: 3 }), (drawn) => {
       const all = drawn.map((each) => [
         name,
-        ...each.map((text, at) => ({ name: text, value: values[at % 3] })),
+        ...each.map((text, at) => ({ name: text, value: values[at % 3] ?? "" })),
       ]);
       assert.equal(keysOf(bytesOf(all)), keysOf(bytesOf(all.map(tidy))));
     }),
@@ -505,5 +507,5 @@ test("labels in any order and empty ones give the key of the sorted ones, in a r
     ...Array.from({ length: 20 }, (_, at) => ({ name: `l${20 - at}`, value: "x" })),
   ];
   const bytes = Buffer.concat(Array(10_000).fill(bytesOf([many])));
-  assert.equal(readBatch({ format: "prometheus-1", bytes }).seriesCount, 10_000);
+  assert.equal(readInto(new Scratch(), bytes).seriesCount, 10_000);
 });

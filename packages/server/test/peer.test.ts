@@ -152,8 +152,8 @@ test("streamSnapshot fails if the receiver disconnects, is silent or refuses", a
 });
 
 test("a snapshot ends with a CRC that must match, or with a SHA-256 for an earlier release", async (context) => {
-  const digests = [];
-  const finish = (sha256) => Promise.resolve(void digests.push(sha256?.length));
+  const digests: unknown[] = [];
+  const finish = (sha256?: Uint8Array) => Promise.resolve(void digests.push(sha256?.length));
   const { port } = await startListener(context, { finish });
   await sendState(`http://127.0.0.1:${port}`, oneChunk());
   const earlier = await listen(context, (socket) => {
