@@ -37,3 +37,6 @@ function lastBitsOf(address: string): string {
   const halves = [high, low].map((half) => Number.parseInt(half, 16) || 0);
   return halves.map((half) => `${half >> 8}.${half & 0xff}`).join(".");
 }
+
+/** The most leases in one call of `Catalog.Grant`. */
+export const maxGrantedLeases = 128;

@@ -520,6 +520,10 @@ export {
   type EventInit,
 } from "./gen/mvccpb.ts";
 export {
+  decodeGrantRequest,
+  encodeGrantRequest,
+  decodeGrantResponse,
+  encodeGrantResponse,
   decodeFollowRequest,
   encodeFollowRequest,
   decodeWantedPart,
@@ -532,6 +536,10 @@ export {
   encodeHistoryRequest,
   decodeHistoryResponse,
   encodeHistoryResponse,
+  type GrantRequest,
+  type GrantRequestInit,
+  type GrantResponse,
+  type GrantResponseInit,
   type FollowRequest,
   type FollowRequestInit,
   type WantedPart,

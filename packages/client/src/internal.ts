@@ -3,6 +3,7 @@ export { type CarriedLeases, PartFollower, type PartListener } from "./parts/par
 export { PartTable } from "./parts/part-table.ts";
 export { catalogParts, deputyCount } from "@quorate/api/internal";
 export { withJsonForm } from "./json-form.ts";
+export { LeaseBatches } from "./lease-batches.ts";
 export { holdOptionNames } from "./lease.ts";
 export { checkChoice, checkOptions, optionProblems, type OptionNames } from "./option-names.ts";
 export { callOptionNames } from "./options.ts";

@@ -119,9 +119,9 @@ export class Probe {
 }
 
 /**
- * The result of `History.Get`; undefined if the server lacks it, like etcd and members up to 0.3.0. @internal
+ * The result of a method of Quorate's own; undefined if the server lacks it, like etcd and older members. @internal
  */
-export function ifStated(call: Promise<HistoryResponse>): Promise<HistoryResponse | undefined> {
+export function ifStated<Response>(call: Promise<Response>): Promise<Response | undefined> {
   return call.catch((error: unknown) => {
     if (error instanceof EtcdError && error.code === "unimplemented") return undefined;
     throw error;

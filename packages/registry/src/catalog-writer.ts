@@ -35,6 +35,8 @@ export interface RegisterOptions {
   readonly isWhole?: boolean;
   /** The initial states of new checks, by check id. A check that exists keeps its state. */
   readonly states?: ReadonlyMap<string, LeasedState>;
+  /** Makes `states` when the registration's group is sent, so that one call grants all its leases. @internal */
+  readonly statesOf?: () => Promise<ReadonlyMap<string, LeasedState>>;
 }
 
 /** The wanted rows of a node and of some of its instances; its other instances stay. */
@@ -87,13 +89,15 @@ export class CatalogWriter {
     this.#isRequesting = isRequesting;
     this.#prepare = prepare;
     this.#catalog = catalog;
-    this.#registrations = new RegistrationGroups(catalog.client.runtime.timers, (node, group) =>
-      this.#commitOn(node, () =>
-        this.#counted(
-          node,
-          group.map((each) => this.#planRegistration(each)),
-        ),
-      ),
+    this.#registrations = new RegistrationGroups(
+      catalog.client.runtime.timers,
+      async (node, group) => {
+        const states = await Promise.all(
+          group.map(async ({ options }) => options.statesOf?.() ?? options.states),
+        );
+        const plans = () => group.map((each, at) => this.#planRegistration(each, states[at]));
+        await this.#commitOn(node, () => this.#counted(node, plans()));
+      },
     );
   }
 
@@ -309,13 +313,16 @@ export class CatalogWriter {
     });
   }
 
-  #planRegistration({ node, given, options }: Registration<RegisterOptions>): Plan {
+  #planRegistration(
+    { node, given, options }: Registration<RegisterOptions>,
+    states: RegisterOptions["states"],
+  ): Plan {
     const present = this.#catalog.instancesOf(node).get(given.id);
     const kept = options.isReplacingChecks === true ? undefined : present?.definition;
     const checks = mergeChecks(kept?.checks ?? [], given.checks);
     const definition =
       options.isWhole === true ? given : { ...given, checks, maintenance: kept?.maintenance };
-    return this.#planInstance(node, definition, options);
+    return this.#planInstance(node, definition, states ? { ...options, states } : options);
   }
 
   /** Plans to write an instance's row. If the instance moves to another service, its old row is deleted. */

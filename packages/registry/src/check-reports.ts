@@ -11,6 +11,7 @@
  * result is remembered until it expires: if the store loses the row or cannot be reached, it is written again.
  */
 import { compare, type EtcdError, op } from "@quorate/client";
+import { LeaseBatches } from "@quorate/client/internal";
 import type { Catalog } from "./catalog.ts";
 import type { CatalogWriter, LeasedState } from "./catalog-writer.ts";
 import {
@@ -69,6 +70,7 @@ export class CheckReports {
   readonly #catalog: Catalog;
   readonly #writer: CatalogWriter;
   readonly #renewer: LeaseRenewer;
+  readonly #batches: LeaseBatches;
   readonly #node: string;
   readonly #isSole: boolean;
   readonly #isAlone: (() => Promise<boolean>) | undefined;
@@ -110,6 +112,7 @@ export class CheckReports {
     this.#catalog = parts.catalog;
     this.#writer = parts.writer;
     this.#renewer = parts.renewer;
+    this.#batches = new LeaseBatches(parts.catalog.client);
     let nodeChecks: readonly Check[] = [];
     parts.catalog.listen({
       onNode: ({ name, checks }) => {
@@ -425,7 +428,7 @@ export class CheckReports {
   }
 
   async #grant(checkId: string, ttlSeconds: number): Promise<bigint> {
-    const { id } = await this.#catalog.client.lease.grant(ttlSeconds);
+    const id = await this.#batches.grant(ttlSeconds);
     if (ttlSeconds > grantedMillis / 1_000)
       this.#spare.set(id, { checkId, dueMillis: this.#now() + grantedMillis });
     return id;

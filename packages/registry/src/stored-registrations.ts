@@ -105,9 +105,9 @@ export class StoredRegistrations implements Registrations {
     return this.#change(
       (view) => view.planRegistration(definition, options),
       async () => {
-        const states = await this.#firstStates(definition.checks, options);
+        const statesOf = () => this.#firstStates(definition.checks, options);
         const { isReplacingChecks = false } = options;
-        await this.#writer.register(this.#name, definition, { states, isReplacingChecks });
+        await this.#writer.register(this.#name, definition, { statesOf, isReplacingChecks });
         await this.#restartTtls(definition.checks, options.by);
       },
     );

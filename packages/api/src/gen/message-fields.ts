@@ -448,6 +448,11 @@ export const messageFields: Readonly<Record<string, readonly MessageField[]>> = 
     { number: 2, name: "kv", type: { message: "KeyValue" } },
     { number: 3, name: "prev_kv", type: { message: "KeyValue" } },
   ],
+  GrantRequest: [{ number: 1, name: "ttls", type: "int64", cardinality: "repeated" }],
+  GrantResponse: [
+    { number: 1, name: "header", type: { message: "ResponseHeader" } },
+    { number: 2, name: "lease", type: "int64", cardinality: "repeated" },
+  ],
   FollowRequest: [
     { number: 1, name: "prefix", type: "bytes" },
     { number: 2, name: "add", type: { message: "WantedPart" }, cardinality: "repeated" },

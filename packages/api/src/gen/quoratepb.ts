@@ -13,6 +13,191 @@ import { emptyBytes, Reader } from "@quorate/encoding/internal";
 const noLengths: number[] = [];
 
 /**
+ * Does what a `LeaseGrant` for each TTL would do. It fails only if no lease is granted.
+ *
+ * `quoratepb.GrantRequest` as decoded: every field is there.
+ */
+export interface GrantRequest {
+  ttls: number[];
+}
+
+/** {@link GrantRequest} to encode: what is absent has its default. */
+export interface GrantRequestInit {
+  readonly ttls?: readonly number[] | undefined;
+}
+
+function mergeGrantRequest(reader: Reader, message: GrantRequest): void {
+  while (reader.offset < reader.end) {
+    const tag = reader.tag();
+    switch (tag) {
+      case 8:
+        message.ttls.push(reader.int64());
+        break;
+      case 10: {
+        const outerEnd = reader.enterPacked();
+        while (reader.offset < reader.end) message.ttls.push(reader.int64());
+        reader.leave(outerEnd);
+        break;
+      }
+      default:
+        reader.skipUnknown(tag, tag >>> 3 === 1);
+    }
+  }
+}
+
+/**
+ * Decodes `quoratepb.GrantRequest`; bytes fields are views into `bytes`.
+ *
+ * @throws DecodeError if `bytes` are malformed.
+ */
+export function decodeGrantRequest(bytes: Uint8Array): GrantRequest {
+  const message = createGrantRequest();
+  mergeGrantRequest(new Reader(bytes), message);
+  return message;
+}
+
+function sizeGrantRequest(message: GrantRequestInit, lengths: number[]): number {
+  let size = 0;
+  const ttls = message.ttls;
+  if (ttls !== undefined && ttls.length > 0) {
+    let length = 0;
+    for (const item of ttls) length += int64Size(item);
+    lengths.push(length);
+    size += 1 + bytesSize(length);
+  }
+  return size;
+}
+
+function writeGrantRequest(writer: Writer, message: GrantRequestInit): void {
+  const ttls = message.ttls;
+  if (ttls !== undefined && ttls.length > 0) {
+    writer.byte(10);
+    writer.nestedLength();
+    for (const item of ttls) {
+      writer.varint(item);
+    }
+  }
+}
+
+/** Encodes `quoratepb.GrantRequest`. */
+export function encodeGrantRequest(message: GrantRequestInit): Uint8Array {
+  const lengths: number[] = [];
+  const writer = new Writer(sizeGrantRequest(message, lengths), lengths);
+  writeGrantRequest(writer, message);
+  return writer.finish();
+}
+
+function createGrantRequest(): GrantRequest {
+  return {
+    ttls: [],
+  };
+}
+
+/**
+ * The new leases.
+ *
+ * `quoratepb.GrantResponse` as decoded: every field is there.
+ */
+export interface GrantResponse {
+  header: ResponseHeader | undefined;
+  lease: bigint[];
+}
+
+/** {@link GrantResponse} to encode: what is absent has its default. */
+export interface GrantResponseInit {
+  readonly header?: ResponseHeaderInit | undefined;
+  readonly lease?: readonly bigint[] | undefined;
+}
+
+function mergeGrantResponse(reader: Reader, message: GrantResponse): void {
+  while (reader.offset < reader.end) {
+    const tag = reader.tag();
+    switch (tag) {
+      case 10: {
+        const outerEnd = reader.enter();
+        const nested = (message.header ??= createResponseHeader());
+        mergeResponseHeader(reader, nested);
+        reader.leave(outerEnd);
+        break;
+      }
+      case 16:
+        message.lease.push(reader.int64Exact());
+        break;
+      case 18: {
+        const outerEnd = reader.enterPacked();
+        while (reader.offset < reader.end) message.lease.push(reader.int64Exact());
+        reader.leave(outerEnd);
+        break;
+      }
+      default:
+        reader.skipUnknown(tag, tag >>> 3 <= 2);
+    }
+  }
+}
+
+/**
+ * Decodes `quoratepb.GrantResponse`; bytes fields are views into `bytes`.
+ *
+ * @throws DecodeError if `bytes` are malformed.
+ */
+export function decodeGrantResponse(bytes: Uint8Array): GrantResponse {
+  const message = createGrantResponse();
+  mergeGrantResponse(new Reader(bytes), message);
+  return message;
+}
+
+function sizeGrantResponse(message: GrantResponseInit, lengths: number[]): number {
+  let size = 0;
+  const header = message.header;
+  if (header !== undefined) {
+    const slot = lengths.push(0) - 1;
+    const nestedSize = sizeResponseHeader(header, lengths);
+    lengths[slot] = nestedSize;
+    size += 1 + bytesSize(nestedSize);
+  }
+  const lease = message.lease;
+  if (lease !== undefined && lease.length > 0) {
+    let length = 0;
+    for (const item of lease) length += int64ExactSize(item);
+    lengths.push(length);
+    size += 1 + bytesSize(length);
+  }
+  return size;
+}
+
+function writeGrantResponse(writer: Writer, message: GrantResponseInit): void {
+  const header = message.header;
+  if (header !== undefined) {
+    writer.byte(10);
+    writer.nestedLength();
+    writeResponseHeader(writer, header);
+  }
+  const lease = message.lease;
+  if (lease !== undefined && lease.length > 0) {
+    writer.byte(18);
+    writer.nestedLength();
+    for (const item of lease) {
+      writer.varintExact(item);
+    }
+  }
+}
+
+/** Encodes `quoratepb.GrantResponse`. */
+export function encodeGrantResponse(message: GrantResponseInit): Uint8Array {
+  const lengths: number[] = [];
+  const writer = new Writer(sizeGrantResponse(message, lengths), lengths);
+  writeGrantResponse(writer, message);
+  return writer.finish();
+}
+
+function createGrantResponse(): GrantResponse {
+  return {
+    header: undefined,
+    lease: [],
+  };
+}
+
+/**
  * Changes the parts that a stream follows, or asks how far it is.
  *
  * `quoratepb.FollowRequest` as decoded: every field is there.

@@ -371,6 +371,14 @@ import {
   encodeFollowResponse,
   type FollowResponse,
   type FollowResponseInit,
+  decodeGrantRequest,
+  encodeGrantRequest,
+  type GrantRequest,
+  type GrantRequestInit,
+  decodeGrantResponse,
+  encodeGrantResponse,
+  type GrantResponse,
+  type GrantResponseInit,
   decodeHistoryRequest,
   encodeHistoryRequest,
   type HistoryRequest,
@@ -771,6 +779,13 @@ export const services: {
       FollowRequestInit,
       FollowResponse,
       FollowResponseInit
+    >;
+    readonly grant: Method<
+      "unary",
+      GrantRequest,
+      GrantRequestInit,
+      GrantResponse,
+      GrantResponseInit
     >;
   };
   /** Tells a history that an operator has meant from one that an accident has made. `quoratepb.History`. */
@@ -1319,6 +1334,16 @@ export const services: {
       encodeRequest: encodeFollowRequest,
       decodeResponse: decodeFollowResponse,
       encodeResponse: encodeFollowResponse,
+    },
+    grant: {
+      path: "/quoratepb.Catalog/Grant",
+      kind: "unary",
+      requestType: "GrantRequest",
+      responseType: "GrantResponse",
+      decodeRequest: decodeGrantRequest,
+      encodeRequest: encodeGrantRequest,
+      decodeResponse: decodeGrantResponse,
+      encodeResponse: encodeGrantResponse,
     },
   },
   history: {

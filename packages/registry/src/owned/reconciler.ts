@@ -94,9 +94,9 @@ export class Reconciler {
     const { writer } = this.#parts;
     const row = this.#desiredRow(id);
     if (row === undefined) return await writer.deregister(this.#name, id);
-    const states = await this.#firstStates(row.checks);
-    if ("service" in row) await writer.register(this.#name, row, { states, isWhole: true });
-    else await writer.replaceNode(this.#name, row, states);
+    const statesOf = () => this.#firstStates(row.checks);
+    if ("service" in row) await writer.register(this.#name, row, { statesOf, isWhole: true });
+    else await writer.replaceNode(this.#name, row, await statesOf());
   }
 
   /**

@@ -25,7 +25,7 @@ const rules: ReadonlyMap<string, Rule> = new Map([
   ...listed("user", [kv.range, kv.rangeStream, kv.put, kv.deleteRange, kv.txn]),
   ...listed("root", [kv.compact]),
   ...listed("own", [watch.watch]),
-  ...listed("user", [catalog.follow]),
+  ...listed("user", [catalog.follow, catalog.grant]),
   ...listed("user", [lease.leaseGrant, lease.leaseRevoke, lease.leaseKeepAlive]),
   ...listed("user", [lease.leaseTimeToLive, lease.leaseLeases]),
   ...listed("root", [cluster.memberAdd, cluster.memberRemove, cluster.memberUpdate]),

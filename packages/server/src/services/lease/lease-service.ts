@@ -2,9 +2,12 @@
 import {
   encodeLeaseGrantRequest,
   services,
+  type LeaseGrantRequest,
+  type LeaseGrantResponseInit,
   type LeaseTimeToLiveRequest,
   type LeaseTimeToLiveResponseInit,
 } from "@quorate/api";
+import { maxGrantedLeases } from "@quorate/api/internal";
 import type { RpcMethod } from "@quorate/grpc";
 import { keyToBytes } from "@quorate/mvcc";
 import { ReadBudget } from "@quorate/platform/internal";
@@ -22,7 +25,7 @@ import type { OpenStreams } from "../open-streams.ts";
 import { headerOf, type ServiceContext } from "../service-context.ts";
 import { ServiceError } from "../status.ts";
 
-/** The methods of the service. */
+/** The methods of the service, and `quoratepb.Catalog/Grant`. */
 export function leaseMethods(context: ServiceContext, streams: OpenStreams): readonly RpcMethod[] {
   const lease = services.lease;
   const { options } = context;
@@ -30,19 +33,35 @@ export function leaseMethods(context: ServiceContext, streams: OpenStreams): rea
     electionTicks: Math.floor(options.electionTimeoutMillis / options.heartbeatMillis),
     heartbeatMillis: options.heartbeatMillis,
   });
+  const grant = (request: LeaseGrantRequest, reply: Reply<LeaseGrantResponseInit>): void => {
+    checkQuota(context, leaseGrantCostBytes);
+    checkLeaseGrantRequest(request);
+    const random = context.random.nextBigUint64();
+    const message = normalizeLeaseGrant(request, { random, ttlMinSeconds });
+    propose(context, {
+      call: reply.call,
+      identity: context.access.identityOf(reply.call),
+      decoded: { kind: "lease-grant", message },
+      bytes: encodeLeaseGrantRequest(message),
+      onError: reply.fail,
+      onResponse: (response) => reply.ok({ ...response, header: headerOf(context) }),
+    });
+  };
   return [
-    unary(context, lease.leaseGrant, (request, reply) => {
-      checkQuota(context, leaseGrantCostBytes);
-      checkLeaseGrantRequest(request);
-      const random = context.random.nextBigUint64();
-      const message = normalizeLeaseGrant(request, { random, ttlMinSeconds });
-      propose(context, {
-        call: reply.call,
-        identity: context.access.identityOf(reply.call),
-        decoded: { kind: "lease-grant", message },
-        bytes: encodeLeaseGrantRequest(message),
-        onError: reply.fail,
-        onResponse: (response) => reply.ok({ ...response, header: headerOf(context) }),
+    unary(context, lease.leaseGrant, grant),
+    unary(context, services.catalog.grant, ({ ttls }, reply) => {
+      if (ttls.length > maxGrantedLeases) throw new ServiceError("request-too-large");
+      const { call } = reply;
+      const grants = ttls.map(
+        (ttl) =>
+          new Promise<LeaseGrantResponseInit>((ok, fail) =>
+            grant({ ttl, id: 0n }, { call, ok, fail }),
+          ),
+      );
+      void Promise.allSettled(grants).then((all) => {
+        const ids = all.map((each) => (each.status === "fulfilled" ? (each.value.id ?? 0n) : 0n));
+        if (all[0]?.status === "rejected" && !ids.some(Boolean)) reply.fail(all[0].reason);
+        else reply.ok({ header: headerOf(context), lease: ids });
       });
     }),
     unary(context, lease.leaseRevoke, (request, reply, bytes) => {
