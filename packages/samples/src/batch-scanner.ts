@@ -28,6 +28,7 @@ export class BatchScanner implements SampleConsumer {
    * the scan's result and rewrite the request with `rewriteRemoteWrite`.
    */
   needsRewrite = false;
+  readonly #bytes: Uint8Array;
   readonly #reader: Reader;
   readonly #view: DataView;
   readonly #labels: LabelScanner | undefined;
@@ -45,6 +46,8 @@ export class BatchScanner implements SampleConsumer {
    */
   constructor(bytes: Uint8Array, budget: InputBudget, isNormal: boolean, scratch: Scratch) {
     this.budget = budget;
+    this.#bytes = bytes;
+    // Buffers have several shapes, and V8 would compile the reader again for each.
     this.#reader = new Reader(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length));
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     this.#labels = isNormal ? undefined : new LabelScanner(bytes);
@@ -79,7 +82,7 @@ export class BatchScanner implements SampleConsumer {
     }
     this.budget.check("samples", this.#sampleCount);
     return {
-      bytes: reader.bytes,
+      bytes: this.#bytes,
       compressed,
       seriesCount: this.#seriesCount,
       layout: this.#layout,
