@@ -97,7 +97,7 @@ async function measure({ series, rules, requestSamples, isPair, windows }: Case)
   ];
 }
 
-/** Undefined if the receiver has exactly the sums of the mix, and those that grow have risen that often. */
+/** Returns undefined if the receiver has exactly the sums of the mix, and those that grow have risen that often. */
 function problemOf(
   { name, receiver: { sums } }: Layout,
   mix: Mix,

@@ -18,7 +18,7 @@ const events = "received evicted pending compacted failed allocated truncated ac
 const units = "bytes_total bytes requests_total timestamp_seconds entries".split(" ");
 const labelNames = "device handler mode grpc_method type".split(" ");
 
-/** Up to 64 hexadecimal digits that look random. */
+/** Makes up to 64 hexadecimal digits that look random. */
 export function digitsOf(seed: string | number, length: number): string {
   return createHash("sha256").update(String(seed)).digest("hex").slice(0, length);
 }
