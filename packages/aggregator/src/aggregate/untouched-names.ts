@@ -15,7 +15,7 @@ export class UntouchedNames {
   /** The binder's generation for which the names hold. */
   readonly generation: number;
   readonly #names = new Interner();
-  /** For each name: its {@link typeNumber} times two, plus 1 if it passes; -1 if it may have rows. */
+  /** The {@link typeNumber} of each name times two, plus 1 if it passes; -1 if it may have rows. */
   readonly #kinds: number[] = [];
   /** The last tenant of each name. The selector must see the names of every tenant. */
   readonly #tenants: string[] = [];
