@@ -24,7 +24,8 @@ const { client } = platform;
 const agents = [await platform.startAgent("one"), await platform.startAgent("two")];
 for (const host of ["one", "two"] as const) await platform.startAggregator("aggregator", host);
 await platform.startAggregator("router", "one");
-await sleep(15_000);
+// Aggregators count series more often at first, and each ticket for that leaves a lease for a minute.
+await sleep(150_000);
 const before = await takeCensus(client);
 
 const samples: { readonly minute: number; readonly values: ReadonlyMap<string, number> }[] = [];
