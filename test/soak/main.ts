@@ -2,6 +2,7 @@
  * `npm run soak [MINUTES]`: a cluster from `init` under two hours of churn of all that can end. In the last third,
  * the memory, descriptors and files of its programs, and the store's keys, leases, users and roles must be level.
  */
+import assert from "node:assert/strict";
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -32,14 +33,21 @@ const samples: { readonly minute: number; readonly values: ReadonlyMap<string, n
 const beganMillis = performance.now();
 const minuteNow = (): number => (performance.now() - beganMillis) / 60_000;
 
+let peakUsedBytes = 0;
 async function sample(count: number): Promise<void> {
   const values = new Map<string, number>();
   const mebibytes = (bytes: number): number => Number((bytes / 2 ** 20).toFixed(1));
+  const { dbSizeInUse } = await client.maintenance.status({});
+  peakUsedBytes = Math.max(peakUsedBytes, dbSizeInUse);
   for (const [name, { pid }] of platform.lasting) {
     const own = join(platform.directory, name);
-    const sizes = readdirSync(own, { recursive: true, encoding: "utf8" }).map(
-      (path) => statSync(join(own, path), { throwIfNoEntry: false })?.size ?? 0,
-    );
+    // A database's file never shrinks, and grows for hours under large values, as etcd's does. Its used part counts.
+    const sizes = readdirSync(own, { recursive: true, encoding: "utf8" }).map((path) => {
+      const size = statSync(join(own, path), { throwIfNoEntry: false })?.size ?? 0;
+      if (!path.endsWith("snap/db")) return size;
+      assert.ok(size < 3 * peakUsedBytes + 2 ** 24, `${name} has a database of ${size} bytes`);
+      return dbSizeInUse;
+    });
     const bytes = sizes.reduce((sum, size) => sum + size);
     values.set(`${name}: resident MiB`, mebibytes((await memoryOf([pid])).residentBytes));
     values.set(`${name}: heap MiB`, mebibytes(Number(readFileSync(`${own}/heap`, "utf8"))));
