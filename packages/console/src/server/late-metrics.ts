@@ -50,7 +50,7 @@ export class LateMetrics {
       };
       this.#known.set(member.id, known);
       const isLate =
-        member.error?.endsWith(" in time") === true && (member.isRunning || !hasWitness);
+        ["slow", "late"].includes(member.errorCode ?? "") && (member.isRunning || !hasWitness);
       if (!isLate) {
         Object.assign(known, {
           metrics: member.metrics,

@@ -14,10 +14,15 @@ export function connectionReason(error: unknown): string {
     : reason;
 }
 
+/** A request has reached its time limit. */
+export class LateError extends Error {}
+
 /** The error of a request whose signal has aborted. */
 export function abortErrorOf({ reason }: AbortSignal): Error {
   const isLate = reason instanceof Error && reason.name === "TimeoutError";
-  return new Error(isLate ? "it has not responded in time" : "the request was cancelled");
+  return isLate
+    ? new LateError("it has not responded in time")
+    : new Error("the request was cancelled");
 }
 
 /** Whether the server has closed the connection before it responded. */

@@ -2,7 +2,8 @@
 import { setMaxListeners } from "node:events";
 import type { ConnectionOptions } from "node:tls";
 import type { CallOptions, Client, MemberCallOptions } from "@quorate/client";
-import { messageOf, redactUrls } from "@quorate/platform";
+import { LateError } from "@quorate/http/client";
+import { codeOf, messageOf, redactUrls } from "@quorate/platform";
 import { type HttpRequest, request } from "./http-request.ts";
 
 /** TLS, time limit and cancellation for the requests to members and aggregators. */
@@ -63,6 +64,13 @@ export async function askAnyEndpoint<Response>(
   } finally {
     done.abort();
   }
+}
+
+/** Why {@link requestPath} has failed: `late` at its time limit, or else Node's code, such as `ECONNREFUSED`. */
+export function failureCode(error: unknown): string | undefined {
+  const cause = error instanceof Error ? error.cause : undefined;
+  const code = cause instanceof LateError ? "late" : codeOf(cause);
+  return typeof code === "string" ? code : undefined;
 }
 
 /** The message of a failed request, without the gRPC method's path and without the secrets in URLs. */

@@ -1,8 +1,5 @@
 import { connect, type Socket } from "node:net";
 
-/** The end of the error about a member that is slow, as opposed to one that is gone. */
-export const acceptsConnections = "it accepts connections, but it has not responded in time";
-
 /** Finds out whether a silent member still runs: the kernel accepts connections for a process that is busy or paused. */
 export class ListeningCheck implements Disposable {
   isAccepted = false;

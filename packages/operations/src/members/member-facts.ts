@@ -11,11 +11,12 @@ import {
   askAnyEndpoint,
   callOptionsOf,
   type RequestOptions,
+  failureCode,
   failureReason,
   requestPath,
   timeoutOf,
 } from "../io/remote-calls.ts";
-import { acceptsConnections, ListeningCheck } from "./listening-check.ts";
+import { ListeningCheck } from "./listening-check.ts";
 import { type MemberMetrics, toMemberMetrics } from "./member-metrics.ts";
 import { MetricsPage } from "./metrics-page.ts";
 
@@ -33,6 +34,11 @@ export interface MemberFacts {
   readonly isReachable: boolean;
   /** Why the metrics could not be read. */
   readonly error?: string;
+  /**
+   * The kind of that error: `slow` if the member accepts connections but has not responded in time, `late` if it has
+   * done neither, or else Node's code, such as `ECONNREFUSED`.
+   */
+  readonly errorCode?: string;
   /** Whether the member is known to run: it has responded, or a member that responded is connected to it. */
   readonly isRunning: boolean;
   /** The URL at which the metrics were read. */
@@ -51,7 +57,7 @@ export interface ClusterFacts {
   /** Why the member list could not be read. */
   readonly listError?: string;
   /** Endpoints of the client whose metrics could not be read. */
-  readonly unreachableEndpoints: readonly { readonly url: string; readonly error: string }[];
+  readonly unreachableEndpoints: readonly (Failure & { readonly url: string })[];
   /** Endpoints that belong to another cluster: they know none of the listed members. @default none */
   readonly foreignEndpoints?: readonly string[];
   /** The processes that run no member, and wait. @default none */
@@ -67,10 +73,13 @@ export interface StandbyFacts {
   readonly message: string;
 }
 
+type Failure = Pick<MemberFacts, "errorCode"> & { readonly error: string };
+
 type Listed = Pick<MemberFacts, "id" | "name" | "clientUrls" | "peerUrls" | "isLearner">;
 
-interface Scrape extends Pick<MemberFacts, "metrics" | "clock" | "error"> {
+interface Scrape extends Pick<MemberFacts, "metrics" | "clock"> {
   readonly url: string;
+  readonly failure?: Failure;
   readonly standby?: StandbyFacts;
 }
 
@@ -119,8 +128,8 @@ export async function readMemberFacts(
       .map((member) => toFacts(member, listed, scrapes, list.senderId))
       .sort((one, other) => one.name.localeCompare(other.name) || one.id.localeCompare(other.id)),
     ...(list.error !== undefined && { listError: list.error }),
-    unreachableEndpoints: scrapes.flatMap(({ url, error }) =>
-      error !== undefined && endpoints.includes(url) ? [{ url: redactUrl(url), error }] : [],
+    unreachableEndpoints: scrapes.flatMap(({ url, failure }) =>
+      failure !== undefined && endpoints.includes(url) ? [{ url: redactUrl(url), ...failure }] : [],
     ),
   };
 }
@@ -166,7 +175,10 @@ async function readList(client: Client, options: RequestOptions): Promise<Member
 }
 
 async function scrape(url: string, options: RequestOptions): Promise<Scrape> {
-  if (!/^https?:/.test(url)) return { url, error: `Cannot read metrics at ${url}: not HTTP` };
+  const failed = (error: string, errorCode?: string): Scrape => {
+    return { url, failure: { error, ...(errorCode !== undefined && { errorCode }) } };
+  };
+  if (!/^https?:/.test(url)) return failed(`Cannot read metrics at ${url}: not HTTP`);
   const { now = Date.now } = options;
   using listening = new ListeningCheck(url, timeoutOf(options) / 2);
   try {
@@ -178,19 +190,20 @@ async function scrape(url: string, options: RequestOptions): Promise<Scrape> {
     if (reason !== undefined) {
       const message = (await requestPath(url, "readyz", options)).body.trim();
       const standby = { url: redactUrl(url), reason, message };
-      return { url, standby, error: `${standby.url} stands by: ${message}` };
+      return { ...failed(`${standby.url} stands by: ${message}`), standby };
     }
     const metrics = toMemberMetrics(page);
     if (metrics === undefined)
-      return { url, error: `${redactUrl(url)}/metrics responds with ${status}, not as a member` };
+      return failed(`${redactUrl(url)}/metrics responds with ${status}, not as a member`);
     if (metrics.nowMillis === undefined) return { url, metrics };
     const errorMillis = Math.ceil((endMillis - beginMillis) / 2);
     const offsetMillis = metrics.nowMillis - beginMillis - errorMillis;
     return { url, metrics, clock: { offsetMillis, errorMillis } };
   } catch (error) {
-    const reason = failureReason(error);
-    if (!listening.isAccepted) return { url, error: reason };
-    return { url, error: reason.replace(/it has not responded in time$/, acceptsConnections) };
+    const code = failureCode(error);
+    if (code !== "late" || !listening.isAccepted) return failed(failureReason(error), code);
+    const reason = "it accepts connections, but it has not responded in time";
+    return failed(`Cannot reach ${new URL(url).origin}: ${reason}`, "slow");
   }
 }
 
@@ -218,8 +231,8 @@ function toFacts(
   if (url === undefined || metrics === undefined) {
     const isConnected = scraped.some((other) => other.connectedMemberIds.includes(member.id));
     const isRunning = isConnected || senderId === member.id;
-    const error = whyUnreachable(member, scrapes);
-    return { ...member, isLeader: false, isReachable: false, error, isRunning };
+    const failure = whyUnreachable(member, scrapes);
+    return { ...member, isLeader: false, isReachable: false, ...failure, isRunning };
   }
   const commitIndex = Math.max(...scraped.map((each) => each.commitIndex ?? 0));
   const { appliedIndex, isLeader } = metrics;
@@ -235,11 +248,11 @@ function toFacts(
   };
 }
 
-function whyUnreachable({ clientUrls, peerUrls }: Listed, scrapes: readonly Scrape[]): string {
+function whyUnreachable({ clientUrls, peerUrls }: Listed, scrapes: readonly Scrape[]): Failure {
   const tried = scrapes.find(({ url }) => clientUrls.includes(url));
   if (tried !== undefined)
-    return tried.error ?? `Another member responds at ${redactUrl(tried.url)}`;
+    return tried.failure ?? { error: `Another member responds at ${redactUrl(tried.url)}` };
   return peerUrls.length === 0
-    ? "No endpoint that responds is this member"
-    : "It has never started";
+    ? { error: "No endpoint that responds is this member" }
+    : { error: "It has never started" };
 }

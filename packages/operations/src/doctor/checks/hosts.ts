@@ -171,7 +171,7 @@ export function checkCertificates(facts: Facts): readonly Finding[] {
   );
   // A member whose certificate has expired cannot be asked for the date.
   const unverified = facts.cluster.members.flatMap((member) =>
-    /CERT_HAS_EXPIRED/.test(member.error ?? "")
+    member.errorCode === "CERT_HAS_EXPIRED"
       ? `${nameOf(member)}: the server certificate for clients`
       : [],
   );

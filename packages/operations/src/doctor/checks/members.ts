@@ -1,5 +1,4 @@
 /** Checks that the members run, agree on a leader, and can tolerate one more failure. */
-import { acceptsConnections } from "../../members/listening-check.ts";
 import type { MemberFacts } from "../../members/member-facts.ts";
 import { toleranceOfMembers, votersOf } from "../../members/member-tolerance.ts";
 import { replaceCommand } from "../../members/replace-command.ts";
@@ -18,9 +17,7 @@ export function checkMembers(facts: Facts): readonly Finding[] {
   const waiting = checkStandbys(facts);
   if (waiting !== undefined) return [waiting];
   if (members.length === 0)
-    return [
-      facts.hasQuorum === false ? unreachable(errors) : refused([listError ?? "", ...errors]),
-    ];
+    return [facts.hasQuorum === false ? unreachable(facts) : refused([listError ?? "", ...errors])];
   // With two clusters, report nothing else: advice to replace a member could destroy data of the wrong
   // one.
   if (foreignEndpoints.length > 0) return [twoClusters(foreignEndpoints, members)];
@@ -38,14 +35,14 @@ export function checkMembers(facts: Facts): readonly Finding[] {
   ];
 }
 
-function unreachable(details: readonly string[]): Finding {
+function unreachable({ cluster }: Facts): Finding {
   return {
     code: "store-unreachable",
     severity: "critical",
     summary: "No member responds. All are down, or the endpoints or certificates are wrong.",
-    details,
+    details: cluster.unreachableEndpoints.map(({ error }) => error),
     steps: [
-      ...waitLonger(details),
+      ...waitLonger(cluster.unreachableEndpoints),
       step(
         "Give --profile, or name all members with --endpoints; for TLS, give --cacert, --cert and --key.",
       ),
@@ -126,7 +123,7 @@ function noQuorum(voters: readonly MemberFacts[], running: readonly MemberFacts[
       member.isRunning ? [] : `${nameOf(member)} is down: ${member.error}`,
     ),
     steps: [
-      ...waitLonger(voters.map(({ error = "" }) => error)),
+      ...waitLonger(voters),
       start("Start them again; then nothing is lost."),
       step(
         "If they or their data are lost for good, go on without them; this first shows what would be lost:",
@@ -189,7 +186,7 @@ function checkMember(member: MemberFacts, all: readonly MemberFacts[]): readonly
         "its old data aside; for etcd or an earlier release, move its data directory away first:",
       replaceCommand(member, all),
     );
-    const wait = waitLonger([member.error ?? ""]);
+    const wait = waitLonger([member]);
     const summary = `Member ${name} ${wait.length > 0 ? "runs, but does not respond" : "is down"}.`;
     return warn("member-down", summary, ...wait, start("Start it again."), replace);
   }
@@ -253,12 +250,10 @@ function checkEndpoints({ cluster }: Facts): readonly Finding[] {
   if (!cluster.members.every(({ isReachable }) => isReachable)) return [];
   // A live endpoint may serve only gRPC, so only a failed connection counts.
   const advertised = cluster.members.flatMap(({ clientUrls }) => clientUrls);
-  const dead = cluster.unreachableEndpoints.filter(({ url, error }) => {
-    return (
-      !advertised.includes(url) &&
-      /ECONNREFUSED|E(HOST|NET)UNREACH|ENOTFOUND|no response/.test(error)
-    );
-  });
+  const codes = ["ECONNREFUSED", "EHOSTUNREACH", "ENETUNREACH", "ENOTFOUND", "late"];
+  const dead = cluster.unreachableEndpoints.filter(
+    ({ url, errorCode = "" }) => !advertised.includes(url) && codes.includes(errorCode),
+  );
   return findingIfAny(
     dead.map(({ error }) => error),
     {
@@ -295,10 +290,10 @@ function majorityOf(voters: readonly MemberFacts[]): number {
 }
 
 /** A restart would only add to the work of a member that is slow. */
-function waitLonger(errors: readonly string[]): readonly Step[] {
+function waitLonger(silent: readonly Pick<MemberFacts, "errorCode">[]): readonly Step[] {
   const text =
     "A member that accepts connections may only be overloaded. Wait for it longer first:";
-  const isSlow = errors.some((error) => error.endsWith(acceptsConnections));
+  const isSlow = silent.some(({ errorCode }) => errorCode === "slow");
   const disk =
     "If it stays silent, its disk may hang, and a restart would hang too. Its state is then D; on its host:";
   return isSlow

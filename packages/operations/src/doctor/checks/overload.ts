@@ -1,5 +1,4 @@
 /** Checks for members that have more work than processor time, and for clients that cause it. */
-import { acceptsConnections } from "../../members/listening-check.ts";
 import type { Facts } from "../facts/gather.ts";
 import { type Finding, findingIfAny, step } from "../finding.ts";
 import { roughDuration } from "../wording.ts";
@@ -20,7 +19,7 @@ export function checkOverload(facts: Facts): readonly Finding[] {
     .map(({ name, saturatedMillis }) => `${name}, for ${roughDuration(saturatedMillis)}`);
   // A frozen disk stops a member in the middle of a write, so it cannot say why it is silent.
   const silent = facts.cluster.unreachableEndpoints
-    .filter(({ error }) => error.endsWith(acceptsConnections))
+    .filter(({ errorCode }) => errorCode === "slow")
     .map(({ url }) => `${url} accepts connections but does not respond in time`);
   const greedy = members.flatMap(({ name, greedyClients }) =>
     greedyClients.map(({ address, user, requests }) => {
