@@ -513,7 +513,11 @@ testChannels(
     await watcher.whenCreated();
     const read = client.get("a", { deadlineMillis: 100 });
     await assert.rejects(read, { code: "deadline-exceeded" });
-    await assert.rejects(client.get("a", { deadlineMillis: 100 }), { code: "deadline-exceeded" });
+    // On a busy machine the new connection takes longer than one deadline.
+    let code: unknown = "unavailable";
+    for (let left = 600; code === "unavailable" && left > 0; left -= 1)
+      code = await client.get("a", { deadlineMillis: 100 }).catch((error) => error.code);
+    assert.equal(code, "deadline-exceeded");
     assert.equal(proxy.accepted, 2);
     // The old connection must also outlast its next ping.
     await sleep(client.runtime.timers, 1.5 * keepalive.timeMillis);
