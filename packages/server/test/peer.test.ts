@@ -169,7 +169,13 @@ test("a snapshot ends with a CRC that must match, or with a SHA-256 for an earli
   await once(socket, "data");
   send(socket, FrameKind.snapshotChunk, Buffer.alloc(10));
   send(socket, FrameKind.snapshotEnd, Buffer.alloc(4));
-  assert.match(String(Buffer.concat(await socket.toArray())), /not what the sender sent/);
+  const verdict = await new Promise<string>((resolve) => {
+    const reader = new FrameReader((kind, payload) => {
+      if (kind !== FrameKind.pong) resolve(`${kind} ${Buffer.from(payload).toString()}`);
+    });
+    socket.on("data", (chunk: Buffer) => reader.push(chunk)).on("close", () => resolve("closed"));
+  });
+  assert.match(verdict, /not what the sender sent/);
   assert.deepEqual(digests, [undefined, 32]);
 });
 
