@@ -7,3 +7,4 @@ export {
   parseRefusedProgram,
   type RefusedProgram,
 } from "./refused-program.ts";
+export { releasedWords, standsFor } from "./released-words.ts";

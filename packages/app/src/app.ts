@@ -7,7 +7,12 @@ import {
   InvalidOptionsError,
   TransportError,
 } from "@quorate/client";
-import { callOptionNames, checkOptions, explainRefusal } from "@quorate/client/internal";
+import {
+  callOptionNames,
+  checkOptions,
+  explainRefusal,
+  tlsFailureOf,
+} from "@quorate/client/internal";
 import { Deadline, LinkedSignal, type Logger, messageOf, sleep, within } from "@quorate/platform";
 import { type Registration, type RegistrationEvent, Registry } from "@quorate/recipes";
 import { firstAddress } from "@quorate/registry/probes";
@@ -286,7 +291,8 @@ async function isWorker(): Promise<boolean> {
 
 /** Names the settings that decide where and how the client connects. */
 function explainFailure(error: TransportError): TransportError {
-  const names = /certificate/.test(error.message) ? "_CACERT, _CERT and _KEY" : "_ENDPOINTS";
+  const tls = tlsFailureOf(error);
+  const names = tls === undefined || tls === "no-tls" ? "_ENDPOINTS" : "_CACERT, _CERT and _KEY";
   const reason = error.message.replace(/^\S+ failed: /, "");
   const message = `Cannot join: ${reason}. Check QUORATE_APP_PROFILE, or QUORATE_APP${names}.`;
   return new TransportError(error.code, message, error, error);

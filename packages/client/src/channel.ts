@@ -75,7 +75,7 @@ export interface Channel {
    */
   connect(waitMillis: number, signal: AbortSignal | undefined): Promise<boolean>;
   /**
-   * Why the last {@link Channel.connect} returned false, such as `connection refused`, if known.
+   * Why the last {@link Channel.connect} returned false, such as `connect ECONNREFUSED`, if known.
    */
   readonly connectFailure?: string | undefined;
   /** Whether a server has accepted the connection, and has yet to finish the handshake. */

@@ -1,3 +1,7 @@
+import { toError } from "./classify-error.ts";
+import type { EtcdError } from "./errors.ts";
+import { statusCode } from "./status-code.ts";
+
 /** After a failure to connect, callers get its reason for this long, without another attempt. @internal */
 export const restMillis = 100;
 
@@ -11,12 +15,12 @@ const certificateRefusals: readonly (readonly [RegExp, string])[] = [
 ];
 
 /** Error texts of Node and OpenSSL, and how we report them. */
-const reasons: readonly (readonly [RegExp, string])[] = [
+const reasons: readonly (readonly [RegExp, string, TlsFailure?])[] = [
   [/ECONNREFUSED/, "connection refused, nobody listens there"],
   [/Name resolution failed|ENOTFOUND|EAI_AGAIN/, "host not found"],
   [/ENOENT/, "no such socket"],
-  [/wrong version number/, "there is no TLS, http:// may be right"],
-  ...certificateRefusals,
+  [/wrong version number/, "there is no TLS, http:// may be right", "no-tls"],
+  ...certificateRefusals.map((each) => [...each, "client-certificate"] as const),
   [/Protocol error/, "no gRPC there, expected a client URL of a member"],
   [
     /Failed to connect|Socket closed|ECONNRESET/,
@@ -24,25 +28,35 @@ const reasons: readonly (readonly [RegExp, string])[] = [
   ],
 ];
 
-/** Why there is no connection, in plain words. @internal */
-export function toReason(details: string): string {
-  const known = reasons.find(([pattern]) => pattern.test(details));
-  if (known !== undefined) return known[1];
-  return details
+/** Why TLS has failed: the server refuses the client's certificate or wants one, its own is not accepted, or it has no TLS. */
+type TlsFailure = "client-certificate" | "server-certificate" | "no-tls";
+
+const tlsFailures = new WeakMap<Error, TlsFailure>();
+
+/** The error of a call that was never sent. @internal */
+export function notConnected(
+  method: string,
+  { name, connectFailure }: { readonly name: string; readonly connectFailure: string | undefined },
+): EtcdError {
+  const [reason, tls] = connectFailure === undefined ? [] : explain(connectFailure);
+  const details = `No connection established to ${name}${reason === undefined ? "" : `: ${reason}`}`;
+  const grpcCode = statusCode.unavailable;
+  // What was never sent has no effect, like a read.
+  const error = toError({ grpcCode, details, method, safety: "read", endpoint: name });
+  if (tls !== undefined) tlsFailures.set(error, tls);
+  return error;
+}
+
+/** The way in which TLS has caused an error; undefined if it has not. */
+export function tlsFailureOf(error: unknown): TlsFailure | undefined {
+  return error instanceof Error ? (tlsFailures.get(error) ?? tlsFailureOf(error.cause)) : undefined;
+}
+
+function explain(failure: string): readonly [reason: string, tls: TlsFailure | undefined] {
+  const known = reasons.find(([pattern]) => pattern.test(failure));
+  if (known !== undefined) return [known[1], known[2]];
+  const reason = failure
     .replace(/^No connection established\. Last error: (Error: )?/, "")
     .replace(/( \([^()]*Z\))?\s*\. Resolution note: .*$/s, "");
-}
-
-/** Whether a call failed because the server did not accept the client's certificate, or wanted one. */
-export function isCertificateRefusal(error: unknown): boolean {
-  // gRPC reports a failed connection only as text, so the reason is found by the table that wrote it.
-  return (
-    error instanceof Error && certificateRefusals.some(([, text]) => error.message.includes(text))
-  );
-}
-
-/** Whether a call failed because one side does not accept the other's certificate, or has no TLS. @internal */
-export function isTlsMismatch(error: unknown): boolean {
-  const reasons = /No connection established to .*(certificate|there is no TLS)/;
-  return error instanceof Error && reasons.test(error.message);
+  return [reason, reason.includes("certificate") ? "server-certificate" : undefined];
 }

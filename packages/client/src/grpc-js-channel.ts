@@ -16,7 +16,7 @@ import {
   type ChannelCall,
   type ServerStreamCall,
 } from "./channel.ts";
-import { restMillis, toReason } from "./connect-failure.ts";
+import { restMillis } from "./connect-failure.ts";
 import { parseEndpoint } from "./endpoint-address.ts";
 import { followingTls, type TlsBuffers } from "./following-tls.ts";
 import type { ResolvedOptions } from "./resolved-options.ts";
@@ -200,7 +200,7 @@ class GrpcJsChannel implements Channel {
     const settings = { headers: new Map<string, string>(), deadlineMillis: 1_000 };
     return new Promise((resolve) => {
       this.unary(path, new Uint8Array(), settings, (outcome) => {
-        resolve(outcome instanceof CallError ? toReason(outcome.details) : "try again");
+        resolve(outcome instanceof CallError ? outcome.details : "try again");
       });
     });
   }

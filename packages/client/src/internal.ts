@@ -7,7 +7,7 @@ export { LeaseBatches } from "./lease-batches.ts";
 export { holdOptionNames } from "./lease.ts";
 export { checkChoice, checkOptions, optionProblems, type OptionNames } from "./option-names.ts";
 export { callOptionNames } from "./options.ts";
-export { isCertificateRefusal } from "./connect-failure.ts";
+export { tlsFailureOf } from "./connect-failure.ts";
 export { type ProgramReport, programReporter } from "./program-report.ts";
 export { RefusalAnnouncer } from "./refusal-announcer.ts";
 export { askAuthRevision, StoreGuard } from "./store-guard.ts";

@@ -5,7 +5,7 @@ import { X509Certificate } from "node:crypto";
 import { deferred, messageOf } from "@quorate/platform";
 
 import { toText } from "./bytes.ts";
-import { isTlsMismatch } from "./connect-failure.ts";
+import { tlsFailureOf } from "./connect-failure.ts";
 import { EtcdError, ServerError } from "./errors.ts";
 import type { Runtime } from "./runtime.ts";
 import type { Transport } from "./transport.ts";
@@ -32,7 +32,9 @@ const silenceMillis = 10_000;
 /** Whether the store refuses the client's user, or TLS fails because of the client's settings. @internal */
 export function isRefusal(error: unknown): boolean {
   const codes = ["permission-denied", "user-empty", "authentication-failed", "no-password-user"];
-  return error instanceof ServerError ? codes.includes(error.code) : isTlsMismatch(error);
+  return error instanceof ServerError
+    ? codes.includes(error.code)
+    : tlsFailureOf(error) !== undefined;
 }
 
 /**

@@ -22,6 +22,7 @@ import { type Runtime } from "./runtime.ts";
 import { statusCode } from "./status-code.ts";
 import { TokenSource, type Login } from "./token-source.ts";
 import { classifyError, toError, type FailedCall, type CallErrorClass } from "./classify-error.ts";
+import { notConnected } from "./connect-failure.ts";
 
 /** After this many new tokens in one call, the token is not the problem. */
 const maxTokenRefreshes = 2;
@@ -264,7 +265,7 @@ export class Transport {
     this.#assertOpen();
     if (!isUp) {
       if (signal?.aborted !== true) this.endpoints.fail(endpoint);
-      throw notConnected(path, "read", endpoint);
+      throw notConnected(path, endpoint);
     }
     const login = this.#tokens?.current();
     const token = options.oldToken ?? (await login);
@@ -513,8 +514,7 @@ export class Transport {
     call.used.endpoint = endpoint.name;
     if (this.isClosed) return { kind: "ended-here", error: new ClientClosedError() };
     if (isAborted(signal)) return endedByCaller(outgoing, endpoint.name, signal, false);
-    if (!isUp)
-      return failedAt(endpoint, notConnected(outgoing.path, outgoing.safety, endpoint), true);
+    if (!isUp) return failedAt(endpoint, notConnected(outgoing.path, endpoint), true);
     if (
       options.endpoint === undefined &&
       this.clusterChoice.mustCheck(endpoint, outgoing.safety === "write")
@@ -556,9 +556,7 @@ export class Transport {
     if (isAborted(signal)) return endedByCaller(call.outgoing, "", signal, false);
     const endpoint = this.endpoints.pick();
     const { path } = services.auth.authenticate;
-    const error = endpoint.isReady
-      ? noResponse(path, endpoint)
-      : notConnected(path, "read", endpoint);
+    const error = endpoint.isReady ? noResponse(path, endpoint) : notConnected(path, endpoint);
     return failedAt(endpoint, error, false);
   }
 
@@ -696,14 +694,6 @@ export class Transport {
   #assertOpen(): void {
     if (this.isClosed) throw new ClientClosedError();
   }
-}
-
-function notConnected(path: string, safety: "read" | "write", endpoint: Endpoint): EtcdError {
-  const { name, connectFailure } = endpoint;
-  const why = connectFailure === undefined ? "" : `: ${connectFailure}`;
-  const details = `No connection established to ${name}${why}`;
-  const call = { grpcCode: statusCode.unavailable, details, method: path, safety };
-  return toError({ ...call, endpoint: name });
 }
 
 /** @param safety - `write` if it was sent, and may have taken effect in the other cluster. */

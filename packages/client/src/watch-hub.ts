@@ -22,6 +22,7 @@ import {
   type WatchCreateRequestInit,
   type WatchResponse,
 } from "@quorate/api";
+import { standsFor } from "@quorate/api/internal";
 import { LinkedSignal, type Timer } from "@quorate/platform";
 import { inBackground } from "@quorate/platform/tracing";
 
@@ -438,7 +439,7 @@ function endOf(response: WatchResponse, nextRevision: number): Error {
 
 /** Whether a member with `--require-users` has refused a call because there are none. */
 function isAwaitingUsers(error: Error): boolean {
-  return error instanceof ServerError && error.message.includes("until it has users");
+  return error instanceof ServerError && standsFor(error.message, "users-missing");
 }
 
 /** Whether neither another endpoint nor a later attempt can succeed. */

@@ -11,7 +11,7 @@
 import { isUtf8 } from "node:buffer";
 import type { IncomingMessage } from "node:http";
 import { type AuthOptions, type Client, compare, EtcdError, op } from "@quorate/client";
-import { askAuthRevision, isCertificateRefusal } from "@quorate/client/internal";
+import { askAuthRevision, tlsFailureOf } from "@quorate/client/internal";
 import { type Access, HttpError, targetOf } from "@quorate/http";
 import { messageOf, onAbort, sleep } from "@quorate/platform";
 import { FailureLog } from "@quorate/platform/internal";
@@ -413,7 +413,7 @@ function isRefusal(error: unknown): boolean {
     error instanceof HttpError ||
     isLoginError(error) ||
     codeOf(error) === "permission-denied" ||
-    isCertificateRefusal(error)
+    tlsFailureOf(error) === "client-certificate"
   );
 }
 

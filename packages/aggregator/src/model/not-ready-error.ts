@@ -8,9 +8,9 @@ export class NotReadyError extends Error {
 
   constructor(
     problem: string,
-    { isFinal = true }: { readonly isFinal?: boolean | undefined } = {},
+    { isFinal = true, ...options }: ErrorOptions & { readonly isFinal?: boolean | undefined } = {},
   ) {
-    super(`Cannot accept samples: ${problem}`);
+    super(`Cannot accept samples: ${problem}`, options);
     this.problem = problem;
     this.isFinal = isFinal;
   }

@@ -77,7 +77,7 @@ export function httpPeers(
       return await openRequest(new URL(path, peer.url), options);
     } catch (error) {
       if (!(error instanceof StatusError)) throw error;
-      if (error.status === 404) throw new Error(earlierRelease, { cause: error });
+      if (error.status === 404) throw new EarlierReleaseError();
       if (error.status !== 401) throw error;
       tickets.delete(key);
       if (known === undefined) throw error;
@@ -113,8 +113,10 @@ export function httpPeers(
 }
 
 /** The problem with an instance that has no log. */
-export const earlierRelease =
-  "it runs an earlier release, expected the instances to be upgraded first";
+export class EarlierReleaseError extends Error {
+  override readonly message =
+    "it runs an earlier release, expected the instances to be upgraded first";
+}
 
 function pathOf(query: StateQuery): string {
   if (query.kind === "state") return statePath;

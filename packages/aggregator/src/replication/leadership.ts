@@ -1,4 +1,5 @@
 /** All that a replica does while it leads: it orders requests, closes windows, replicates, and sends. */
+import { releasedWords } from "@quorate/api/internal";
 import { type Client, EtcdError } from "@quorate/client";
 import { type Logger, sleep, within } from "@quorate/platform";
 import { passThroughWindow, progressId } from "../model/flush.ts";
@@ -52,7 +53,7 @@ export interface Membership {
 const drainMillis = 1_000;
 /** For this long after an overload, lagging senders are not reported as late. */
 const overloadMillis = 30_000;
-const overloaded = "the aggregator takes samples more slowly than senders offer them";
+const overloaded = `the aggregator takes samples ${releasedWords.overloaded} than senders offer them`;
 
 export class Leadership {
   readonly leader: Leader;

@@ -31,7 +31,7 @@ export class Link {
   /** Parts are written to the last pipe. Earlier ones are being renewed, and close once they have their responses. */
   #pipes: readonly Pipe[] = [];
   /** Why the last connection has failed, until the next tick allows another one. */
-  #failure: string | undefined;
+  #failure: NotReadyError | undefined;
   #isClosed = false;
 
   constructor(target: Target, dependencies: { readonly clock: Clock } & Pick<Peers, "connect">) {
@@ -47,7 +47,7 @@ export class Link {
 
   /** @throws NotReadyError if the connection fails. The instance may have the part nevertheless. */
   send(part: RoutedPart): Promise<Receipt | Refusal> {
-    if (this.#failure !== undefined) return Promise.reject(this.#error(this.#failure));
+    if (this.#failure !== undefined) return Promise.reject(this.#failure);
     const nowMillis = this.#clock.monotonicMillis();
     const last = this.#pipes.at(-1);
     const pipe = last && nowMillis - last.openedMillis < connectionMillis ? last : this.#open();
@@ -69,7 +69,7 @@ export class Link {
   }
 
   close(): void {
-    [this.#isClosed, this.#failure] = [true, "it has left"];
+    [this.#isClosed, this.#failure] = [true, this.#error("it has left")];
     for (const pipe of this.#pipes) this.#end(pipe, "it has left");
   }
 
@@ -84,7 +84,7 @@ export class Link {
     this.#pipes = [...this.#pipes, pipe];
     this.#read(pipe).then(
       () => this.#end(pipe, "it has closed the connection"),
-      (error: unknown) => this.#end(pipe, messageOf(error)),
+      (error: unknown) => this.#end(pipe, error),
     );
     return pipe;
   }
@@ -98,16 +98,16 @@ export class Link {
     }
   }
 
-  #end(pipe: Pipe, reason: string): void {
+  #end(pipe: Pipe, cause: unknown): void {
     if (pipe.closed.signal.aborted) return;
     pipe.closed.abort();
     this.#pipes = this.#pipes.filter((each) => each !== pipe);
-    if (pipe.pending.length > 0) this.#failure ??= reason;
-    for (const { reject } of pipe.pending) reject(this.#error(reason));
+    if (pipe.pending.length > 0) this.#failure ??= this.#error(cause);
+    for (const { reject } of pipe.pending) reject(this.#error(cause));
     pipe.pending.clear();
   }
 
-  #error(reason: string): NotReadyError {
-    return new NotReadyError(`${this.target.id}: ${reason}`, { isFinal: false });
+  #error(cause: unknown): NotReadyError {
+    return new NotReadyError(`${this.target.id}: ${messageOf(cause)}`, { isFinal: false, cause });
   }
 }

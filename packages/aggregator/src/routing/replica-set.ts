@@ -7,7 +7,7 @@ import { type Logger, messageOf, redactUrl } from "@quorate/platform";
 import type { InputCounts } from "@quorate/samples";
 import { NotReadyError } from "../model/not-ready-error.ts";
 import type { Receipt, RoutedPart } from "../model/routed-part.ts";
-import { earlierRelease } from "../replication/http-peers.ts";
+import { EarlierReleaseError } from "../replication/http-peers.ts";
 import type { Link } from "../replication/link.ts";
 import type { StoreWatch } from "../replication/store-watch.ts";
 
@@ -16,6 +16,8 @@ export class Route {
   readonly link: Link;
   /** Why the instance has not confirmed the last part; undefined if it has, or has not been tried. */
   problem: string | undefined;
+  /** Whether the problem is that the instance runs a release without a log. */
+  isEarlierRelease = false;
   /** The last receipt, while the instance confirms parts. */
   receipt: Receipt | undefined;
   readonly #logger: Logger;
@@ -46,10 +48,13 @@ export class Route {
   async send(part: RoutedPart, samples: number): Promise<Receipt | undefined> {
     const { id } = this.link.target;
     const response = await this.link.send(part).catch((error: unknown) => ({
-      error: error instanceof NotReadyError ? error.problem.slice(id.length + 2) : messageOf(error),
+      error: error instanceof NotReadyError ? error.cause : error,
     }));
     const receipt = "error" in response || response.isReplicated !== true ? undefined : response;
-    const problem = "error" in response ? response.error : receipt ? undefined : earlierRelease;
+    const failure =
+      "error" in response ? response.error : receipt ? undefined : new EarlierReleaseError();
+    const problem = receipt ? undefined : messageOf(failure);
+    this.isEarlierRelease = failure instanceof EarlierReleaseError;
     if (problem !== undefined && this.problem === undefined)
       this.#logger.warn("An instance is down", { id, problem });
     if (problem === undefined && this.problem !== undefined)

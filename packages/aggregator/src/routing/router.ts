@@ -26,7 +26,6 @@ import {
 } from "../model/times.ts";
 import type { Counter, Taps } from "../pipeline/sequencer.ts";
 import { SteadyClock } from "../pipeline/steady-clock.ts";
-import { earlierRelease } from "../replication/http-peers.ts";
 import { Link, type Target } from "../replication/link.ts";
 import type { Peers } from "../replication/peers.ts";
 import { StoreWatch, type StoreWatchOptions } from "../replication/store-watch.ts";
@@ -101,7 +100,7 @@ export class Router {
     if (this.#tasks.length === 0 || this.#closed.signal.aborted || !this.watch.isCurrent())
       return "this router is starting or stopping";
     const isEarlier = ({ routes }: ReplicaSet): boolean =>
-      routes.length > 0 && routes.every((route) => route.problem === earlierRelease);
+      routes.length > 0 && routes.every((route) => route.isEarlierRelease);
     const earlier = [...this.#sets.values()].find(isEarlier);
     if (earlier !== undefined || placement === undefined) return earlier?.problem;
     if ((placement.placement.wholeHistogramsMillis ?? Infinity) <= this.#clock.wallMillis())

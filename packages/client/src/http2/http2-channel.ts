@@ -18,7 +18,7 @@ import {
   type ChannelCall,
   type ServerStreamCall,
 } from "../channel.ts";
-import { restMillis, toReason } from "../connect-failure.ts";
+import { restMillis } from "../connect-failure.ts";
 import { parseEndpoint, type EndpointAddress } from "../endpoint-address.ts";
 import { followingTls } from "../following-tls.ts";
 import type { ResolvedOptions } from "../resolved-options.ts";
@@ -143,7 +143,7 @@ class Http2Channel implements Channel {
     this.#connection = new Http2Connection(origin, dial(), this.#options, this.#runtime);
     const failure = await this.#connection.opened;
     if (failure === undefined) return !this.#isClosed;
-    this.connectFailure = toReason(failure);
+    this.connectFailure = failure;
     this.#restUntilMillis = this.#runtime.clock.monotonicMillis() + restMillis;
     return false;
   }

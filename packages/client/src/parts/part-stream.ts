@@ -37,6 +37,8 @@ interface OpenPartStream {
    * quorum.
    */
   isConfirmed: boolean;
+  /** Whether it was given up because its member is silent. */
+  isLeft?: boolean;
 }
 
 const { follow } = services.catalog;
@@ -46,7 +48,6 @@ const maxDoublings = 3;
 const staleMillis = 1_000;
 /** The deadline of that read. Within it, the wait for each response doubles. */
 const searchMillis = 30_000;
-const silence = "The member does not respond";
 
 /** The stream of one follower. @internal */
 export class PartStream {
@@ -154,8 +155,8 @@ export class PartStream {
     const failure = { grpcCode, details, method: follow.path, endpoint: endpoint.name };
     const { error, retry } = classifyError({ ...failure, safety: "read" });
     if (retry === "refresh-token" && transport.refuseToken(token)) return true;
-    if (retry !== "no" && details !== silence && !signal.aborted)
-      transport.endpoints.fail(endpoint);
+    // A member that was left for its silence is already marked as failed.
+    if (retry !== "no" && !own.isLeft && !signal.aborted) transport.endpoints.fail(endpoint);
     throw error;
   }
 
@@ -203,7 +204,8 @@ export class PartStream {
       );
       if (!isFound || signal.aborted) continue;
       this.#moves += 1;
-      return open.giveUp(silence);
+      open.isLeft = true;
+      return open.giveUp("The member does not respond");
     } while (
       !signal.aborted &&
       (await transport.budget.spendOnRetry(Infinity, { signal, isUrgent: true }))

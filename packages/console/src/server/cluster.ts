@@ -51,9 +51,11 @@ export function clusterRoutes(
       const { diagnose } = await import("@quorate/operations/doctor");
       const options = { tls: await tls(), timeoutMillis: patientMillis };
       const beganMillis = now();
-      const diagnosis = await diagnose(client, options);
+      let lateCount = 0;
+      const diagnosis = await diagnose(client, { ...options, onLate: () => (lateCount += 1) });
       // One late response may be this host's fault. It is reported if it happens again, time permitting.
-      const isDoubtful = JSON.stringify(diagnosis).includes("not responded in time");
+      const isDoubtful =
+        lateCount > 0 && diagnosis.findings.length + diagnosis.unchecked.length > 0;
       return isDoubtful && now() - beganMillis < 2 * patientMillis
         ? await diagnose(client, options)
         : diagnosis;

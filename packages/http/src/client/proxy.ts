@@ -127,7 +127,16 @@ export function checkForwarded(
 function refusalOf({ origin }: URL, status: number): Error {
   const advice =
     status === 401 || status === 407 ? ", expected the right user:password@ in its URL" : "";
-  return new Error(`the proxy ${origin} responds with ${status}${advice}`);
+  const error = new Error(`the proxy ${origin} responds with ${status}${advice}`);
+  proxyErrors.add(error);
+  return error;
+}
+
+const proxyErrors = new WeakSet<Error>();
+
+/** Whether a request has failed at the proxy. The message of such an error has no secrets. */
+export function isProxyError(error: unknown): error is Error {
+  return error instanceof Error && proxyErrors.has(error);
 }
 
 function headersFor({ username, password }: URL): Record<string, string> {
@@ -146,6 +155,7 @@ function connectTo(proxy: URL): Socket {
     error.message = `the connection to the proxy ${proxy.origin} failed: ${connectionReason(error)}`;
     // With its code, the error would be reported as the server's.
     Reflect.deleteProperty(error, "code");
+    proxyErrors.add(error);
   });
 }
 

@@ -8,7 +8,7 @@ import {
 import { codeOf, onAbort } from "@quorate/platform";
 import { SignatureV4 } from "@smithy/signature-v4";
 import { connectionReason } from "./failure.ts";
-import { agentFor } from "./proxy.ts";
+import { agentFor, isProxyError } from "./proxy.ts";
 import type { Credential, Reach, SigV4 } from "./reach.ts";
 
 /** Keys without an end are looked up again after this time, because their file may change. */
@@ -66,9 +66,7 @@ export async function obtainKeys(
 function problemOf(error: unknown, profile: string | undefined): string {
   const name = error instanceof Error ? error.name : "Error";
   if (name !== "CredentialsProviderError") {
-    const isOfProxy =
-      error instanceof Error && /^the (connection to the )?proxy /.test(error.message);
-    return isOfProxy
+    return isProxyError(error)
       ? error.message
       : `asking for them ends with ${connectionReason(codeOf(error) ?? name)}`;
   }

@@ -1,3 +1,4 @@
+import { standsFor } from "@quorate/api/internal";
 import type { Client } from "@quorate/client";
 import { createTicket } from "@quorate/placement";
 import {
@@ -47,7 +48,7 @@ export async function readSeriesCounts(
       const value = parseFields(response.body);
       if (isSeriesCounts(value)) return value;
       const { error } = value;
-      const isTold = typeof error === "string" && !error.startsWith("There is nothing here");
+      const isTold = typeof error === "string" && !standsFor(error, "unknown-path");
       problems.push(
         `${redactUrl(url)}: ${isTold ? error : "expected an aggregator of this release"}`,
       );

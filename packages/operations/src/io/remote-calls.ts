@@ -13,6 +13,8 @@ export interface RequestOptions {
   /** The time limit of each request. @default 5000 */
   readonly timeoutMillis?: number | undefined;
   readonly signal?: AbortSignal | undefined;
+  /** Is called for each HTTP request that reaches the time limit. */
+  readonly onLate?: (() => void) | undefined;
   /** This host's clock, in Unix milliseconds. @default Date.now */
   readonly now?: (() => number) | undefined;
 }
@@ -38,7 +40,12 @@ export async function requestPath(
   const url = new URL(path, base.replace(/\/*$/, "/"));
   const tls = url.protocol === "https:" ? options.tls : undefined;
   const { signal } = options;
-  return await request({ ...message, url, signal, tls, timeoutMillis: timeoutOf(options) });
+  try {
+    return await request({ ...message, url, signal, tls, timeoutMillis: timeoutOf(options) });
+  } catch (error) {
+    if (failureCode(error) === "late") options.onLate?.();
+    throw error;
+  }
 }
 
 /**

@@ -6,6 +6,7 @@
  * namespace begins with `@`. A value is JSON compressed with Brotli; fields are only added. A large source
  * keeps its expressions in further keys: see `source-parts.ts`.
  */
+import { releasedWords, standsFor } from "@quorate/api/internal";
 import { type CallOptions, type Client, compare, op } from "@quorate/client";
 import { redactUrls, toFields } from "@quorate/platform";
 import { m3Keys, type RuleStore } from "@quorate/rule-store";
@@ -48,8 +49,6 @@ const maxSources = 32;
 const maxProblems = 1_000;
 /** Above this number of expressions, a source is unlikely to fit into one key. */
 const oneKeyExpressions = 50_000;
-/** The problem that release 0.3.0 shows for a source in parts, of which it sees no expression. */
-const inPartsProblem = "the stored readers are too many for this release; upgrade it";
 /** The parts that were read last, by their id. The console reads all sources every few seconds. */
 let lastParts = new Map<string, readonly unknown[]>();
 
@@ -118,7 +117,7 @@ export async function saveReaders(
     return whole.fitting;
   }
   const parts = await writeParts(client, key, source.expressions, call);
-  const problems = [...source.problems, `${source.name}: ${inPartsProblem}`];
+  const problems = [...source.problems, `${source.name}: ${releasedWords["readers-in-parts"]}`];
   const { bytes } = await pack({ ...source, expressions: [], problems, parts });
   const own = folder + parts.id;
   const { succeeded } = await client
@@ -294,7 +293,7 @@ async function decode(
     if (typeof readMillis !== "number" || !Array.isArray(problems) || !Array.isArray(expressions))
       throw new Error("a field is missing");
     if (!expressions.every(isExpression)) throw new Error("an expression is incomplete");
-    const own = problems.map(String).filter((problem) => !problem.endsWith(inPartsProblem));
+    const own = problems.map(String).filter((problem) => !standsFor(problem, "readers-in-parts"));
     const source = { kind, name, readMillis, expressions, problems: own };
     if (!Array.isArray(files)) return source;
     return { ...source, files: files.map(([file, millis]) => [String(file), Number(millis)]) };

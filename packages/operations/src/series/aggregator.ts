@@ -1,3 +1,4 @@
+import { releasedWords } from "@quorate/api/internal";
 import { messageOf, parseFields } from "@quorate/platform";
 import { openRequest, OperationError, readBody } from "../io/index.ts";
 import { readSeriesText } from "./read-series.ts";
@@ -41,7 +42,8 @@ async function* withOthers(
   let head: string | undefined = "";
   for await (const piece of text) {
     if (head !== undefined && (head += piece).includes("\n")) {
-      const urls = /^#[^\n]*, also at ([^\n]+)/.exec(head)?.[1]?.split(" ") ?? [];
+      const urls =
+        /^#.*/.exec(head)?.[0].split(releasedWords["other-entrances"])[1]?.split(" ") ?? [];
       for (const url of urls.filter((each) => URL.canParse(each))) found(url);
       head = undefined;
     }

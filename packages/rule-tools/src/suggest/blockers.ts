@@ -80,8 +80,7 @@ function bySaving(one: Blocker, other: Blocker): number {
 
 /** The expressions that alone need some label or way of merging, or that the metric's verdict names. */
 function suspectsOf({ family, readers, verdict }: Advised): readonly PlacedExpression[] {
-  const reason = "reason" in verdict ? verdict.reason : "";
-  const named = readers.filter(({ place }) => reason.startsWith(`in ${place}, `));
+  const named = readers.filter(({ place }) => "objector" in verdict && verdict.objector === place);
   const merges = [...new Set(readers.map(({ use }) => use.merge))];
   const sole = [
     ...labelsOf(family).map((label) => readers.filter(({ use }) => hasLabel(use.labels, label))),

@@ -32,7 +32,10 @@ import type { Candidate } from "./intervals.ts";
 import { jobOf, ownMetric } from "./parts.ts";
 import type { Reader } from "./readers.ts";
 
-type Refusal = Pick<LeftAlone, "cause" | "reason">;
+interface Refusal extends Pick<LeftAlone, "cause" | "reason"> {
+  /** The place of the expression whose value a rule would change. */
+  readonly objector?: string;
+}
 /** The intervals that suit a metric's expressions in hindsight, and why no longer one does. */
 interface Search extends Pick<Candidate, "intervalsMillis"> {
   readonly replacement: Omit<Replacement, "intervalMillis">;
@@ -282,8 +285,8 @@ function refusalOf(
   const reader = readers.reduce((one, other) => (needs(other) > needs(one) ? other : one));
   for (const label of costliest.filter((each) => hasLabel(reader.use.labels, each))) {
     const trial = { removedLabels: [label], keptLabels: [], intervalMillis: 0 };
-    const reason = objectionOf([reader], { ...trial, output: "sum", type: "gauge" });
-    if (reason !== undefined) return { cause: "read", reason };
+    const objection = objectionOf([reader], { ...trial, output: "sum", type: "gauge" });
+    if (objection !== undefined) return objection;
   }
   return { cause: "small", reason: shortfall };
 }
@@ -310,9 +313,9 @@ function search(
     objectionOf(readers, { ...replacement, intervalMillis }),
   );
   const first = objections.indexOf(undefined);
-  if (first === -1) return { cause: "read", reason: objections.at(-1) ?? "" };
+  if (first === -1) return objections.at(-1) ?? { cause: "read", reason: "" };
   const intervalsMillis = intervals.filter((_, index) => objections[index] === undefined);
-  return { replacement, intervalsMillis, intervalReason: objections[first - 1] };
+  return { replacement, intervalsMillis, intervalReason: objections[first - 1]?.reason };
 }
 
 /**
@@ -328,10 +331,11 @@ function methodOf({ role }: Family, readers: readonly Reader[], type: Replacemen
   return { output: use.merge, over: isOverTime ? "samples" : "values" };
 }
 
-function objectionOf(readers: readonly Reader[], replacement: Replacement): string | undefined {
+function objectionOf(readers: readonly Reader[], replacement: Replacement): Refusal | undefined {
   for (const { use, place } of readers) {
     const why = whyValueChanges(use, replacement);
-    if (why !== undefined) return `in ${place}, ${use.text} ${why}`;
+    if (why !== undefined)
+      return { cause: "read", reason: `in ${place}, ${use.text} ${why}`, objector: place };
   }
   return undefined;
 }

@@ -55,7 +55,7 @@ export function suggestRules(given: SuggestInput, options: SuggestOptions): Advi
     const part = family.matchers ? `for ${formatSelector(family.matchers)}: ` : "";
     if ("cause" in verdict) {
       const names = family.members.map(({ name }) => name);
-      return { ...own, ...verdict, names, reason: part + verdict.reason };
+      return { ...own, cause: verdict.cause, names, reason: part + verdict.reason };
     }
     const { names, caveats } = verdict;
     if ("isDropped" in verdict) {

@@ -1,4 +1,5 @@
 /** Checks that aggregators run and that their results arrive. */
+import { standsFor } from "@quorate/api/internal";
 import {
   type AggregatorStatus,
   presencePrefix,
@@ -34,8 +35,8 @@ export function checkAggregators({ aggregators, nowMillis }: Facts): readonly Fi
   // The first instance may still be starting.
   if (!aggregators.isUsed) return [...checkDown(aggregators), ...checkReplicas(all, nowMillis)];
   const leaders = all.filter(({ state }) => state === "leader");
-  const isOverloaded = leaders.some(({ windowsWaitFor }) =>
-    windowsWaitFor?.includes("more slowly"),
+  const isOverloaded = leaders.some(({ windowsWaitFor = "" }) =>
+    standsFor(windowsWaitFor, "overloaded"),
   );
   return [
     ...checkLeaders(aggregators, all),

@@ -8,6 +8,7 @@
  * ```
  */
 import type { AuthenticateRequest, TxnRequest } from "@quorate/api";
+import { releasedWords } from "@quorate/api/internal";
 import { type RpcCall, StatusCode } from "@quorate/grpc";
 import type { Member } from "@quorate/member";
 import type { Key } from "@quorate/mvcc";
@@ -48,7 +49,7 @@ export function usersMissing(): ServiceError {
   return new ServiceError("permission-denied", {
     code: StatusCode.PERMISSION_DENIED,
     message:
-      "etcdserver: permission denied: this cluster serves only root's certificate until it has users; " +
+      `etcdserver: permission denied: this cluster serves only root's certificate ${releasedWords["users-missing"]}; ` +
       'run "quoratectl init FILE --users"',
   });
 }
