@@ -3,6 +3,7 @@ import { fork, type ChildProcess } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { Coverage, type CoverageJson } from "./coverage.ts";
 import type { Focus } from "./plan/focus.ts";
+import { describeEnd } from "./watchdog.ts";
 
 /** Which seeds are played, and where. */
 export interface SeedOptions {
@@ -32,8 +33,6 @@ export interface Report {
 }
 
 const workerUrl = new URL("worker.ts", import.meta.url);
-/** A seed of more real seconds hangs (D12). */
-const hangSeconds = 600;
 /** One seed in so many is played twice, and not the first ones: short runs end soon. */
 const twiceEvery = 100;
 
@@ -56,7 +55,8 @@ export async function runSeeds(options: SeedOptions): Promise<number> {
       if (worker?.connected !== true) worker = fork(fileURLToPath(workerUrl));
       const report = await play(worker, { seed, focus, isTwice: begun % twiceEvery === 20 });
       played += 1;
-      if (typeof report !== "string") coverage.addAll(report.coverage);
+      if (typeof report === "string") worker = undefined;
+      else coverage.addAll(report.coverage);
       const failure = typeof report === "string" ? report : report.failure;
       if (played % 50 === 0) console.log(verdict());
       if (failure === undefined) continue;
@@ -77,19 +77,11 @@ export async function runSeeds(options: SeedOptions): Promise<number> {
 function play(worker: ChildProcess, order: Order): Promise<Report | string> {
   return new Promise((resolve) => {
     const finish = (report: Report | string): void => {
-      clearTimeout(timer);
       worker.removeAllListeners();
       resolve(report);
     };
-    const timer = setTimeout(() => {
-      worker.disconnect();
-      worker.kill("SIGKILL");
-      finish(`D12: no end within ${hangSeconds} s`);
-    }, hangSeconds * 1000);
     worker.once("message", (report) => finish(toReport(report)));
-    worker.once("exit", (code, signal) => {
-      finish(`D12: its process ended with ${signal ?? `code ${code}`}`);
-    });
+    worker.once("exit", (code, signal) => finish(describeEnd(code, signal)));
     worker.send(order);
   });
 }

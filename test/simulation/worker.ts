@@ -2,9 +2,11 @@
 import { drawPlan } from "./plan/draw-plan.ts";
 import { runPlan } from "./run-plan.ts";
 import type { Order, Report } from "./run-seeds.ts";
+import { orExit, startWatchdog } from "./watchdog.ts";
 
+startWatchdog();
 process.on("message", (order) => {
-  void play(order as Order).then((report) => process.send?.(report));
+  void orExit(play(order as Order)).then((report) => process.send?.(report));
 });
 
 async function play({ seed, focus, isTwice }: Order): Promise<Report> {

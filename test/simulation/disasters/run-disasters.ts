@@ -1,5 +1,6 @@
 /** Plays a plan with disasters: its troubles, then a healed phase in which the operator gets one cluster back (X6). */
 import { check } from "../checkers/check-failure.ts";
+import { eventsMax } from "../world/world.ts";
 import { startCallers } from "./callers.ts";
 import { Operator } from "./operator.ts";
 import type { Site } from "./site.ts";
@@ -14,7 +15,10 @@ const healingMillis = 150_000;
 export async function runDisasters(site: Site): Promise<void> {
   let isOver = false;
   site.spawn(play(site).then(() => (isOver = true)));
-  await site.scheduler.drainUntil(() => isOver || site.failure !== undefined);
+  await site.scheduler.drainUntil(() => {
+    check(site.scheduler.executed <= eventsMax, "D12", () => `no end within ${eventsMax} events`);
+    return isOver || site.failure !== undefined;
+  });
 }
 
 async function play(site: Site): Promise<void> {

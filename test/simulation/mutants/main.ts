@@ -6,6 +6,7 @@ import { parseArgs } from "node:util";
 import { sourceArguments } from "../../support/typescript/arguments.mjs";
 import { focuses } from "../plan/focus.ts";
 import { schedules } from "../schedules/schedules.ts";
+import { describeEnd, wasStuck } from "../watchdog.ts";
 import { consensusMutants } from "./consensus-mutants.ts";
 import { disasterMutants } from "./disaster-mutants.ts";
 import { discoveryMutants } from "./discovery-mutants.ts";
@@ -160,7 +161,11 @@ function playAll(mutant: Mutant | undefined, order: Order): Promise<readonly Pla
   worker.on("message", (played) => results.push(played as Played));
   return new Promise((resolve) => {
     worker.once("exit", (code, signal) => {
-      if (code !== 0)
+      const play = order.plays[results.length];
+      // Any other end may come from a bug that cannot even be loaded, and so finds nothing.
+      if (wasStuck(signal) && play !== undefined)
+        results.push({ play, failure: describeEnd(code, signal) });
+      else if (code !== 0)
         console.error(`${mutant?.name ?? "no bug"}: its process ended by ${code ?? signal}`);
       resolve(results);
     });

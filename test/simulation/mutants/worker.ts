@@ -3,8 +3,10 @@ import { drawPlan } from "../plan/draw-plan.ts";
 import { runPlan, type RunResult } from "../run-plan.ts";
 import { runSchedule } from "../schedules/schedule.ts";
 import { schedules } from "../schedules/schedules.ts";
+import { orExit, startWatchdog } from "../watchdog.ts";
 import type { Order, Play, Played } from "./mutant.ts";
 
+startWatchdog();
 // The parent has what it wants, or is gone.
 process.once("disconnect", () => process.exit());
 process.once("message", (order) => {
@@ -14,7 +16,7 @@ process.once("message", (order) => {
 async function playAll({ plays, isTold }: Order): Promise<void> {
   const onLine = isTold ? (line: string) => process.stdout.write(`${line}\n`) : undefined;
   for (const play of plays) {
-    const { failure } = await playOnce(play, onLine);
+    const { failure } = await orExit(playOnce(play, onLine));
     const played: Played = { play, failure: failure?.message };
     process.send?.(played);
     if (failure !== undefined) return;

@@ -36,8 +36,6 @@ export interface WorldOptions {
   readonly linesMax?: number | undefined;
   /** Whether details are kept, too: every frame, call and write. Slow. @default false */
   readonly isDetailed?: boolean | undefined;
-  /** A run of more events does not end. @default 3,000,000 */
-  readonly eventsMax?: number | undefined;
 }
 
 /** Who is put on a machine. */
@@ -49,6 +47,8 @@ export interface NewMember {
   readonly place: number;
 }
 
+/** A run of more events hangs (D12). */
+export const eventsMax = 3_000_000;
 /** Machines that may still join have addresses that clients know from the start. */
 const spareAddresses = 8;
 /** How long a supervisor waits before it starts an ended process again. */
@@ -73,7 +73,6 @@ export class World {
   observer: Required<WorldObserver>;
   readonly story: Story;
   readonly isDetailed: boolean;
-  readonly #eventsMax: number;
   /** Timers that never stop and never drift. */
   readonly outsideTimers: SimTimers = new SimTimers(this.scheduler);
   /** Whether a member is leaving: one at a time. */
@@ -102,7 +101,6 @@ export class World {
     const nowMillis = (): number => scheduler.nowMillis;
     this.story = new Story(nowMillis, options.linesMax ?? 200, options.onLine);
     this.isDetailed = options.isDetailed ?? false;
-    this.#eventsMax = options.eventsMax ?? 3_000_000;
     this.truth = new TruthRecorder(nowMillis);
     this.traceHash = new TraceHash(nowMillis);
     const onFailure = (error: unknown): void => this.fail(error);
@@ -282,8 +280,8 @@ export class World {
   async advanceUntil(isOver: () => boolean): Promise<void> {
     const { scheduler } = this;
     await scheduler.drainUntil(() => {
-      if (scheduler.executed > this.#eventsMax) {
-        this.fail(new CheckFailure("D12", `no end within ${this.#eventsMax} events`));
+      if (scheduler.executed > eventsMax) {
+        this.fail(new CheckFailure("D12", `no end within ${eventsMax} events`));
       }
       return this.#isFailed || isOver();
     });
