@@ -117,8 +117,10 @@ async function run({ options, settings, warnings }: Start): Promise<void> {
     }
     // Loaded only now, so that "--version" and reports of wrong flags are quick.
     const { SelfHealingServer } = await import("./self-healing.ts");
+    const { nodeSurroundings } = await import("./node/node-surroundings.ts");
     const onStarted = (started: RunningServer): void => void announce(started, systemd, logger);
-    server = new SelfHealingServer(options, logger, { onFatal: die, onRemoved, onStarted });
+    const world = nodeSurroundings(options, logger, onStarted);
+    server = new SelfHealingServer(options, world, { onFatal: die, onRemoved });
     await server.start();
   } catch (error) {
     // Errors with a code are caused by the environment, and need no stack trace.

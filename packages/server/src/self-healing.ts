@@ -12,7 +12,12 @@
  * A successor is another member with this one's peer URL. Without one, a removal is final.
  */
 import { resolve } from "node:path";
-import { bootstrapOf, type ClusterDescription, StorageError } from "@quorate/member";
+import {
+  bootstrapOf,
+  type ClusterDescription,
+  type FirstStart,
+  StorageError,
+} from "@quorate/member";
 import {
   checkRoomAside,
   findSuccessor,
@@ -26,25 +31,28 @@ import {
   StandbyError,
   surveyIntervalMillis,
 } from "@quorate/member/internal";
-import {
-  deferred,
-  messageOf,
-  NodeClock,
-  NodeFileSystem,
-  NodeTimers,
-  sleep,
-} from "@quorate/platform";
-import type { ServerOptions } from "./config/options.ts";
-import {
-  type KnownCluster,
-  knownClusterOf,
-  RemovedMemberError,
-  requestFreshDescription,
-} from "./join.ts";
-import { PeerSockets } from "./peer/peer-sockets.ts";
-import { RecoveryHost } from "./recovery/recovery-host.ts";
-import { type RunningServer, type ServerEvents, type ServerLogger, startServer } from "./server.ts";
-import { openCertificates } from "./tls/member-certificates.ts";
+import { deferred, type FileSystem, messageOf, type Runtime, sleep } from "@quorate/platform";
+import type { ClusterOptions, MemberOptions } from "./config/options.ts";
+import { type KnownCluster, knownClusterOf, RemovedMemberError } from "./join.ts";
+import type { RecoveryHost } from "./recovery/recovery-host.ts";
+import type { RunningServer, ServerEvents } from "./server.ts";
+
+type Server = Pick<RunningServer, "member" | "close">;
+type Host = Omit<RecoveryHost, "routes">;
+type Options = FirstStart & {
+  readonly member: Pick<MemberOptions, "dataDirectory" | "walDirectory" | "join">;
+  readonly cluster: Pick<ClusterOptions, "electionTimeoutMillis">;
+};
+
+/** The clock, files and sockets of a process: those of Node, or simulated ones. */
+export interface Surroundings extends Pick<Runtime, "clock" | "timers" | "logger"> {
+  readonly files: FileSystem;
+  /** Undefined without `--join`. */
+  readonly host: Host | undefined;
+  startServer(events: ServerEvents): Promise<Server>;
+  /** The members as a quorum confirms them now; undefined if none of the URLs leads to a quorum. */
+  describeCluster(urls: readonly string[]): Promise<ClusterDescription | undefined>;
+}
 
 /** Why the data cannot be used. */
 interface Cause {
@@ -71,12 +79,6 @@ interface Patience {
   readonly majorityMillis?: number;
 }
 
-/** Events of a {@link SelfHealingServer}. */
-export interface SelfHealingEvents extends ServerEvents {
-  /** A server has started: the first one, or one after a rebuild. */
-  onStarted(server: RunningServer): void;
-}
-
 /** A rebuild that was not possible is tried again after this time. */
 const retryMillis = 60_000;
 /** A removed member waits this long for an election or a restart of the others. */
@@ -88,28 +90,20 @@ const removal = new Error("this member was removed from the cluster");
 
 /** One member after another on the same data directory, for the lifetime of a process. */
 export class SelfHealingServer {
-  readonly #options: ServerOptions;
-  readonly #logger: ServerLogger;
-  readonly #events: SelfHealingEvents;
-  readonly #clock = new NodeClock();
-  readonly #timers = new NodeTimers();
-  readonly #files = new NodeFileSystem();
+  readonly #options: Options;
+  readonly #world: Surroundings;
+  readonly #events: ServerEvents;
   readonly #closed = new AbortController();
-  readonly #host: RecoveryHost | undefined;
-  #server: RunningServer | undefined;
+  readonly #host: Host | undefined;
+  #server: Server | undefined;
   /** The monotonic time before which a quarantined member does not try to rebuild itself. */
   #retryAtMillis = 0;
 
-  /** @throws CertificateError */
-  constructor(options: ServerOptions, logger: ServerLogger, events: SelfHealingEvents) {
-    const { join } = options.member;
-    this.#options = options;
-    this.#logger = logger;
-    this.#events = events;
-    this.#host = join && new RecoveryHost(options, join, logger);
+  constructor(options: Options, world: Surroundings, events: ServerEvents) {
+    [this.#options, this.#world, this.#events, this.#host] = [options, world, events, world.host];
   }
 
-  /** Starts the first server, however long the process stands by before. @throws the errors of {@link startServer} */
+  /** Starts the first server, however long the process stands by before. @throws the errors of `startServer` */
   async start(): Promise<void> {
     await this.#host?.open();
     const started = deferred();
@@ -150,10 +144,9 @@ export class SelfHealingServer {
         else this.#events.onFatal(error);
       },
     };
-    const server = await startServer(this.#options, this.#logger, events, this.#host);
+    const server = await this.#world.startServer(events);
     const { member } = server;
     this.#server = server;
-    this.#events.onStarted(server);
     onStarted();
     const stopped = new AbortController();
     this.#watch(server, stopped.signal).catch((error: unknown) => ended.resolve({ error }));
@@ -169,11 +162,12 @@ export class SelfHealingServer {
   }
 
   /** Looks after a member with `--join`. @throws Why it must stop. */
-  async #watch({ member }: RunningServer, stopped: AbortSignal): Promise<void> {
+  async #watch({ member }: Server, stopped: AbortSignal): Promise<void> {
+    const { clock, timers } = this.#world;
     const recovery = this.#host?.recovery;
     const signal = AbortSignal.any([stopped, this.#closed.signal]);
-    while (recovery !== undefined && (await sleep(this.#timers, surveyIntervalMillis, signal))) {
-      if (this.#clock.monotonicMillis() >= this.#retryAtMillis && isRebuildDue(member))
+    while (recovery !== undefined && (await sleep(timers, surveyIntervalMillis, signal))) {
+      if (clock.monotonicMillis() >= this.#retryAtMillis && isRebuildDue(member))
         throw new OverruledError("its data differ from those of the majority");
       const standby = await recovery.check(member);
       if (standby === "removed") throw removal;
@@ -197,7 +191,7 @@ export class SelfHealingServer {
       // No waiting: the others may lack a majority because this member has stopped voting. If the data
       // stay in place, the member stays quarantined and keeps voting.
       await this.#rebuild(cause, {});
-      this.#retryAtMillis = this.#clock.monotonicMillis() + retryMillis;
+      this.#retryAtMillis = this.#world.clock.monotonicMillis() + retryMillis;
       return true;
     }
     if (error instanceof RemovedMemberError) {
@@ -225,33 +219,36 @@ export class SelfHealingServer {
     return await this.#rebuild({ ...cause, isRemoved: true }, patience);
   }
 
-  async #standBy(host: RecoveryHost, cause: Cause): Promise<true> {
-    await host.standBy(() => this.#rebuild(cause, {}), this.#closed.signal);
+  async #standBy(host: Host, cause: Cause): Promise<true> {
+    using _peers = await host.listenToPeers();
+    await using _clients = await host.listen();
+    await host.recovery.standBy(() => this.#rebuild(cause, {}), this.#closed.signal);
     return true;
   }
 
   /** Moves the data aside if the cluster has a place for a new member. @returns Whether it did */
   async #rebuild(cause: Cause, patience: Patience): Promise<boolean> {
     const { dataDirectory, walDirectory, join } = this.#options.member;
+    const { files, clock, logger } = this.#world;
     const place = await this.#findPlace(cause, patience);
     if (place === undefined || this.#closed.signal.aborted) return false;
     try {
-      await checkRoomAside(this.#files, dataDirectory);
+      await checkRoomAside(files, dataDirectory);
     } catch (error) {
       if (!(error instanceof StorageError)) throw error;
-      if (join === undefined || cause.isRemoved) this.#logger.error(error.message);
+      if (join === undefined || cause.isRemoved) logger.error(error.message);
       else this.#host?.recovery.release({ reason: "unusable-data", message: error.message });
       return false;
     }
     if (join === undefined) {
-      await new JoinRecord(this.#files, dataDirectory).write({
+      await new JoinRecord(files, dataDirectory).write({
         ...place,
         initialCluster: undefined,
       });
     }
     const directories = { dataDirectory, walDirectory: walDirectory && resolve(walDirectory) };
-    const path = await moveDataAside(this.#files, directories, this.#clock.wallMillis());
-    this.#logger.warn("moved the data aside; starting as a new member", {
+    const path = await moveDataAside(files, directories, clock.wallMillis());
+    logger.warn("moved the data aside; starting as a new member", {
       reason: cause.reason,
       "old-data": path,
     });
@@ -270,40 +267,33 @@ export class SelfHealingServer {
       cause.known?.peerUrls ?? [],
     ];
     const urls = [...new Set(all.flat())].filter((url) => !member.advertisePeerUrls.includes(url));
-    const logger = this.#logger;
-    const certificates = member.peerTls && openCertificates(member.peerTls, logger);
-    const peerSockets = new PeerSockets(certificates);
-    const dependencies = { timers: this.#timers, logger, peerSockets };
-    const endMillis = this.#clock.monotonicMillis() + Math.max(successorMillis, waitMillis);
+    const { clock, timers, logger } = this.#world;
+    const endMillis = clock.monotonicMillis() + Math.max(successorMillis, waitMillis);
     let successorEndMillis: number | undefined;
     let reminderAtMillis = 0;
-    try {
-      while (urls.length > 0 && !this.#closed.signal.aborted) {
-        if (this.#host?.recovery.isOrdered === true) break;
-        const found = await requestFreshDescription(urls, dependencies);
-        const nowMillis = this.#clock.monotonicMillis();
-        if (found !== undefined) {
-          const memberId = this.#placeIn(found, cause);
-          if (memberId !== undefined) return { clusterId: found.clusterId, memberId };
-          successorEndMillis ??= nowMillis + successorMillis;
-          if (nowMillis >= successorEndMillis) break;
-        } else if (nowMillis >= endMillis) {
-          if (waitMillis > 0)
-            logger.warn("the data stay in place: no majority of the other members responds");
-          break;
-        } else if (nowMillis >= reminderAtMillis) {
-          reminderAtMillis = nowMillis + reminderMillis;
-          logger.warn("waiting for a majority of the other members before the data are replaced", {
-            reason: cause.reason,
-            "seconds-left": Math.ceil((endMillis - nowMillis) / 1_000),
-          });
-        }
-        await sleep(this.#timers, 250);
+    while (urls.length > 0 && !this.#closed.signal.aborted) {
+      if (this.#host?.recovery.isOrdered === true) break;
+      const found = await this.#world.describeCluster(urls);
+      const nowMillis = clock.monotonicMillis();
+      if (found !== undefined) {
+        const memberId = this.#placeIn(found, cause);
+        if (memberId !== undefined) return { clusterId: found.clusterId, memberId };
+        successorEndMillis ??= nowMillis + successorMillis;
+        if (nowMillis >= successorEndMillis) break;
+      } else if (nowMillis >= endMillis) {
+        if (waitMillis > 0)
+          logger.warn("the data stay in place: no majority of the other members responds");
+        break;
+      } else if (nowMillis >= reminderAtMillis) {
+        reminderAtMillis = nowMillis + reminderMillis;
+        logger.warn("waiting for a majority of the other members before the data are replaced", {
+          reason: cause.reason,
+          "seconds-left": Math.ceil((endMillis - nowMillis) / 1_000),
+        });
       }
-      return undefined;
-    } finally {
-      peerSockets.close();
+      await sleep(timers, 250);
     }
+    return undefined;
   }
 
   /** The id of the member whose place this process may take; undefined if there is none. */

@@ -1,38 +1,18 @@
-/**
- * One life of a process with `--join`. It follows the server's `self-healing.ts`, `server.ts`, `join.ts` and
- * `recovery-host.ts` step by step, with the same names, and leaves out their sockets.
- */
+/** One life of a process with `--join`: the server's own life cycle, wired to simulated clocks, disks and sockets. */
 import type { RpcMethod } from "@quorate/grpc";
-import { type Bootstrap, type ClusterDescription, StorageError } from "@quorate/member";
+import type { Bootstrap, ClusterDescription } from "@quorate/member";
 import {
   Admission,
   type AskPeer,
-  checkRoomAside,
-  findSuccessor,
   isRebuildDue,
-  isUnusableData,
   Joiner,
   JoinRecord,
   type JoinRequest,
   type JoinResponse,
-  LastCopyError,
-  moveDataAside,
   type Order,
   Recovery,
-  StaleDirectoryError,
-  type Standby,
-  StandbyError,
-  surveyIntervalMillis,
 } from "@quorate/member/internal";
-import {
-  deferred,
-  messageOf,
-  noopCounter,
-  noopGauge,
-  type Runtime,
-  sleep,
-} from "@quorate/platform";
-import type { FileSystem } from "@quorate/platform";
+import { codeOf, type FileSystem, noopCounter, noopGauge, type Runtime } from "@quorate/platform";
 import type { SeededRandom } from "@quorate/platform/sim";
 import {
   Access,
@@ -49,6 +29,9 @@ import {
 } from "@quorate/server/member";
 import { ScheduledBackups } from "@quorate/snapshot";
 import { completeRecovery, findNewestBackup, prepareRecovery } from "@quorate/snapshot/internal";
+import { knownClusterOf, RemovedMemberError } from "../../../packages/server/src/join.ts";
+import { SelfHealingServer } from "../../../packages/server/src/self-healing.ts";
+import type { ServerEvents } from "../../../packages/server/src/server.ts";
 import { noopMemberMeter } from "../../support/noop-member-meter.ts";
 import { ProcessTimers } from "../world/process-timers.ts";
 import { backupDirectory, dataDirectory, openDirectory } from "./copies.ts";
@@ -76,9 +59,6 @@ export const uploadPath: string = `${dataDirectory}/uploaded.db`;
 
 type Known = Pick<Member, "clusterId" | "memberId">;
 
-class RemovedError extends Error {}
-class OverruledError extends Error {}
-
 const directories = { dataDirectory, walDirectory: undefined };
 /** How often members dial a peer that they miss. */
 const dialMillis = 200;
@@ -95,12 +75,9 @@ export class HostProcess {
   readonly #runtime: Pick<Runtime, "clock" | "timers" | "logger" | "random"> & {
     readonly fileSystem: FileSystem;
   };
-  readonly #closed = new AbortController().signal;
   readonly #ask: AskPeer;
   /** The member that listens for peers. */
   #identity: Known | undefined;
-  /** The last member whose data were opened in this round of the loop. */
-  #known: Known | undefined;
 
   constructor(host: Host, site: Site, random: SeededRandom) {
     const { scheduler, clock, hosts } = site;
@@ -124,7 +101,38 @@ export class HostProcess {
   }
 
   start(): void {
-    this.#run().catch((error: unknown) => this.#fail(error));
+    const { recovery, files } = this;
+    const { name, peerUrl } = this.host;
+    const { hosts, plan } = this.#site;
+    const join = { urls: hosts.map((each) => each.peerUrl), token: undefined };
+    const onFatal = (error: unknown): void => this.#fail(error);
+    const life = new SelfHealingServer(
+      {
+        member: { ...directories, name, advertisePeerUrls: [peerUrl], join },
+        cluster: {
+          ...{ initialCluster: new Map(), initialClusterToken: "" },
+          electionTimeoutMillis: plan.timing.tickMillis * plan.timing.electionTicks,
+        },
+      },
+      {
+        ...{ ...this.#runtime, files },
+        startServer: async (events) => (this.server = await this.#startServer(events)),
+        describeCluster: (urls) => this.#describeCluster(urls),
+        host: {
+          recovery,
+          open: () => files.makeDirectory(dataDirectory),
+          close: () => Promise.resolve(),
+          completeRecovery: () => completeRecovery(directories, this.#runtime),
+          listen: () => Promise.resolve({ [Symbol.asyncDispose]: () => Promise.resolve() }),
+          listenToPeers: () => {
+            this.listener = { respond: (request) => recovery.respond(request, undefined) };
+            return Promise.resolve({ [Symbol.dispose]: () => (this.listener = undefined) });
+          },
+        },
+      },
+      { onFatal, onRemoved: () => this.isAlive && this.host.endAsRemoved() },
+    );
+    life.start().catch(onFatal);
   }
 
   /** Nothing of it has an effect from now on. @param isSilent - Nobody resets its connections. */
@@ -136,133 +144,31 @@ export class HostProcess {
 
   #fail(error: unknown): void {
     if (!this.isAlive) return;
+    if (error instanceof RemovedMemberError) return this.host.endAsRemoved();
     // Members with old disk images have forgotten their votes. A leader that meets a second one of its term must end.
-    if (this.#site.judge.isRolledBack && String(error).includes("two leaders in term"))
-      this.host.restart("kill");
+    if (this.#site.judge.isRolledBack && codeOf(error) === "twin-leader") this.host.restart("kill");
     else this.#site.fail(new Error(`${this.host.name} ends`, { cause: error }));
   }
 
-  async #run(): Promise<void> {
-    await this.files.makeDirectory(dataDirectory);
-    for (;;) {
-      await completeRecovery(directories, this.#runtime);
-      this.#known = undefined;
-      const error = await this.#serve().catch((each: unknown) => each);
-      if (!this.isAlive) return;
-      if (!(await this.#handleEnd(error))) return this.host.endAsRemoved();
-    }
-  }
-
-  /** Runs one member, and closes it. @returns Why */
-  async #serve(): Promise<unknown> {
-    const ended = deferred<unknown>();
-    const server = await this.#startServer((error) => {
-      const kinds = [StaleDirectoryError, LastCopyError, RemovedError];
-      if (kinds.some((kind) => error instanceof kind)) ended.resolve(error);
-      else this.#fail(error);
+  #describeCluster(urls: readonly string[]): Promise<ClusterDescription | undefined> {
+    const asked = urls.map(async (url) => {
+      const description = await this.#site.request(this, url, ({ describe }) => describe?.());
+      if (description.isFresh) return description;
+      throw new Error("no quorum confirms it");
     });
-    const { member } = server;
-    this.server = server;
-    const stopped = new AbortController();
-    this.#watch(member, stopped.signal).catch(ended.resolve);
-    const error = await ended.promise;
-    stopped.abort();
-    this.#known = member;
-    this.recovery.release(standbyFor(error));
-    await member.close();
-    this.server = undefined;
-    await server.close();
-    return error;
+    return Promise.any(asked).catch(() => undefined);
   }
 
-  async #watch(member: Member, stopped: AbortSignal): Promise<void> {
-    while (await sleep(this.timers, surveyIntervalMillis, stopped)) {
-      if (isRebuildDue(member)) throw new OverruledError("its data differ");
-      const standby = await this.recovery.check(member);
-      if (standby === "removed") throw new RemovedError("it was removed from the cluster");
-      if (standby !== undefined) throw new StandbyError(standby);
-    }
-  }
-
-  /** @returns Whether to start a member again; otherwise the process ends. */
-  async #handleEnd(error: unknown): Promise<boolean> {
-    const { recovery } = this;
-    this.#runtime.logger.info("its member has stopped", { reason: messageOf(error) });
-    const isCurable = [StandbyError, LastCopyError, RemovedError].some(
-      (kind) => error instanceof kind,
-    );
-    if (!isCurable && !isUnusableData(error)) throw error;
-    recovery.release(standbyFor(error));
-    this.listener = { respond: (request) => recovery.respond(request, undefined) };
-    if (error instanceof RemovedError) {
-      const isRebuilt = await this.#rebuild(true);
-      if (isRebuilt || !recovery.isOrdered) {
-        this.listener = undefined;
-        return isRebuilt;
-      }
-    }
-    await recovery.standBy(() => this.#rebuild(false), this.#closed);
-    this.listener = undefined;
-    return true;
-  }
-
-  async #rebuild(isRemoved: boolean): Promise<boolean> {
-    const { clock, logger } = this.#runtime;
-    if (!(await this.#findPlace(isRemoved))) return false;
-    try {
-      await checkRoomAside(this.files, dataDirectory);
-    } catch (error) {
-      if (!(error instanceof StorageError)) throw error;
-      if (isRemoved) logger.error(error.message);
-      else this.recovery.release({ reason: "unusable-data", message: error.message });
-      return false;
-    }
-    const path = await moveDataAside(this.files, directories, clock.wallMillis());
-    logger.warn("moved the data aside; starting as a new member", { "old-data": path });
-    return true;
-  }
-
-  async #findPlace(isRemoved: boolean): Promise<boolean> {
-    const site = this.#site;
-    const others = site.hosts.filter((each) => each !== this.host);
-    const endMillis = site.nowMillis + (isRemoved ? 60_000 : 0);
-    let successorEndMillis: number | undefined;
-    while (others.length > 0 && !this.recovery.isOrdered) {
-      const found = await Promise.any(
-        others.map(async ({ peerUrl }) => {
-          const description = await site.request(this, peerUrl, ({ describe }) => describe?.());
-          if (description.isFresh) return description;
-          throw new Error("no quorum confirms it");
-        }),
-      ).catch(() => undefined);
-      if (found !== undefined && this.#hasPlaceIn(found, isRemoved)) return true;
-      if (found !== undefined) successorEndMillis ??= site.nowMillis + (isRemoved ? 4_000 : 0);
-      if (site.nowMillis >= (found === undefined ? endMillis : (successorEndMillis ?? 0))) break;
-      await sleep(this.timers, 250);
-    }
-    return false;
-  }
-
-  #hasPlaceIn(description: ClusterDescription, isRemoved: boolean): boolean {
-    const { name, peerUrl } = this.host;
-    const known = this.#known;
-    if (known !== undefined && known.clusterId !== description.clusterId) return false;
-    const namesake = description.members.find((each) => !isRemoved && each.name === name);
-    const removedId = isRemoved ? known?.memberId : undefined;
-    return (findSuccessor(description, removedId, [peerUrl]) ?? namesake) !== undefined;
-  }
-
-  async #startServer(onFatal: (error: unknown) => void): Promise<Server> {
+  async #startServer(events: ServerEvents): Promise<Server> {
     const bootstrap = async (isNew: boolean): Promise<Bootstrap> =>
       isNew ? this.#runJoiner() : { memberId: 1n, clusterId: 0n, initialCluster: undefined };
-    const setting = { ...this.#runtime, onFailure: onFatal };
+    const setting = { ...this.#runtime, onFailure: (error: unknown) => events.onFatal(error) };
     const storage = await openDirectory(this.#site, { dataDirectory, bootstrap }, setting);
     try {
       if (!this.isAlive) throw new Error("the process has died");
       if (!storage.state.members.isRemoved(storage.memberId))
-        return await this.#startOn(storage, onFatal);
-      this.#known = storage;
-      throw new RemovedError("it was removed from the cluster");
+        return await this.#startOn(storage, events);
+      throw new RemovedMemberError(dataDirectory, knownClusterOf(storage));
     } catch (error) {
       await storage.close();
       throw error;
@@ -302,14 +208,13 @@ export class HostProcess {
     }
   }
 
-  async #startOn(storage: OpenedStorage, onFatal: (error: unknown) => void): Promise<Server> {
+  async #startOn(storage: OpenedStorage, events: ServerEvents): Promise<Server> {
     const { recovery, host } = this;
     const { plan, disasters, judge, nowMillis: startedAtMillis } = this.#site;
     const runtime = this.#runtime;
     let describe: Listener["describe"];
     const member = new Member(plan.timing, {
-      ...{ ...runtime, storage, meter: noopMemberMeter, onFatal },
-      onRemoved: () => onFatal(new RemovedError("it was removed from the cluster")),
+      ...{ ...runtime, ...events, storage, meter: noopMemberMeter },
       createTransport: (handler) => {
         describe = () => handler.describe(true);
         return this.#connect(storage, handler);
@@ -348,6 +253,10 @@ export class HostProcess {
         ? undefined
         : new ScheduledBackups(options, host.name, member, { ...runtime, meter });
     const close = async (): Promise<void> => {
+      // No trouble damages data, so a rebuild for that reason would hide a bug.
+      if (isRebuildDue(member)) this.#fail(new Error("its data differ"));
+      await member.close();
+      this.server = undefined;
       admission.close();
       await backups?.close();
       publisher.close();
@@ -428,10 +337,4 @@ export class HostProcess {
       await this.files.remove(uploadPath);
     }
   }
-}
-
-function standbyFor(error: unknown): Standby {
-  if (error instanceof StandbyError) return error.standby;
-  const reason = error instanceof LastCopyError ? "last-copy" : "unusable-data";
-  return { reason, message: messageOf(error) };
 }

@@ -105,13 +105,6 @@ export class RecoveryHost {
     return completeRecovery(this.#directories, this.#runtime);
   }
 
-  /** Stands by in place of a member that has data, until it is time to start one again. */
-  async standBy(rebuild: () => Promise<boolean>, signal: AbortSignal): Promise<void> {
-    using _peers = await this.listenToPeers();
-    await using _clients = await this.listen();
-    await this.recovery.standBy(rebuild, signal);
-  }
-
   /** Listens on the peer URLs in place of a member, so that a recovery learns of this process and its data. */
   listenToPeers(): Promise<Disposable> {
     return JoinListener.open(this.#options.listenPeerUrls, {
