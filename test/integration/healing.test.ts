@@ -1,6 +1,6 @@
 /** Real members that lose their data return with unchanged settings: by `--join`, or by one command. */
 import assert from "node:assert/strict";
-import { cp, readdir, rm, truncate, writeFile } from "node:fs/promises";
+import { cp, mkdir, readdir, rm, truncate, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { connect } from "@quorate/client";
@@ -184,17 +184,21 @@ test("member replace needs no other settings", async (t) => {
     await expectReplaced(third, id);
   });
 
-  await step("for a quarantined member, whose alarm ends", async () => {
-    const id = await idOf(second);
-    await second.stop();
-    await changeOwner(second);
-    second.launch();
-    await use(first, async ({ maintenance }) => (await maintenance.alarm({})).alarms[0]);
-    // On a busy machine it may stop before its successor is added; a supervisor starts it again.
-    const supervisor = setInterval(() => second.isRunning || second.launch(), 500);
-    const { code, stderr } = await replace("m1").finally(() => clearInterval(supervisor));
-    assert.equal(code, 0, stderr);
-    await expectReplaced(second, id);
-    assert.equal(await copiesOf(second), 1);
-  });
+  await step(
+    "for a quarantined member, whose alarm ends, even beside three old copies",
+    async () => {
+      for (const at of [1, 2, 3]) await mkdir(join(second.dataDirectory, `old-${at}`));
+      const id = await idOf(second);
+      await second.stop();
+      await changeOwner(second);
+      second.launch();
+      await use(first, async ({ maintenance }) => (await maintenance.alarm({})).alarms[0]);
+      // On a busy machine it may stop before its successor is added; a supervisor starts it again.
+      const supervisor = setInterval(() => second.isRunning || second.launch(), 500);
+      const { code, stderr } = await replace("m1").finally(() => clearInterval(supervisor));
+      assert.equal(code, 0, stderr);
+      await expectReplaced(second, id);
+      assert.equal(await copiesOf(second), 4);
+    },
+  );
 });

@@ -199,6 +199,7 @@ const cases: readonly (readonly [name: string, facts: Partial<Facts>, codes: str
   ["three healthy members", {}, "", /tolerates 1 failure now: 3 of 3 voters work, and it needs 2/],
   ["two members", cluster(member("a"), member("b")), "no-fault-tolerance", /Add a third/],
   ["one of five down", cluster(silent("a"), ...["b", "c", "d", "e"].map((id) => member(id))), "member-down", /member replace a.*tolerates 1 failure now: 4 of 5/],
+  ["a member that cannot rebuild itself", cluster(member("b"), silent("a", { isLearner: true, errorCode: "unusable-data" })), "member-down", /has not rebuilt itself/],
   ["a learner down", cluster(member("b"), silent("a", { isLearner: true })), "member-down"],
   ["a member never started", cluster(silent("d", { name: "" }), ...["a", "b", "c", "e"].map((id) => member(id))), "member-not-started"],
   ["a member behind a firewall", cluster(silent("a", { isRunning: true }), member("b"), member("c")), "member-unreachable", /0 failures now, as far as is known/],

@@ -233,10 +233,11 @@ export class SelfHealingServer {
     const place = await this.#findPlace(cause, patience);
     if (place === undefined || this.#closed.signal.aborted) return false;
     try {
-      await checkRoomAside(files, dataDirectory);
+      // An operator has replaced a removed member, so this is no fault that repeats itself.
+      if (!cause.isRemoved) await checkRoomAside(files, dataDirectory);
     } catch (error) {
       if (!(error instanceof StorageError)) throw error;
-      if (join === undefined || cause.isRemoved) logger.error(error.message);
+      if (join === undefined) logger.error(error.message);
       else this.#host?.recovery.release({ reason: "unusable-data", message: error.message });
       return false;
     }

@@ -112,13 +112,13 @@ export class Operator {
    * for another copy, and starts a member empty that ends again and again as removed.
    */
   async clearAway(host: Host): Promise<void> {
-    const names = [...oldNamesIn(host.data, dataDirectory)];
+    const files = host.filesOf(() => true);
+    const isFull = host.process?.recovery.standby?.message.includes("move them away") === true;
+    const names = isFull ? oldNamesIn(host.data, dataDirectory) : ["member"];
     const isRemoved = host.removals > 1 && host.process?.server === undefined;
     host.removals = 0;
-    if (names.length < 3 && !isRemoved) return;
+    if (!isFull && !isRemoved) return;
     const start = host.stop("kill");
-    if (names.length < 3) names.splice(0, Infinity, "member");
-    const files = host.filesOf(() => true);
     await files.makeDirectory(archiveDirectory);
     for (const name of names) {
       const to = `${archiveDirectory}/old-${name}-${this.#site.nowMillis}`;

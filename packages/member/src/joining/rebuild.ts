@@ -11,6 +11,7 @@ import { SnapshotCorruptError, WalCorruptError, WalForeignFileError } from "@quo
 import { StaleDirectoryError } from "../consensus/stale-data-check.ts";
 import type { Member } from "../member.ts";
 import type { ClusterDescription, DescribedMember } from "../peer-transport.ts";
+import { readGeneration } from "../recovery/generation-file.ts";
 import {
   DirectoryInUseError,
   MismatchedDataError,
@@ -62,9 +63,14 @@ export function findSuccessor(
 /** A fault that returns after each rebuild must not fill the disk with copies. */
 const copiesMax = 3;
 
-/** Checks that one more copy may be kept. @throws {@link StorageError} */
+/** Checks that one more copy may be kept. Those from before the last recovery do not count. @throws {@link StorageError} */
 export async function checkRoomAside(files: FileSystem, dataDirectory: string): Promise<void> {
-  const copies = (await files.list(dataDirectory)).filter((name) => /^old-\d+$/.test(name));
+  const { generation } = await readGeneration(files, dataDirectory);
+  const copies: string[] = [];
+  for (const name of (await files.list(dataDirectory)).filter((each) => /^old-\d+$/.test(each))) {
+    const old = await readGeneration(files, dataDirectory, name).catch(() => ({ generation }));
+    if (old.generation >= generation) copies.push(name);
+  }
   if (copies.length < copiesMax) return;
   throw new StorageError(
     `Cannot rebuild this member: "${dataDirectory}" already has ${copies.length} copies of ` +

@@ -3,9 +3,13 @@ import { type FileSystem, parseFields, toFields } from "@quorate/platform";
 import { readText, replaceFile } from "@quorate/platform/internal";
 import type { Generation } from "./report.ts";
 
-/** Reads the generation of a data directory. */
-export async function readGeneration(files: FileSystem, directory: string): Promise<Generation> {
-  const text = await readText(files, `${directory}/member/generation`);
+/** Reads the generation of a data directory, or of one of its folders with earlier data. */
+export async function readGeneration(
+  files: FileSystem,
+  directory: string,
+  folder: string = "member",
+): Promise<Generation> {
+  const text = await readText(files, `${directory}/${folder}/generation`);
   const { generation, isUnstarted, origin } = parseFields(text ?? "");
   const { revision, atMillis } = toFields(origin);
   return {

@@ -36,7 +36,7 @@ export interface MemberFacts {
   readonly error?: string;
   /**
    * The kind of that error: `slow` if the member accepts connections but has not responded in time, `late` if it has
-   * done neither, or else Node's code, such as `ECONNREFUSED`.
+   * done neither, the reason of a process that stands by, or else Node's code, such as `ECONNREFUSED`.
    */
   readonly errorCode?: string;
   /** Whether the member is known to run: it has responded, or a member that responded is connected to it. */
@@ -190,7 +190,7 @@ async function scrape(url: string, options: RequestOptions): Promise<Scrape> {
     if (reason !== undefined) {
       const message = (await requestPath(url, "readyz", options)).body.trim();
       const standby = { url: redactUrl(url), reason, message };
-      return { ...failed(`${standby.url} stands by: ${message}`), standby };
+      return { ...failed(`${standby.url} stands by: ${message}`, reason), standby };
     }
     const metrics = toMemberMetrics(page);
     if (metrics === undefined)

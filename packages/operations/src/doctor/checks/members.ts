@@ -169,6 +169,12 @@ function checkMember(member: MemberFacts, all: readonly MemberFacts[]): readonly
       steps,
     },
   ];
+  if (member.errorCode === "unusable-data")
+    return warn(
+      "member-down",
+      `Member ${name} cannot use its data, and has not rebuilt itself.`,
+      step("Remove the obstacle that it names. It then goes on by itself, without a restart."),
+    );
   const remove = `quoratectl member remove ${id}`;
   if (!member.isRunning && member.name === "" && member.peerUrls.length > 0)
     return warn(
