@@ -4,6 +4,7 @@ import { NodeClock, NodeTimers, noopLogger } from "@quorate/platform";
 import { SimFileSystem } from "@quorate/platform/sim";
 import { toLogIndex, toTerm } from "@quorate/raft";
 import { TermHistory } from "../src/consensus/term-history.ts";
+import type { Member } from "../src/member.ts";
 import { planRecovery, type Wish } from "../src/recovery/plan.ts";
 import { Recovery } from "../src/recovery/recovery.ts";
 import type { DataReport, Report, Standby } from "../src/recovery/report.ts";
@@ -51,6 +52,39 @@ function term3From(index: number): Partial<DataReport> {
   ]);
   return { history: history.encode(), lastTerm: 3, voters: 5 };
 }
+
+/** The process "x", whose peer URLs lead to these reports. `events` gets its orders to them, and its warnings. */
+async function processBeside(
+  peers: Record<string, Report>,
+  events: string[] = [],
+): Promise<Recovery> {
+  const files = new SimFileSystem();
+  await files.makeDirectory("/data/member");
+  const own = { dataDirectory: "/data", walDirectory: undefined, name: "x", processId: "1" };
+  return new Recovery(
+    { ...own, peerUrls: [], joinUrls: Object.keys(peers), surveyMillis: 60_000 },
+    {
+      ...{ files, clock: new NodeClock(), timers: new NodeTimers() },
+      logger: { ...noopLogger, warn: (_, fields) => events.push(JSON.stringify(fields)) },
+      ask: (url, { order }) => {
+        if (order !== undefined) events.push(`${order.kind} at ${url}`);
+        return Promise.resolve({ kind: "standby", report: peers[url] });
+      },
+      findBackup: () => Promise.resolve(undefined),
+      carryOut: () => Promise.resolve(),
+    },
+  );
+}
+
+/** The only member of cluster "a". */
+const sole = {
+  ...{ clusterId: 10n, memberId: 1n, divergedPeers: new Set(), recentHistory: "" },
+  state: { store: { currentRevision: 30 }, members: { members: [], removedIds: [] } },
+  status: () => ({
+    configuration: { voters: [1n], votersOutgoing: [], learners: [] },
+    log: { lastTerm: 2, lastIndex: 50, appliedIndex: 50 },
+  }),
+} as unknown as Member;
 
 const led = { hasLeader: true };
 const other = { clusterId: "b", revision: 5 };
@@ -118,18 +152,7 @@ for (const [kind, reports] of [
   ["prevail", [holder("x", { ...led, voters: 1 }), holder("y", other)]],
 ] as const) {
   test(`an order to ${kind} fails if the data of its plan were moved aside meanwhile`, async () => {
-    const files = new SimFileSystem();
-    await files.makeDirectory("/data");
-    const directories = { dataDirectory: "/data", walDirectory: undefined };
-    const recovery = new Recovery(
-      { ...directories, name: "x", peerUrls: [], joinUrls: [], surveyMillis: 0 },
-      {
-        ...{ files, clock: new NodeClock(), timers: new NodeTimers(), logger: noopLogger },
-        ask: () => assert.fail("there are no peers"),
-        findBackup: () => Promise.resolve(undefined),
-        carryOut: () => Promise.resolve(),
-      },
-    );
+    const recovery = await processBeside({});
     const plan = planRecovery({ reports, silent: [], nowMillis: hour }, { source: "best" });
     assert.equal(plan.kind, kind);
     await recovery.beginEmpty(true);
@@ -181,3 +204,24 @@ for (const [name, own, others, isStarting, expected] of objections) {
     assert.equal(found === undefined ? "serve" : found.mustRejoin ? "rejoin" : "wait", expected);
   });
 }
+
+test("a member tells a namesake from itself under another URL, and so does an order", async () => {
+  const twin = holder("x", { ...led, memberId: "1", knownIds: ["1"], voters: 1 });
+  const alias = { ...twin, processId: "1" };
+  await (await processBeside({ alias })).admit(sole);
+  const events: string[] = [];
+  const recovery = await processBeside({ alias, twin: { ...twin, processId: "2" } }, events);
+  await assert.rejects(recovery.admit(sole), /another cluster, of "x@2"/);
+  await recovery.execute(await recovery.plan({ source: "member", name: "x@2" }));
+  assert.deepEqual(events, ["prevail at twin"]);
+});
+
+test("a member that returns after a recovery reports the writes that only it has", async () => {
+  const origin = { revision: 20, atMillis: 0 };
+  const y = holder("y", { ...other, ...led, voters: 1, generation: 5, origin });
+  const events: string[] = [];
+  const recovery = await processBeside({ y }, events);
+  await assert.rejects(recovery.admit(sole), /a later recovery/);
+  await recovery.standBy(() => Promise.resolve(false), new AbortController().signal);
+  assert.match(events.join(), /up to 10 since revision 20.*--old-data \/data\/old-\d+/);
+});

@@ -6,7 +6,7 @@ import { toOrder, toReport } from "../src/peer/recovery-frames.ts";
 test("toReport and toOrder read every field that was sent", () => {
   const position = { clusterId: "a", revision: 7, appliedIndex: 8 };
   const report: Report = {
-    ...{ name: "x", failure: "no room", isOrdered: true },
+    ...{ name: "x", processId: "1", failure: "no room", isOrdered: true },
     standby: { reason: "last-copy", message: "it waits" },
     backup: { ...position, file: "x.db", atMillis: 5 },
     data: {

@@ -91,7 +91,14 @@ export class HostProcess {
     this.#ask = (url, request) => site.request(this, url, ({ respond }) => respond(request));
     const joinUrls = hosts.map((each) => each.peerUrl);
     this.recovery = new Recovery(
-      { ...directories, name, peerUrls: [peerUrl], joinUrls, surveyMillis: 2_000 },
+      {
+        ...directories,
+        name,
+        processId: peerUrl,
+        peerUrls: [peerUrl],
+        joinUrls,
+        surveyMillis: 2_000,
+      },
       {
         ...{ ...this.#runtime, files, ask: this.#ask },
         findBackup: () => findNewestBackup(files, backupDirectory, name),

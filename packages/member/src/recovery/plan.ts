@@ -255,7 +255,8 @@ function hasLog({ members }: Side): boolean {
   return members.some(({ data }) => data.lastIndex > 0);
 }
 
-function lossOf(side: Side, fork?: Fork): string {
+/** Says which writes are given up with a side. */
+export function lossOf(side: Side, fork?: Fork): string {
   const extent =
     fork === undefined
       ? `, up to revision ${count(side.revision)} there`

@@ -9,8 +9,8 @@ import { moveDataAside } from "../joining/rebuild.ts";
 import type { Member } from "../member.ts";
 import { checkAgainstBackup, hasMajorityLost } from "./backup-check.ts";
 import { readGeneration, writeGeneration } from "./generation-file.ts";
-import { changedPrefixes } from "./losses.ts";
-import { type Plan, planRecovery, type Survey, type Wish } from "./plan.ts";
+import { changedPrefixes, forkOf } from "./losses.ts";
+import { lossOf, type Plan, planRecovery, type Survey, type Wish } from "./plan.ts";
 import {
   type BackupReport,
   type DataReport,
@@ -25,6 +25,8 @@ import { findObjection, type Objection, sidesOf } from "./rivals.ts";
 /** The settings of a process. */
 export interface RecoveryOptions {
   readonly name: string;
+  /** Unique even among hosts that were cloned with their settings. */
+  readonly processId: string;
   readonly peerUrls: readonly string[];
   readonly joinUrls: readonly string[];
   readonly dataDirectory: string;
@@ -115,6 +117,7 @@ export class Recovery {
     const isOrdered = this.isOrdered && this.#order?.kind !== "prevail";
     return {
       name: this.#options.name,
+      processId: this.#options.processId,
       standby: this.standby && (isOrdered ? recovering : this.standby),
       isOrdered,
       data: data && { ...data, ...this.#generation },
@@ -224,7 +227,7 @@ export class Recovery {
       const survey = await this.#survey(this.#options.surveyMillis);
       const objection = await this.#findObjection(survey, true);
       if (this.isOrdered) continue;
-      if (objection?.mustRejoin === true) return await this.#moveAside(objection);
+      if (objection?.mustRejoin === true) return await this.#moveAside(objection, survey);
       if (reason === "other-cluster" && objection === undefined) return;
       if (reason === "other-cluster") this.standby = objection;
       if (reason === "unusable-data" && this.#mayRebuild(survey) && (await rebuild())) return;
@@ -247,9 +250,11 @@ export class Recovery {
   /** Gives the order of a plan to its targets. @throws Error if one of them does not confirm it. */
   async execute({ order, targets }: Plan): Promise<void> {
     if (order === undefined) return;
-    if (targets.includes(this.#options.name)) this.#accept(order);
+    const isTarget = (each: Report): boolean =>
+      targets.includes(each.name) || targets.includes(fullNameOf(each));
+    if (isTarget(this.report)) this.#accept(order);
     const sent = [...this.#heard].flatMap(([url, { report }]) =>
-      typeof report === "object" && targets.includes(report.name) ? this.#ask(url, order) : [],
+      typeof report === "object" && isTarget(report) ? this.#ask(url, order) : [],
     );
     await Promise.all(sent);
   }
@@ -296,13 +301,23 @@ export class Recovery {
     this.#order = undefined;
   }
 
-  async #moveAside({ message }: Objection): Promise<void> {
+  async #moveAside({ message }: Objection, { reports }: Survey): Promise<void> {
     const { files, clock, logger } = this.#dependencies;
     const path = await moveDataAside(files, this.#options, clock.wallMillis());
     logger.warn("moved the data aside; starting as a new member", {
       reason: message,
       "old-data": path,
     });
+    // The plan could not name these writes if this member was out of its reach.
+    const heir = sidesOf(reports).find(
+      (each) => each.hasLeader && each.generation > this.#generation.generation,
+    );
+    for (const own of sidesOf(reports.slice(0, 1))) {
+      logger.warn("the recovered cluster may lack writes of this member", {
+        lost: lossOf(own, forkOf(own, heir?.members ?? [])),
+        remedy: `quoratectl restore PREFIX --old-data ${path}`,
+      });
+    }
   }
 
   async #raise(generation: number): Promise<void> {
@@ -347,9 +362,15 @@ export class Recovery {
     });
     const own = this.report;
     const others = heard.flatMap(([, each]) => (typeof each === "object" ? each : []));
+    // A process may be listed under several URLs.
+    const all = [
+      ...new Map([own, ...others, own].map((each) => [fullNameOf(each), each])).values(),
+    ];
     return {
-      // A process may be listed under several URLs.
-      reports: [...new Map([own, ...others, own].map((each) => [each.name, each])).values()],
+      reports: all.map((one) => {
+        const hasNamesake = all.some((other) => other !== one && other.name === one.name);
+        return hasNamesake ? { ...one, name: fullNameOf(one) } : one;
+      }),
       silent: heard.flatMap(([url, cause]) => (typeof cause === "string" ? { url, cause } : [])),
       nowMillis: clock.wallMillis(),
     };
@@ -384,6 +405,10 @@ export class Recovery {
     };
     return (this.#readingBackup ??= read());
   }
+}
+
+function fullNameOf({ name, processId = "" }: Report): string {
+  return `${name}@${processId}`;
 }
 
 /** Members of 0.2.0 send no report, and take no orders. They say only whether they have a leader. */

@@ -95,6 +95,8 @@ export function urlPairsOf(members: readonly MemberRecord[]): readonly UrlPair[]
 /** The state of one process. */
 export interface Report {
   readonly name: string;
+  /** Tells processes of one name apart. Members up to 0.4.0 do not send it. */
+  readonly processId?: string;
   /** The reason why it serves no clients; undefined while its member runs. */
   readonly standby: Standby | undefined;
   /** Whether it has been ordered to create a new cluster. Its member may still be running. */

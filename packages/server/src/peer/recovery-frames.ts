@@ -27,6 +27,7 @@ export function toReport(value: unknown): Report | undefined {
   });
   return {
     name: text("name"),
+    processId: text("processId"),
     failure: text("failure"),
     standby: reason && { reason, message: standby.text("message") },
     isOrdered: flag("isOrdered"),

@@ -57,7 +57,7 @@ export class RecoveryHost {
   /** @throws CertificateError */
   constructor({ member, cluster }: ServerOptions, { urls, token }: JoinOptions, logger: Logger) {
     const { name, dataDirectory, walDirectory, backups, peerTls } = member;
-    const { fileSystem: files, timers } = this.#runtime;
+    const { fileSystem: files, timers, random } = this.#runtime;
     [this.#options, this.#token, this.#logger] = [member, token, logger];
     this.#directories = { dataDirectory, walDirectory: walDirectory && resolve(walDirectory) };
     this.#uploadPath = join(dataDirectory, "uploaded.db");
@@ -65,9 +65,10 @@ export class RecoveryHost {
     const certificates = peerTls && openCertificates(peerTls, noopLogger);
     this.#peerSockets = new PeerSockets(certificates, peerTls?.isAddressChecked);
     const peerUrls = ownPeerUrlsOf(member);
+    const processId = `${peerUrls[0]}/${random.nextBigUint64().toString(36).slice(-6)}`;
     const surveyMillis = Math.max(2_000, 2 * cluster.electionTimeoutMillis);
     this.recovery = new Recovery(
-      { ...this.#directories, name, peerUrls, joinUrls: urls, surveyMillis },
+      { ...this.#directories, name, processId, peerUrls, joinUrls: urls, surveyMillis },
       {
         ...this.#runtime,
         files,
