@@ -36,6 +36,7 @@ export const rarePaths = [
   "disasters: a host crashed inside a recovery",
   "disasters: a user with few rights was served",
   "disasters: healing took a command",
+  "disasters: recover met paused members",
   "disasters: recover planned to continue",
   "disasters: recover planned to empty",
   "disasters: recover planned to prevail",

@@ -143,7 +143,7 @@ test("planRecovery names the URLs at which the operator may reach the silent mem
   const silent = ["https://y:2380", "http://w:2380"].map((url) => ({ url, cause: "" }));
   for (const known of [{ reports: [holder("x")], urls }, { reports: [empty("x", { urls })] }]) {
     const { silentUrls } = planRecovery({ ...known, silent, nowMillis: hour }, { source: "best" });
-    assert.deepEqual(silentUrls, ["https://y", "https://y:2380"]);
+    assert.deepEqual(silentUrls, ["https://y", "https://y:2380", "http://w:2380"]);
   }
 });
 

@@ -295,7 +295,7 @@ export class HostProcess {
     const transport = site.peers.join(memberId, guarded, {
       peerUrl: this.host.peerUrl,
       deliver: (callback) => this.timers.run(callback),
-      isPaused: () => false,
+      isPaused: () => this.timers.isPaused,
       monotonicMillis: () => site.clock.monotonicMillis(),
       frameLeaves: () => undefined,
     });

@@ -39,7 +39,10 @@ export class Operator {
       plan ? { host, plan } : [],
     );
     if (views.length === 0) return undefined;
-    const chosen = choosePlan(views, []);
+    const accepting = choosePlan(views, []).plan.silentUrls.filter((url) =>
+      this.#site.hosts.some(({ peerUrl, process }) => peerUrl === url && process?.timers.isPaused),
+    );
+    const chosen = choosePlan(views, accepting);
     const serving = views.find(({ plan }) => plan.progress.servingGeneration >= 0);
     const isRollback = wish.source === "best" && ["continue", "restore"].includes(chosen.plan.kind);
     check(

@@ -32,6 +32,7 @@ async function play(site: Site): Promise<void> {
   await troubles;
   site.story.tell("heals");
   await heal(site, operator);
+  if (hosts.length > 1 && site.random.chance(0.2)) await pauseMajority(site, operator);
   for (const host of hosts) host.stop("kill");
   await judge.conclude();
 }
@@ -72,6 +73,27 @@ async function heal(site: Site, operator: Operator): Promise<void> {
     clusterId === heir,
     "X5",
     () => `cluster ${clusterId} has won over the last recovery, ${heir}`,
+  );
+}
+
+/** A majority stands still, and the operator runs `recover` on another host. */
+async function pauseMajority(site: Site, operator: Operator): Promise<void> {
+  const paused = site.random.shuffle([...site.hosts]);
+  const others = paused.splice(0, Math.floor(paused.length / 2));
+  site.story.tell(`TROUBLE paused ${paused.map(({ name }) => name).join(" ")}`);
+  for (const { process } of paused) process?.timers.pause();
+  const { plan } = (await operator.survey(others, { source: "best" })) ?? {};
+  check(
+    plan?.order === undefined,
+    "X4",
+    () => `beside paused members, the plan is: ${plan?.action}`,
+  );
+  site.coverage.sometimes("disasters: recover met paused members", plan?.kind === "stuck");
+  for (const { process } of paused) process?.timers.goOn();
+  check(
+    await site.until(() => isWhole(site), healingMillis),
+    "X6",
+    () => "the cluster does not serve after a pause",
   );
 }
 

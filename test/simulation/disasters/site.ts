@@ -139,11 +139,12 @@ export class Site {
           else resolve(response);
         });
       if (!from.isAlive) return;
-      carry(() => {
+      const respond = (): void => {
         const listener = to.process?.listener;
         const response = Promise.resolve(listener && serve(listener));
         this.spawn(response.then((each) => carry(() => settle(each))));
-      });
+      };
+      carry(() => (to.process?.timers.isPaused ? to.process.timers.run(respond) : respond()));
     });
   }
 

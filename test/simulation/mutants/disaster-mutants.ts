@@ -72,6 +72,14 @@ const bugs: readonly Omit<Mutant, "focus" | "needsSeeds">[] = [
       "if (entry.index > state.appliedIndex && entry.index <= raftState.hardState.commit) state.apply",
   },
   {
+    name: "paused-taken-for-dead",
+    row: "X4",
+    fault: "plans a recovery without the members that only accept connections",
+    file: "packages/member/src/recovery/plan.ts",
+    find: "[...clientUrls, ...peerUrls]",
+    replace: "clientUrls",
+  },
+  {
     name: "ready-too-early",
     row: "X5",
     fault: "marks a recovery as ready before its data are complete",

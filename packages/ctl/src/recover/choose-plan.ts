@@ -10,18 +10,19 @@ export interface View {
   readonly plan: Plan;
 }
 
-const repair = "Repair the network between the members, or their peer certificates.";
+const repair =
+  "Repair the network between the members, or their peer certificates. A member that accepts connections and stays silent is paused or overloaded: resume it, or wait for it.";
 const refusal = [
   "Cannot recover while members run that cannot reach each other: the others may still serve, or have newer data.",
   `${repair} "quoratectl doctor" with all endpoints names the broken connections.`,
-  "If that is impossible, compare the revisions, stop the members whose data you give up, and run this again.",
+  "If that is impossible, compare the revisions, stop the members whose data you give up (or their hosts, if they hang), and run this again.",
 ].join("\n");
 
 /**
  * Returns the view to act on. Its plan has no order if it misses a running member. Does no I/O.
  *
  * @param views - At least one, in any order.
- * @param runningUrls - The best plan's `silentUrls` at which a process has responded, but not with a plan.
+ * @param runningUrls - Where a process that the best plan has not heard accepts connections, but sends no plan.
  */
 export function choosePlan<Chosen extends View>(
   views: readonly Chosen[],
@@ -76,8 +77,7 @@ function hasLeader({ progress }: Plan): boolean {
   return progress.servingGeneration >= 0;
 }
 
-/** The plan's line for each process that responded, keyed by the quoted name at the start of the line. */
-function heardBy({ members, progress }: Plan): ReadonlyMap<string, string> {
-  const lines = members.slice(0, progress.responding);
-  return new Map(lines.map((line) => [/^"(?:[^"\\]|\\.)*"/.exec(line)?.[0] ?? line, line]));
+/** The plan's line for each process that responded, by its quoted name. */
+function heardBy({ members, names }: Plan): ReadonlyMap<string, string> {
+  return new Map(names.map((name, at) => [JSON.stringify(name), members[at] ?? ""]));
 }

@@ -4,7 +4,7 @@ import { stat } from "node:fs/promises";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import type { ConnectionOptions } from "node:tls";
-import { send } from "@quorate/http/client";
+import { send, withTimeLimit } from "@quorate/http/client";
 import { codeOf, messageOf, parseFields } from "@quorate/platform";
 import { type Plan, recoverySocketName } from "@quorate/snapshot/internal";
 import type { Context } from "../program/context.ts";
@@ -15,6 +15,9 @@ import { tlsOf } from "../program/tls.ts";
 const usualDirectories = ["/var/lib/quorate", "/var/lib/quorate/data"];
 /** A member waits five seconds for its peers. */
 export const silenceMillis = 20_000;
+
+/** The kernel has accepted the connection for a process that is paused or busy. */
+export class SlowFailure extends Failure {}
 
 /** How to connect to a member. */
 export interface Way {
@@ -75,15 +78,16 @@ export async function requestPlan(
   { upload, millis }: { readonly upload?: string | undefined; readonly millis?: number } = {},
 ): Promise<Plan> {
   const method = query["plan"] === undefined ? "GET" : "POST";
+  const limit = millis === undefined ? signal : withTimeLimit(signal, millis);
+  let isAccepted = false;
   const { status, body } = await send({
     ...way,
     url: new URL(`/recovery?${new URLSearchParams(query).toString()}`, origin),
     method,
-    signal,
+    signal: limit,
     agent: false,
-    silenceMillis,
-    // During a TLS handshake the limit on silence lasts twice as long.
-    timeoutMillis: millis,
+    silenceMillis: millis === undefined ? silenceMillis : undefined,
+    onConnection: ({ socket }) => socket?.once("connect", () => (isAccepted = true)),
     ...(upload !== undefined && {
       body: (own) =>
         createReadStream(upload)
@@ -94,6 +98,12 @@ export async function requestPlan(
     .then(async (response) => ({ status: response.status, body: await text(response.body) }))
     .catch((error: unknown) => {
       signal.throwIfAborted();
+      // A proxy in front of a dead member accepts too, but then it hangs up.
+      if (isAccepted && limit.aborted)
+        throw new SlowFailure(
+          "badConnection",
+          `${name} accepts connections, but has not responded in time`,
+        );
       throw new Failure("badConnection", `Cannot reach ${name}: ${reasonOf(error, way)}`, error);
     });
   if (status === 200) return toPlan(name, body);
@@ -111,8 +121,20 @@ export function isRefusal(error: unknown): boolean {
 
 function toPlan(name: string, body: string): Plan {
   const fields: object = parseFields(body);
-  if ("progress" in fields && "advice" in fields) return fields as Plan;
+  if ("progress" in fields && "advice" in fields)
+    return "names" in fields ? (fields as Plan) : fromOldRelease(fields as Plan);
   throw new Failure("error", `${name} does not respond as a member of Quorate`);
+}
+
+/** Members up to 0.4.0 have the names, and some of the silent URLs, only in their sentences. */
+function fromOldRelease(plan: Plan): Plan {
+  const { members, progress, silentUrls = [] } = plan;
+  const subjects = members.map((line) => /^"(?:[^"\\]|\\.)*"|^\S*/.exec(line)?.[0] ?? "");
+  return {
+    ...plan,
+    names: subjects.slice(0, progress.responding).map((name) => String(JSON.parse(name))),
+    silentUrls: [...silentUrls, ...subjects.slice(progress.responding)],
+  };
 }
 
 function reasonOf(error: unknown, { socketPath }: Pick<Way, "socketPath">): string {

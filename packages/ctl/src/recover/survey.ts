@@ -2,10 +2,17 @@
 import { counted } from "@quorate/operations/text";
 import { messageOf } from "@quorate/platform";
 import type { Context } from "../program/context.ts";
-import { Failure } from "../program/failure.ts";
+import { exitCodes, Failure } from "../program/failure.ts";
 import { tlsOf } from "../program/tls.ts";
 import { choosePlan, type View } from "./choose-plan.ts";
-import { isRefusal, requestPlan, silenceMillis, type Way, wayTo } from "./recovery-api.ts";
+import {
+  isRefusal,
+  requestPlan,
+  silenceMillis,
+  SlowFailure,
+  type Way,
+  wayTo,
+} from "./recovery-api.ts";
 
 /** A member's plan, and how to connect to that member. */
 export type Offer = View & { readonly way: Way };
@@ -37,16 +44,18 @@ export function survey(
     () => `Waiting for ${counted(asked.size - offers.length - errors.size, "response")}`,
     async () => {
       await Promise.all(ways.map((way) => ask(way, silenceMillis)));
-      if (offers.length === 0) throw failureOf([...errors.values()].map(messageOf));
+      if (offers.length === 0) throw failureOf([...errors.values()]);
       const tls = await tlsOf(globals);
       const silentWays = (): readonly Way[] =>
-        (choosePlan(offers, []).plan.silentUrls ?? []).map((url) => wayTo(url, tls));
+        choosePlan(offers, [])
+          .plan.silentUrls.filter((url) => /^https?:/.test(url))
+          .map((url) => wayTo(url, tls));
       await Promise.all(silentWays().map((way) => ask(way, silenceMillis / 2)));
       const running = silentWays().filter((way) => isRefusal(errors.get(addressOf(way))));
-      return choosePlan(
-        offers,
-        running.map(({ name }) => name),
-      );
+      // The operator may know a silent member by another address than its peers do.
+      if (silentWays().length > 0)
+        running.push(...ways.filter((way) => errors.get(addressOf(way)) instanceof SlowFailure));
+      return choosePlan(offers, [...new Set(running.map(addressOf))]);
     },
   );
 }
@@ -55,11 +64,14 @@ function addressOf({ socketPath, origin }: Way): string {
   return socketPath ?? origin;
 }
 
-function failureOf(reasons: readonly string[]): Failure {
+function failureOf(errors: readonly unknown[]): Failure {
   const advice = "Start a member, even with an empty disk, and run this again.";
-  const isDown = reasons.every((reason) => reason.startsWith("Cannot reach"));
+  const isDown = errors.every(
+    (each) => each instanceof Failure && each.exitCode === exitCodes.badConnection,
+  );
+  const isSlow = errors.some((each) => each instanceof SlowFailure);
   return new Failure(
     isDown ? "badConnection" : "serverError",
-    [...reasons, ...(isDown ? [advice] : [])].join("\n"),
+    [...errors.map(messageOf), ...(isDown && !isSlow ? [advice] : [])].join("\n"),
   );
 }

@@ -27,8 +27,10 @@ export interface Plan {
   readonly id: string;
   /** One line for each process. */
   readonly members: readonly string[];
-  /** Where the operator may reach the processes that have not responded. Members of 0.3.0 do not send it. */
-  readonly silentUrls?: readonly string[];
+  /** The processes that have responded, in the order of their lines. */
+  readonly names: readonly string[];
+  /** Where the operator may reach the others. */
+  readonly silentUrls: readonly string[];
   readonly summary: string;
   readonly action: string;
   readonly losses: readonly string[];
@@ -76,15 +78,17 @@ export function planRecovery(survey: Survey, wish: Wish): Plan {
   const memberIds = reports.flatMap((each) =>
     targets.includes(each.name) ? (each.data?.memberId ?? []) : [],
   );
+  const sorted = reports.toSorted((one, other) => (one.name < other.name ? -1 : 1));
   return {
     advice: [],
     ...choice,
     progress: progressOf(reports, sides),
     id: [kind, data, ...targets].join(" "),
     members: [
-      ...reports.toSorted((one, other) => (one.name < other.name ? -1 : 1)).map(describeMember),
+      ...sorted.map(describeMember),
       ...silent.map(({ url, cause }) => `${url} does not respond: ${cause}`),
     ],
+    names: sorted.map(({ name }) => name),
     silentUrls: silentUrlsOf(survey),
     summary: summaryOf(sides),
     order:
@@ -102,8 +106,8 @@ function silentUrlsOf({ reports, silent, urls }: Survey): readonly string[] {
   const clientUrls = pairs
     .map(([, client]) => client)
     .filter((url) => pairs.every(([peer, client]) => client !== url || peerUrls.includes(peer)));
-  // A peer port does not speak HTTP, but its TLS handshake shows that the process runs.
-  return [...clientUrls, ...peerUrls.filter((url) => url.startsWith("https:"))];
+  // A peer port does not speak HTTP, but a TLS handshake or an open connection shows that the process runs.
+  return [...clientUrls, ...peerUrls];
 }
 
 function isRecovering({ isOrdered, standby }: Report): boolean {
@@ -242,7 +246,7 @@ function hopesOf({ silent, reports }: Survey): readonly string[] {
     ...(silent.length > 0
       ? [
           "If the members that do not respond have their data, start them instead.",
-          "Check their hosts first. If they are only paused or cut off, all their writes are lost, also those after this recovery.",
+          "Check their hosts first. If they are only suspended or cut off, all their writes are lost, also those after this recovery.",
         ]
       : []),
     ...(isEmpty
