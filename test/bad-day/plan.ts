@@ -133,13 +133,12 @@ export const scenarios: Readonly<Record<string, (random: SeededRandom) => Scenar
     const hosts = hostsOf(3);
     const tables = [
       { "lost-majority": lostMajority },
+      { "restore-by-hand": restoreByHand },
       { "deleted-prefix": deletedPrefix },
       { "old-images": oldImages },
       { "lost-volumes": lostVolumes },
       { "lost-backups": lostBackups },
       { wipe },
-      // Its bump is ahead of the clock, so a recovery that finds no data would begin below it (X5).
-      { "restore-by-hand": restoreByHand },
       { "lost-folder": lostFolder },
     ];
     const witnesses = { ...usualWitnesses, rights };

@@ -30,3 +30,20 @@ for (const [name, differences, generation, isLost] of cases) {
     else assert.doesNotThrow(check);
   });
 }
+
+for (const [name, term, compactRevision, revision, isRefused] of [
+  ["a bump that stays below a recovered cluster", 1, 1e9, 3e13, true],
+  ["the same bump again, in a cluster that was never recovered", 1, 1e9, 1e9 + 5, false],
+  ["a restore without a bump", 1, 0, 3e13, false],
+  ["a restore that has served", 2, 1e9, 3e13, false],
+] as const) {
+  test(`${name} is ${isRefused ? "refused" : "used"}`, () => {
+    const state = { store: { currentRevision: 1e9, compactRevision } };
+    const restored = Object.assign({}, member, { term, state });
+    const backup = { ...newer, revision, appliedIndex: 50 };
+    const check = () =>
+      checkAgainstBackup(restored, { generation: 900, isUnstarted: true }, backup, "");
+    if (isRefused) assert.throws(check, /fencing tokens would fall/);
+    else assert.doesNotThrow(check);
+  });
+}

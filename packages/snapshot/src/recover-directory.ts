@@ -16,6 +16,7 @@ import { replaceFile } from "@quorate/platform/internal";
 import { computeClusterId } from "@quorate/state-machine";
 import { timeOfBackup } from "./backup-files.ts";
 import { streamEtcdSnapshot, writeAt } from "./etcd-database.ts";
+import { firstRevision } from "./first-revision.ts";
 import { type Directories, restoreDirectory } from "./restore-directory.ts";
 
 /** What a recovery runs on. */
@@ -28,18 +29,6 @@ export interface RecoverDependencies extends Pick<Runtime, "clock" | "timers" | 
 /** The member that recovers. */
 export interface RecoverTarget extends Directories {
   readonly peerUrls: readonly string[];
-}
-
-/**
- * The first revision of a recovered cluster. A lost cluster may have reached a revision that nobody reports,
- * so this is the number of microseconds since 2026, which outruns any write rate. A fixed jump would put the
- * revision ahead of the clock, and a later recovery below it, so a jump is used only if the clock is behind.
- *
- * @param known - The highest revision that is reported.
- */
-function firstRevision(known: number, wallMillis: number): number {
-  const micros = Math.floor(wallMillis - Date.UTC(2026, 0)) * 1_000;
-  return micros > Math.max(known, 1e12) ? micros : known + 1e9;
 }
 
 /**

@@ -21,6 +21,7 @@ import {
 import { writeGeneration } from "@quorate/member/internal";
 import { NodeClock, NodeFileSystem, NodeRandom, NodeTimers, noopLogger } from "@quorate/platform";
 import type { Restored } from "./etcd-import.ts";
+import { bumpedRevision } from "./first-revision.ts";
 import {
   restoreDirectory,
   RestoreError,
@@ -48,9 +49,11 @@ export async function restoreSnapshot(options: RestoreOptions): Promise<Restored
   const walDirectory = givenLog && (await realpath(givenLog).catch(() => givenLog));
   const [timers, fileSystem] = [new NodeTimers(), new NodeFileSystem()];
   const runtime = { clock: new NodeClock(), timers, random: new NodeRandom(), logger: noopLogger };
+  const raise = (saved: number): number =>
+    bumpedRevision(saved, options.revisionBump ?? 0, runtime.clock.wallMillis());
   try {
     return await restoreDirectory(
-      options,
+      { raise, ...options },
       { dataDirectory, walDirectory },
       {
         fileSystem,

@@ -5,8 +5,6 @@ import { now } from "../journal.ts";
 import { initialCluster } from "../platform.ts";
 import { restart, type Trouble, wait } from "./trouble.ts";
 
-const bump = 1_000_000_000;
-
 /** The steps of deploy/manual/store.md, while all clients keep running. */
 export const restore: Trouble = (random, { members }) => {
   const seconds = random.between(2, 8);
@@ -19,9 +17,10 @@ export const restore: Trouble = (random, { members }) => {
       const backupRevision = Number(JSON.parse(status).revision);
       await wait(seconds);
       const begin = now();
+      let bump = 1_000_000_000;
       const restoreOn = (host: string): Promise<string> => {
         const data = `${day.diskOf(host).path}/data`;
-        rmSync(data, { recursive: true });
+        rmSync(data, { recursive: true, force: true });
         return day.quoratectl([
           ...["snapshot", "restore", file, `--data-dir=${data}`, `--bump-revision=${bump}`],
           ...[`--name=${host}`, `--initial-advertise-peer-urls=${peerUrlOf(host)}`],
@@ -29,7 +28,14 @@ export const restore: Trouble = (random, { members }) => {
         ]);
       };
       await restart(day, members, "SIGTERM", async () => {
-        await Promise.all(members.map(restoreOn));
+        const tries = await Promise.allSettled(members.map(restoreOn));
+        const refusal = tries.find((each) => each.status === "rejected");
+        if (refusal !== undefined) {
+          // Soon after a recovery, the command asks for a smaller bump.
+          bump = Number(/give --bump-revision (\d+)/.exec(String(refusal.reason))?.[1]);
+          if (Number.isNaN(bump)) throw refusal.reason;
+          await Promise.all(members.map(restoreOn));
+        }
         const bumpedTo = backupRevision + bump;
         day.journal.note(operator, "restored", { begin, backupRevision, bumpedTo });
       });

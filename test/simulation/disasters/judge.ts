@@ -169,11 +169,10 @@ export class Judge {
     const lost = this.writes.filter(({ key }) => !accounted.has(key));
     check(lost.length === 0, "X3", () => `no disk has ${describeWrites(lost)}`);
     coverage.checked("X3", this.writes.length);
-    const isBumped = this.#restoresByHand > 0;
     for (const confirmed of this.#recoveries) {
       await checkRecovery(
         confirmed,
-        { writes: this.writes, isBumped, isRolledBack: this.isRolledBack },
+        { writes: this.writes, isRolledBack: this.isRolledBack },
         coverage,
       );
     }

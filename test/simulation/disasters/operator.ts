@@ -5,6 +5,7 @@ import type { FileSystem } from "@quorate/platform";
 import { restoreDirectory } from "@quorate/snapshot";
 import { parseInitialCluster } from "@quorate/state-machine";
 import { choosePlan } from "../../../packages/ctl/src/recover/choose-plan.ts";
+import { bumpedRevision } from "../../../packages/snapshot/src/first-revision.ts";
 import { check } from "../checkers/check-failure.ts";
 import { archiveDirectory, dataDirectory, oldNamesIn, openDirectory } from "./copies.ts";
 import type { Host } from "./host.ts";
@@ -83,8 +84,14 @@ export class Operator {
    * `snapshot restore` into the empty data directory of a stopped host.
    *
    * @param founders - The hosts of `--initial-cluster`.
+   * @param flags - Shared by the hosts. If the command refuses the bump, the operator gives the one that it names.
    */
-  async restore(host: Host, founders: readonly Host[], file: Uint8Array): Promise<void> {
+  async restore(
+    host: Host,
+    founders: readonly Host[],
+    file: Uint8Array,
+    flags: { bump: number },
+  ): Promise<void> {
     const site = this.#site;
     const setting = founders.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(",");
     const initialCluster = parseInitialCluster(setting, "etcd-cluster");
@@ -95,8 +102,16 @@ export class Operator {
     const fileSystem = host.filesOf(() => host.stops === stops);
     const snapshotPath = "/backup.db";
     await save(fileSystem, snapshotPath, file);
+    const raise = (saved: number): number => {
+      try {
+        return bumpedRevision(saved, flags.bump, site.clock.wallMillis());
+      } catch (error) {
+        flags.bump = Number(/--bump-revision (\d+)/.exec(String(error))?.[1]);
+        return bumpedRevision(saved, flags.bump, site.clock.wallMillis());
+      }
+    };
     await restoreDirectory(
-      { snapshotPath, revisionBump: 1_000_000_000 },
+      { snapshotPath, raise },
       { dataDirectory, walDirectory: undefined },
       {
         ...{ fileSystem, timers: site.timers },

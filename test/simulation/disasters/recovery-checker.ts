@@ -21,8 +21,6 @@ export interface Confirmed {
 
 interface Past {
   readonly writes: readonly Acknowledged[];
-  /** Whether a restore by hand may have put revisions ahead of the clock. */
-  readonly isBumped: boolean;
   /** Whether one cluster id may stand for several histories. */
   readonly isRolledBack: boolean;
 }
@@ -52,14 +50,7 @@ export async function checkRecovery(
   );
   coverage.checked("X4");
   if (result === undefined) return;
-  const above = writes.filter(({ key, clusterId, revision }) => {
-    // A second restore with the same flags has the same id, and may have replaced that history.
-    const isReported = [...holders.values()].some(
-      (held) => held.clusterId === clusterId && (!past.isRolledBack || held.keys.has(key)),
-    );
-    const mayBeAhead = past.isBumped && revision > 1e12 && !isReported;
-    return revision >= result.revision && !mayBeAhead;
-  });
+  const above = writes.filter(({ revision }) => revision >= result.revision);
   check(
     above.length === 0,
     "X5",

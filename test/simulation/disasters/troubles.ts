@@ -82,6 +82,7 @@ const strikes: Record<Exclude<Trouble["kind"], "old-images">, (strike: Strike) =
     const others = site.hosts.filter((host) => !restored.includes(host) && random.chance(0.8));
     const starts = restored.map((host) => host.stop("kill"));
     const returns = others.map((host) => host.stop("kill"));
+    const flags = { bump: 1_000_000_000 };
     site.judge.restoredByHand();
     site.judge.destroy(restored, () => {
       for (const { data } of restored) data.wipe();
@@ -91,7 +92,7 @@ const strikes: Record<Exclude<Trouble["kind"], "old-images">, (strike: Strike) =
         const { stops } = host;
         host.isBeingRestored = true;
         await operator
-          .restore(host, way === "all" ? restored : [host], file)
+          .restore(host, way === "all" ? restored : [host], file, flags)
           .catch((error: unknown) => {
             if (host.stops === stops) throw error;
             // Another trouble has broken it off, and the operator clears the directory.

@@ -6,6 +6,9 @@ import type { Member } from "../member.ts";
 import { MismatchedDataError } from "../storage.ts";
 import type { BackupReport, Generation, Report } from "./report.ts";
 
+/** Revisions above this stem from a recovery, which takes them from the clock. */
+export const clockRevisionMin = 1e12;
+
 /** A member's data are older than its backup, so writes have been lost. */
 class OutdatedDataError extends MismatchedDataError {}
 
@@ -17,15 +20,26 @@ class OutdatedDataError extends MismatchedDataError {}
  */
 export function checkAgainstBackup(
   member: Member,
-  { generation }: Generation,
+  { generation, isUnstarted }: Generation,
   backup: BackupReport | undefined,
   advice: string,
 ): void {
   const { lastIndex } = member.status().log;
+  if (backup === undefined || member.isRestoring) return;
+  const { currentRevision: revision, compactRevision } = member.state.store;
+  const isJustBumped = isUnstarted && member.term <= 1 && compactRevision === revision;
+  if (
+    isJustBumped &&
+    !backup.isOfOtherName &&
+    backup.revision > Math.max(revision, clockRevisionMin)
+  ) {
+    throw new OutdatedDataError(
+      `Cannot use the restored data: fencing tokens would fall to ${revision} from ${backup.revision}, the revision of this member's ` +
+        `backup ${backup.file}; run "quoratectl recover --backup FILE", or restore with a --bump-revision that passes it. To let them fall, move the backups away`,
+    );
+  }
   // A recovery or restore after the backup chose these data on purpose. A new member has no data yet.
-  if (backup === undefined || generation >= backup.atMillis || member.term <= 1) return;
-  if (member.isRestoring) return;
-  const revision = member.state.store.currentRevision;
+  if (generation >= backup.atMillis || member.term <= 1) return;
   const isOlder =
     backup.clusterId === member.clusterId.toString(16)
       ? backup.memberId === member.memberId.toString(16) && lastIndex < backup.appliedIndex

@@ -1,0 +1,30 @@
+/**
+ * The revision at which restored data go on. A lost cluster may have reached a revision that nobody reports, so a recovery
+ * takes the microseconds since 2026, which outrun any write rate. That works only if no revision is ever ahead of them.
+ */
+import { clockRevisionMin } from "@quorate/member/internal";
+import { RestoreError } from "./restore-directory.ts";
+
+/** The first revision of a recovered cluster. It jumps from the highest known one only if the clock is behind. */
+export function firstRevision(known: number, wallMillis: number): number {
+  return clockAbove(known, wallMillis) ?? known + 1e9;
+}
+
+/**
+ * The first revision after a restore by hand. All hosts must get the same, so none may lower the bump by its own clock.
+ *
+ * @throws {@link RestoreError}
+ */
+export function bumpedRevision(saved: number, bump: number, wallMillis: number): number {
+  const bumpMax = (clockAbove(saved, wallMillis) ?? Infinity) - saved;
+  if (bump <= bumpMax) return saved + bump;
+  throw new RestoreError(
+    `Cannot add ${bump} to revision ${saved}: a later recovery, which takes its revision from the clock, could make ` +
+      `fencing tokens fall; give --bump-revision ${bumpMax} for every member, which passes all revisions so far`,
+  );
+}
+
+function clockAbove(revision: number, wallMillis: number): number | undefined {
+  const micros = Math.floor(wallMillis - Date.UTC(2026, 0)) * 1_000;
+  return micros > Math.max(revision, clockRevisionMin) ? micros : undefined;
+}
