@@ -47,7 +47,7 @@ type Options = FirstStart & {
 /** The clock, files and sockets of a process: those of Node, or simulated ones. */
 export interface Surroundings extends Pick<Runtime, "clock" | "timers" | "logger"> {
   readonly files: FileSystem;
-  /** Undefined without `--join`. */
+  /** The part that outlives members; undefined without `--join`. */
   readonly host: Host | undefined;
   startServer(events: ServerEvents): Promise<Server>;
   /** The members as a quorum confirms them now; undefined if none of the URLs leads to a quorum. */

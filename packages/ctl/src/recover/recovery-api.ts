@@ -112,7 +112,7 @@ export async function requestPlan(
 }
 
 /**
- * Whether a failure of {@link requestPlan} came with an HTTP or TLS response, so that the process is running.
+ * Whether a failure of {@link requestPlan} shows a process that runs: by an HTTP or TLS response, or as a {@link SlowFailure}.
  */
 export function isRefusal(error: unknown): boolean {
   if (!(error instanceof Failure)) return false;
@@ -127,7 +127,7 @@ function toPlan(name: string, body: string): Plan {
 }
 
 /** Members up to 0.4.0 have the names, and some of the silent URLs, only in their sentences. */
-function fromOldRelease(plan: Plan): Plan {
+function fromOldRelease(plan: Omit<Plan, "names" | "silentUrls"> & Partial<Plan>): Plan {
   const { members, progress, silentUrls = [] } = plan;
   const subjects = members.map((line) => /^"(?:[^"\\]|\\.)*"|^\S*/.exec(line)?.[0] ?? "");
   return {

@@ -16,7 +16,11 @@ export function nodeSurroundings(
   const { join, peerTls } = options.member;
   const [host, timers] = [join && new RecoveryHost(options, join, logger), new NodeTimers()];
   return {
-    ...{ host, timers, logger, clock: new NodeClock(), files: new NodeFileSystem() },
+    host,
+    timers,
+    logger,
+    clock: new NodeClock(),
+    files: new NodeFileSystem(),
     async startServer(events) {
       const server = await startServer(options, logger, events, host);
       onStarted(server);
