@@ -218,8 +218,9 @@ export class Aggregation {
       const isFed =
         this.options.version > 2 &&
         this.outputs.feeding(output).some((other) => isToCome(other, end));
-      if (!isFed && !this.outputs.overlapping(output).some((other) => continues(other, key, end)))
-        emit(key, end, staleMarker, output.plan);
+      const heirs = this.outputs.overlapping(output).filter((other) => continues(other, key, end));
+      if (!isFed && heirs.length === 0) emit(key, end, staleMarker, output.plan);
+      for (const heir of heirs) if (!heir.shows(key)) heir.inheritedMillis = end;
       if (--left <= 0) left = (yield) ?? outputsPerSlice;
     }
   }

@@ -111,6 +111,7 @@ export interface SavedOutput extends OutputTotals {
   readonly isRenamed: boolean;
   readonly debts?: readonly Debt[] | undefined;
   readonly companionEnds?: readonly number[] | undefined;
+  readonly inheritedMillis?: number | undefined;
   readonly feeder?: unknown;
 }
 
@@ -178,6 +179,8 @@ export class Output {
   lag: Lag | undefined;
   /** The end of the last window in which a feeder had series for this output. */
   fedMillis = 0;
+  /** The end of the window in which another output left its series to this one, until this one has closed it too. */
+  inheritedMillis: number | undefined;
   /** The increases of gaps that this output has yet to count; undefined if there are none. */
   #debts: readonly Debt[] | undefined;
   /** The timestamp of the last sample of each of its companions. */
@@ -332,6 +335,14 @@ export class Output {
       else this.#windows.shift();
     }
     this.#close(endMillis, results, false);
+    if (endMillis < (this.inheritedMillis ?? Infinity)) return;
+    // An inherited series needs its staleness marker even if this output never has a result for it.
+    this.inheritedMillis = undefined;
+    for (const [index, key] of this.keys.entries()) {
+      if (this.shows(key) || !results.wants(this, endMillis - this.plan.windowMillis)) continue;
+      this.#openResults |= 1 << index;
+      this.#end(index, endMillis, results);
+    }
   }
 
   /**
@@ -402,6 +413,7 @@ export class Output {
     this.isRenamed = saved.isRenamed;
     this.#debts = saved.debts;
     this.#companionEnds = saved.companionEnds;
+    this.inheritedMillis = saved.inheritedMillis;
     this.feeder = feederOf(this.plan, saved.feeder);
   }
 
@@ -432,6 +444,7 @@ export class Output {
       isRenamed: this.isRenamed,
       debts: this.#debts,
       companionEnds: this.#companionEnds,
+      inheritedMillis: this.inheritedMillis,
       feeder: this.feeder?.save(),
     };
   }

@@ -234,6 +234,7 @@ const output = record<SavedOutput>({
   isRenamed: ["isRenamed", boolean],
   debts: ["debts", optional(debtsCodec)],
   companionEnds: ["companionEnds", optional<readonly number[]>(list(number))],
+  inheritedMillis: ["inheritedMillis", optional(number)],
   feeder: ["feeder", optional(checkedLater)],
 });
 

@@ -211,6 +211,17 @@ test("an output series gets its staleness marker even if a changed rule produces
   });
 });
 
+test("so it does if the changed rule waits for a slow sender, and then has no result", () => {
+  const it = new Harness(rollup());
+  it.add([35, 45, 55].map((at) => [pod(1), at, 3]));
+  it.rules = rulesOf(rollup({ aggregation: "[Max]" }), it.rules, 60);
+  it.aggregation.binder.invalidate();
+  assert.deepEqual(it.close(120, true), { "by_route{route=/a} @60": 3 });
+  it.restart();
+  it.add([[pod(1), 65, "stale"]]);
+  assert.deepEqual(it.close(240), { "by_route{route=/a} @120": "stale" });
+});
+
 test("the new owner of a shard marks a series stale that only the former owner has sent", () => {
   const owns = (_: string, startMillis: number): boolean => startMillis >= 60_000;
   const ownership = {
