@@ -82,7 +82,7 @@ export class LaterPrograms {
       await send(atMillis, atMillis);
     }
     const beginMillis = firstMillis + 2_000;
-    return receiver.problems({ firstMillis, beginMillis, endMillis, mayRestart: false });
+    return receiver.problems({ firstMillis, beginMillis, endMillis });
   }
 
   /** Asserts that the series 1 and 2 hold the two places of the budget `shop`. */

@@ -116,8 +116,6 @@ export interface Span {
   /** The windows from here to `endMillis` are whole. */
   readonly beginMillis: number;
   readonly endMillis: number;
-  /** Whether a total may restart from 0 once. Its increases must then only add up in the end. */
-  readonly mayRestart: boolean;
 }
 
 /** Takes remote write 1.0. As Prometheus does, it rejects a whole request for one sample that is out of order. */
@@ -188,7 +186,7 @@ export class Receiver implements AsyncDisposable {
         ...this.#compare(`passed,${group}`, scrapes, (at) => group * gaugeAt(at)),
         ...this.#compare(`load,${group}`, ends, (end) => factor * gaugeAt(end - scrapeMillis)),
         ...this.#compare(`size,${group}`, longEnds, (end) => factor * sizeUntil(end)),
-        ...this.#compareTotal(`hits_total,${group}`, factor, ends, span.mayRestart),
+        ...this.#compareTotal(`hits_total,${group}`, factor, ends),
       ];
     });
   }
@@ -216,7 +214,7 @@ export class Receiver implements AsyncDisposable {
     ];
   }
 
-  #compareTotal(name: string, factor: number, ends: readonly number[], mayRestart: boolean) {
+  #compareTotal(name: string, factor: number, ends: readonly number[]) {
     const [beginMillis = 0] = ends;
     const increases = new Map<number, number>();
     const restarts: string[] = [];
@@ -229,11 +227,10 @@ export class Receiver implements AsyncDisposable {
       before = value;
     }
     const expectedAt = (end: number): number => factor * (counterAt(end) - counterAt(beginMillis));
-    const addsUp = ends.slice(-1).every((end) => increases.get(end) === expectedAt(end));
     const what = `the increase of ${name} since ${timeOf(beginMillis)}`;
     return [
-      ...(mayRestart && addsUp ? [] : this.#compare(what, ends, expectedAt, increases)),
-      ...(restarts.length > (mayRestart ? 1 : 0) ? [`${name} fell at ${restarts.join(", ")}`] : []),
+      ...this.#compare(what, ends, expectedAt, increases),
+      ...(restarts.length > 0 ? [`${name} fell at ${restarts.join(", ")}`] : []),
     ];
   }
 }

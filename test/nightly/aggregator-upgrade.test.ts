@@ -1,6 +1,6 @@
 /**
- * Aggregators and routers of 0.2.0, 0.3.0 and 0.4.0 are upgraded one process at a time, while a sender writes.
- * No acknowledged sample is lost. From 0.2.0, totals may restart from 0 once.
+ * Aggregators and routers of 0.3.0 and 0.4.0 are upgraded one process at a time, while a sender writes. Those of
+ * 0.2.0 are all stopped first. No acknowledged sample is lost, and no total restarts.
  */
 import assert from "node:assert/strict";
 import { rm } from "node:fs/promises";
@@ -50,9 +50,13 @@ class Instance {
     this.#flags = [`--id=${id}`, `--listen-url=${this.url}`, ...flags];
   }
 
-  async start(programs: string): Promise<void> {
+  launch(programs: string): void {
     const words = [`${programs}/quorate-aggregator`, ...this.#flags];
     this.#programs.push(new ChildProgram(process.execPath, words, { timeoutMillis: waitMillis }));
+  }
+
+  async start(programs: string): Promise<void> {
+    this.launch(programs);
     await until(waitMillis, `${this.id} to be ready`, async () => {
       await pause(50);
       return await this.#get("/readyz");
@@ -67,6 +71,13 @@ class Instance {
 
   async isLeader(): Promise<boolean> {
     return JSON.parse((await this.#get("/status")) ?? "{}").state === "leader";
+  }
+
+  async says(problem: RegExp): Promise<void> {
+    await until(waitMillis, `${this.id} to say ${problem}`, async () => {
+      await pause(50);
+      return problem.test((await this.#get("/status")) ?? "") || undefined;
+    });
   }
 
   /** @returns The ends of its logs. */
@@ -96,6 +107,8 @@ interface Course {
   readonly downMillis?: number;
   /** Whether this release has run before, and was taken back to 0.2.0 as the manual says. */
   readonly wasTakenBack?: boolean;
+  /** Whether one replica of 0.2.0 is first upgraded alone, against the manual. */
+  readonly isHasty?: boolean;
 }
 
 /** Starts a pair, or two routers and two shard sets if `order` has routers, and upgrades them. */
@@ -135,15 +148,26 @@ async function upgrade(order: readonly Part[], course: Course = {}): Promise<voi
     const roll = async (release: string): Promise<void> => {
       const leaders = await leadersOf(replicas);
       const followers = replicas.filter((each) => !leaders.includes(each));
-      for (const instance of order.flatMap((part) => ({ routers, followers, leaders })[part])) {
+      const ordered = order.flatMap((part) => ({ routers, followers, leaders })[part]);
+      if (earlier === second) {
+        for (const instance of course.isHasty === true ? followers : []) {
+          await instance.stop();
+          instance.launch(release);
+          await instance.says(/runs a release before 0\.3\.0; stop all replicas/);
+          await pause(stepMillis);
+        }
+        for (const instance of ordered) await instance.stop();
+        await pause(downMillis);
+        return void (await Promise.all(all.map((each) => each.start(release))));
+      }
+      for (const instance of ordered) {
         events.push(`${timeOf(Date.now())} SIGTERM to ${instance.id}`);
         await instance.stop();
-        await pause(downMillis);
         await instance.start(release);
         events.push(`${timeOf(Date.now())} ${instance.id} is ready`);
         await pause(stepMillis);
         const dueMillis = Date.now() - stallMillis;
-        if (earlier !== second && !receiver.hasReached(dueMillis))
+        if (!receiver.hasReached(dueMillis))
           problems.push(`the results until ${timeOf(dueMillis)} have stalled`);
       }
     };
@@ -154,7 +178,7 @@ async function upgrade(order: readonly Part[], course: Course = {}): Promise<voi
         await roll(release);
       }
     };
-    await underLoad(queues, receiver, { roll: rollAll, mayRestart: earlier === second }, problems);
+    await underLoad(queues, receiver, rollAll, problems);
   } catch (error) {
     problems.unshift(String(error));
   }
@@ -186,7 +210,7 @@ function leadersOf(replicas: readonly Instance[]): Promise<readonly Instance[]> 
 async function underLoad(
   queues: readonly (readonly Instance[])[],
   receiver: Receiver,
-  { roll, mayRestart }: { roll: () => Promise<void>; mayRestart: boolean },
+  roll: () => Promise<void>,
   problems: string[],
 ): Promise<void> {
   const nextEnd = (millis: number): number => Math.ceil(Date.now() / millis) * millis;
@@ -214,7 +238,7 @@ async function underLoad(
     await reach(endMillis);
   } finally {
     problems.push(...unacknowledged(endMillis));
-    problems.push(...receiver.problems({ firstMillis, beginMillis, endMillis, mayRestart }));
+    problems.push(...receiver.problems({ firstMillis, beginMillis, endMillis }));
     await Promise.all(senders.map((sender) => sender[Symbol.asyncDispose]()));
   }
 }
@@ -226,8 +250,8 @@ describe("an upgrade from b6510989 loses nothing", { concurrency: 2 }, () => {
     upgrade(["leaders", "followers"], { downMillis: 22_000 }));
   test("of routers, then leaders, then followers", () =>
     upgrade(["routers", "leaders", "followers"]));
-  test("of followers, then leaders, then routers", () =>
-    upgrade(["followers", "leaders", "routers"]));
+  test("of a pair whose follower is first upgraded alone, and says why it waits", () =>
+    upgrade(["followers", "leaders"], { isHasty: true }));
   test("of a pair that was taken back before", () =>
     upgrade(["followers", "leaders"], { wasTakenBack: true }));
 });

@@ -411,7 +411,7 @@ test("two shard sets, while rules and shards change and all restart", async (con
   context.diagnostic(`${windows + expected.size} windows, ${each * 5} faults`);
 });
 
-test("a rolling upgrade of two replicas from bcf8506 leaves no gap and no false growth", async (context) => {
+test("an upgrade of two replicas from bcf8506 leaves no gap and no false growth", async (context) => {
   const replicas = await startReplicas("old/", ["c1", "c2"], await buildRelease("bcf8506"));
   const traffic: Traffic = { name: "old", routes: ["/a", "/b"], replicas };
   const fromSeconds = await addRules(ruleFor("old_load"), ruleFor("old_hits_total"));
@@ -432,13 +432,11 @@ test("a rolling upgrade of two replicas from bcf8506 leaves no gap and no false 
   const [one, other] = replicas as [Replica, Replica];
   try {
     await lead(one);
-    one.programs = thisRelease;
+    // One leaves its journal behind, and the other a saved state.
+    await other.program[Symbol.asyncDispose]();
+    one.programs = other.programs = thisRelease;
     await faults["is restarted"]?.(one);
-    // The upgraded replica copies the other's state and leads, since only it has a log to follow.
-    await lead(one);
-    // This one leaves its journal behind, where the first one left a saved state.
-    other.programs = thisRelease;
-    await faults["is killed"]?.(other);
+    other.program = start(other);
     for (const replica of [one, other]) await lead(replica);
   } finally {
     await sending.stop();

@@ -6,7 +6,7 @@
  * is in sync                                      when the leader resigns, dies, is silent or has lost the store
  * is not in sync                                  never: receivers may have results that its state lacks
  * has a state, and the shard set is new           at once, if it was in sync in the set that it comes from
- * has the state of a release without a log        at once, unless a replica that is in sync runs
+ * has the state of a release without a log        at once, unless such a release or a replica that is in sync runs
  * has no state                                    with nothing, once all that had one are gone for a minute
  * ```
  */
@@ -25,13 +25,13 @@ export interface ElectionView {
     | undefined;
   /** The replicas that have a key in the store. */
   readonly running: readonly string[];
-  /** The URL of a running instance of a release without a log, if there is one. */
-  readonly earlierUrl?: string | undefined;
+  /** The id of a running instance of a release without a log, if there is one. */
+  readonly earlierId?: string | undefined;
   /** Whether the leader has been silent for its TTL, or nothing listens at its address. */
   readonly isLeaderLost: boolean;
   /** Whether the store was recently unresponsive, so that a leader may be about to write its key again. */
   readonly wasStoreSilent: boolean;
-  /** How long ago another member was last seen running. */
+  /** How long ago another member, or such an instance, was last seen running. */
   readonly aloneMillis: number;
   /** Whether this process has all committed entries of the terms that its log has led. */
   readonly hasClaimed: boolean;
@@ -70,9 +70,7 @@ export type Action =
   | { readonly kind: "claim"; readonly followers: readonly string[]; readonly isEmpty?: true }
   | { readonly kind: "offer"; readonly successor: string }
   /** Discard this replica's state, so that its key can show the log's new name. */
-  | { readonly kind: "clear" }
-  /** Copy the state of an instance of an earlier release, and begin a term with it. */
-  | { readonly kind: "adopt"; readonly url: string };
+  | { readonly kind: "clear" };
 
 const wait: Action = { kind: "wait" };
 
@@ -91,9 +89,13 @@ export function othersOf({
 }
 
 export function nextAction(view: ElectionView): Action {
-  const { replica, set, log } = view;
-  if (set === undefined) return founding(view);
+  const { replica, set, log, earlierId } = view;
   const others = othersOf(view);
+  if (earlierId !== undefined && others.length === 0 && set?.members.includes(replica) !== true) {
+    const remedy = "stop all replicas, and then start them with this release";
+    return { kind: "wait", obstacle: `${earlierId} runs a release before 0.3.0; ${remedy}` };
+  }
+  if (set === undefined) return founding(view);
   if (!set.members.includes(replica) || (log.isIdle && log.isBehind))
     return others.length > 0 || !log.isIdle ? wait : outOfSync(view, set.members);
   if (set.leader !== replica) {
@@ -111,8 +113,7 @@ export function nextAction(view: ElectionView): Action {
 
 /** The first term of a shard set, or the first one after an upgrade or the loss of the store's data. */
 function founding(view: ElectionView): Action {
-  const { earlierUrl, log, past: { wasInSync = true, hasHeir = false } = {} } = view;
-  if (earlierUrl !== undefined) return { kind: "adopt", url: earlierUrl };
+  const { log, past: { wasInSync = true, hasHeir = false } = {} } = view;
   const hasSet = log.origin === "own" || log.origin === "other";
   if (hasSet && wasInSync && !log.isBehind) return { kind: "claim", followers: [] };
   if (hasHeir) return withNothing(view, true);
@@ -124,10 +125,9 @@ function founding(view: ElectionView): Action {
  * Decides when no other member of the in-sync set runs, and this replica is not a member or has lost entries.
  */
 function outOfSync(view: ElectionView, members: readonly string[]): Action {
-  const { replica, earlierUrl, log } = view;
+  const { replica, log } = view;
   const isMember = members.includes(replica);
   // The set is left over from before a downgrade, and an earlier release has led since.
-  if (!isMember && earlierUrl !== undefined) return { kind: "adopt", url: earlierUrl };
   if (log.isEarlier && log.origin === "own" && !log.isBehind)
     return { kind: "claim", followers: [] };
   const ids = members.map(idOf);

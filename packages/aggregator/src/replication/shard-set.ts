@@ -12,7 +12,6 @@ import { passThroughWindow } from "../model/flush.ts";
 import { NotReadyError } from "../model/not-ready-error.ts";
 import type { Receipt, RoutedPart } from "../model/routed-part.ts";
 import { requestMillis, tickMillis } from "../model/times.ts";
-import type { TransferredState } from "../storage/saved-state.ts";
 import { Candidacy, type CandidacyOptions } from "./candidacy.ts";
 import { Follower } from "./follower.ts";
 import { type InSyncSet, SetKeys, type SetKeysOptions } from "./in-sync.ts";
@@ -241,7 +240,7 @@ export class ShardSet {
     logger.info("Following", { prefix });
   }
 
-  /** Begins a term if this replica may. @throws The store's error, or that of a transfer. */
+  /** Begins a term if this replica may. @throws The store's error, or that of the disk. */
   async #tryClaim(): Promise<InSyncSet | undefined> {
     const { log, watch } = this.#dependencies;
     if (this.candidacy.own === undefined || watch.isAway || log.diskProblem !== undefined)
@@ -256,6 +255,10 @@ export class ShardSet {
     const [{ known: set, candidates }, { replica, isEmpty, isIdle }] = [this.keys, log];
     const nowMillis = client.runtime.clock.monotonicMillis();
     const running = candidates.flatMap((each) => each.replica ?? []);
+    const earlierId = candidates.find(
+      (each) => each.replica === undefined && (each.id !== id || each.url !== url),
+    )?.id;
+    if (earlierId !== undefined) this.#heldMillis = nowMillis;
     if (othersOf({ replica, set, running }).length > 0)
       [this.#heldMillis, this.#obstacle] = [nowMillis, undefined];
     const silentMillis = nowMillis - (this.#follower?.heardMillis ?? this.#termMillis);
@@ -265,9 +268,7 @@ export class ShardSet {
       replica,
       set,
       running,
-      earlierUrl: candidates.find(
-        (each) => each.replica === undefined && (each.id !== id || each.url !== url),
-      )?.url,
+      earlierId,
       isLeaderLost: silentMillis >= ttlSeconds * 1_000 || this.#follower?.isGone === true,
       wasStoreSilent: nowMillis - this.#silentMillis < ttlSeconds * 1_000,
       aloneMillis: nowMillis - this.#heldMillis,
@@ -301,8 +302,8 @@ export class ShardSet {
     const { known, candidates, sent } = this.keys;
     switch (action.kind) {
       case "wait":
-        if (action.obstacle !== undefined && this.#obstacle === undefined)
-          logger.info("Waiting for the state of another replica");
+        if (action.obstacle !== undefined && action.obstacle !== this.#obstacle)
+          logger.info("Waiting for the state of another replica", { reason: action.obstacle });
         return void (this.#obstacle = action.obstacle ?? this.#obstacle);
       case "claim": {
         const set = await this.#claim(action.followers);
@@ -324,23 +325,7 @@ export class ShardSet {
         await this.#follow(undefined);
         await log.replace();
         return void (await this.#follow(known));
-      case "adopt":
-        return await this.#adopt(action.url);
     }
-  }
-
-  /** Copies the state of an instance of an earlier release, and begins a term with it. */
-  async #adopt(url: string): Promise<InSyncSet | undefined> {
-    const { log, peers } = this.#dependencies;
-    const [{ shardSet }, { signal }, { known }] = [this.#options, this.#closed, this.keys];
-    const parts = await begun(peers.fetch({ url, shardSet }, { kind: "state" }, signal));
-    // In an earlier release, the oldest key leads. That leader must not send a window that the copied state
-    // lacks.
-    const earlier = this.keys.candidates.filter(({ replica }) => replica === undefined);
-    await this.keys.delete(earlier, signal);
-    await this.#follow(undefined);
-    await log.replace(parts).finally(() => this.#follow(known));
-    return this.keys.known?.term === known?.term ? await this.#claim([]) : undefined;
   }
 
   /** Whether receivers have results of a window that this state has not closed, as with an old copy of a disk. */
@@ -369,18 +354,4 @@ export class ShardSet {
     this.#obstacle = undefined;
     return set;
   }
-}
-
-/** Waits for the first real part of a transfer, so that an instance discards its state only to replace it. */
-async function begun(
-  parts: AsyncIterable<TransferredState>,
-): Promise<AsyncIterable<TransferredState>> {
-  const iterator = parts[Symbol.asyncIterator]();
-  let first = await iterator.next();
-  while (first.done !== true && first.value.part === "waiting") first = await iterator.next();
-  return (async function* () {
-    if (first.done === true) return;
-    yield first.value;
-    yield* { [Symbol.asyncIterator]: () => iterator };
-  })();
 }
