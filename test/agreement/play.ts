@@ -24,7 +24,7 @@ export interface Day {
 
 /** Both sides are written at this interval, and the aggregator then goes on from a checkpoint. */
 const writeSeconds = 900;
-const unhindered = { blockedMillis: -Infinity, overloadedMillis: -Infinity };
+const unhindered = { blockedAgoMillis: Infinity, overloadedAgoMillis: Infinity };
 
 /** The label `side` is `raw` or `aggregated`. @returns The number of results that were out of order. */
 export async function play(day: Day, prometheusUrl: string): Promise<number> {
@@ -36,8 +36,7 @@ export async function play(day: Day, prometheusUrl: string): Promise<number> {
   const harness = new Harness(rulesThrough(day));
   const { latenessMillis } = harness.aggregation.options;
   let [clockMillis, rejected] = [0, 0];
-  const now = (): number => clockMillis;
-  const deliveries = new Deliveries(latenessMillis, { wallMillis: now, monotonicMillis: now });
+  const deliveries = new Deliveries({ latenessMillis });
   const [scratch, samples] = [new Scratch(), [] as Sample[]];
   const newest = new Map<string, number>();
   let builder = new RemoteWriteFlushBuilder({ windowMillis: 0, endMillis: 0 });
@@ -47,11 +46,13 @@ export async function play(day: Day, prometheusUrl: string): Promise<number> {
       const arrival = { tenant: "", receivedMillis: clockMillis, canRepeat: true };
       const batch = readBatch({ ...body, ...arrival, source }, { scratch });
       const { newestMillis, oldestMillis } = harness.ingester.ingest(batch, arrival);
-      deliveries.note(newestMillis, source, oldestMillis);
+      deliveries.apply({ ...arrival, newestMillis, source, oldestMillis });
       samples.push(...raw);
     }
     const { aggregation } = harness;
+    const now = deliveries.momentAt(clockMillis);
     const senders = deliveries.view(
+      now,
       Math.max(...aggregation.closed.map(([, end]) => end)),
       unhindered,
     );
@@ -67,7 +68,7 @@ export async function play(day: Day, prometheusUrl: string): Promise<number> {
           newest.set(key, atMillis);
           builder.add(withLabel(key, "side", "aggregated"), atMillis, value);
         },
-        deliveries.hasSlowSenders,
+        deliveries.hasSlowSenders(now),
         day.gaps !== "spread",
       );
       for (const _ of steps);

@@ -109,7 +109,6 @@ export class AggregatorProcess {
       matcher: this.#matcher,
       taps: inputs.taps,
       counter: this.counting.counter,
-      expectsDisorder: () => inputs.handler.expectsDisorder,
       onRecall: dependencies.recalled?.resolve,
       peers: httpPeers(client, options.prefix, tls, this.#kept("tickets")),
       receivers: this.#writers.length === 0 ? [nobody] : this.#writers,

@@ -75,7 +75,6 @@ export class RouterProcess {
       matcher: this.#matcher,
       taps: inputs.taps,
       counter: counting.counter,
-      expectsDisorder: () => inputs.handler.expectsDisorder,
       recalled: recalled?.promise,
       connect: httpPeers(client, options.prefix, tls, tickets).connect,
     });

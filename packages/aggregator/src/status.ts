@@ -68,7 +68,7 @@ export class Status {
       lostStateMillis: shardSet?.lostStateMillis,
       windowsWaitFor: leadership?.waitsFor,
       lateSenders: this.lateSenders(),
-      newestSampleAgeSeconds: leadership && senders.deliveries.newestAgeSeconds,
+      newestSampleAgeSeconds: leadership && state?.deliveries.newestAgeSeconds(senders.now),
       settings: {
         originals: this.#options.passesOriginals ? "send" : "drop",
         latenessSeconds: this.#options.latenessMillis / 1_000,
@@ -124,8 +124,10 @@ export class Status {
 
   /** The senders that are behind, unless our overload is the cause; undefined unless this instance leads. */
   lateSenders(): AggregatorStatus["lateSenders"] {
-    const { leadership, senders } = this.#sources.replica;
-    return leadership && (leadership.isOverloaded ? [] : senders.deliveries.lateSenders);
+    const { leadership, senders, log } = this.#sources.replica;
+    return (
+      leadership && (leadership.isOverloaded ? [] : log?.state.deliveries.lateSenders(senders.now))
+    );
   }
 
   /** The status of each receiver. Receivers whose redacted URLs are equal get a number to tell them apart. */

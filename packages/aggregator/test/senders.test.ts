@@ -2,6 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { closingOf } from "../src/decide/closing.ts";
+import { type Backoff, backoffs } from "../src/model/backoff.ts";
+import { Deliveries } from "../src/pipeline/deliveries.ts";
 import { Senders } from "../src/pipeline/senders.ts";
 import { SteadyClock } from "../src/pipeline/steady-clock.ts";
 
@@ -13,13 +15,21 @@ type Course = Readonly<Record<string, (second: number) => number>>;
 const sound: Course = { a: () => 0 };
 
 /** A leader with a lateness of 10 s, whose wall clock is off by `wrongBy` seconds. */
-function createLeader(wrongBy = 0) {
+function createLeader(wrongBy = 0, backoff?: Backoff) {
   const clock = { now: 0, wrongBy };
   const steady = new SteadyClock({
     monotonicMillis: () => clock.now * 1_000,
     wallMillis: () => (start + clock.now + clock.wrongBy) * 1_000,
   });
-  const { deliveries, watermarks } = new Senders(10_000, steady);
+  const [own, deliveries] = [
+    new Senders(10_000, steady),
+    new Deliveries({ latenessMillis: 10_000 }),
+  ];
+  const { watermarks } = own;
+  const note = (newestMillis: number, source: string, oldestMillis = Infinity): void => {
+    const leader = { at: own.now, receivedMillis: 0, watermarks: watermarks.save() };
+    deliveries.apply({ ...leader, newestMillis, source, oldestMillis });
+  };
   const seen = { closedMillis: -Infinity, reason: "", early: 0 };
   /**
    * Advances time. Each sender writes a sample a second that is ahead by its number, and each entrance states how long
@@ -29,15 +39,20 @@ function createLeader(wrongBy = 0) {
     const lags = Array.from({ length: seconds }, (_, second) => {
       const sentMillis = 1_000 * ++clock.now;
       for (const [name, heldOf] of Object.entries(entrances))
-        watermarks.hear({ entrance: `${name}/1`, sentMillis, heldMillis: 1_000 * heldOf(second) });
+        watermarks.hear({
+          entrance: `${name}/1`,
+          sentMillis,
+          heldMillis: 1_000 * heldOf(second),
+          backoff,
+        });
       for (const [source, aheadOf] of Object.entries(senders)) {
         const newestMillis = (start + clock.now + aheadOf(second)) * 1_000;
         steady.observe(newestMillis, 1);
-        deliveries.note(newestMillis, source);
+        note(newestMillis, source);
       }
       const view = {
         ...{ ...watermarks.view(), clockMillis: steady.wallMillis(), latenessMillis: 10_000 },
-        senders: deliveries.view(seen.closedMillis, watermarks),
+        senders: deliveries.view(own.now, seen.closedMillis, watermarks),
       };
       const { untilMillis, reason = "" } = closingOf(view);
       const early = start + clock.now - closingOf(view, Infinity).untilMillis / 1_000;
@@ -50,7 +65,19 @@ function createLeader(wrongBy = 0) {
     });
     return [Math.min(...lags), lags.at(-1)];
   };
-  return { clock, run, seen, deliveries, watermarks };
+  return { clock, run, seen, note, own, deliveries, watermarks };
+}
+
+/** A process with the right time that goes on from a leader's log, some seconds later. */
+function restart(
+  { clock, deliveries: { known } }: ReturnType<typeof createLeader>,
+  seconds: number,
+  backoff?: Backoff,
+) {
+  const next = createLeader(0, backoff);
+  [next.clock.now, next.deliveries.known] = [clock.now + seconds, known];
+  next.own.lead({ deliveries: next.deliveries, receivedMillis: 0, closedMillis: 0 });
+  return next;
 }
 
 test("after an outage, windows wait for senders to back off and catch up, and complete ones only briefly", () => {
@@ -74,14 +101,20 @@ test("a second outage extends the wait for the senders of the first", () => {
   assert.deepEqual(run(1, sound), [173, 173]);
 });
 
-test("after long refusals, windows wait as long again, and after a single one no longer than the entrance", () => {
-  const { run, seen } = createLeader();
-  run(20, sound);
-  assert.deepEqual(run(6, sound, { a: (second) => 2 + second }), [12, 17]);
-  assert.deepEqual(run(1, sound), [10, 10]);
-  run(46, sound, { a: (second) => 2 + second });
-  assert.deepEqual([run(37, sound).at(-1), seen.early], [94, 10]);
-  assert.equal(run(2, sound).at(-1), 10);
+test("even complete windows wait for the backoff of vmagent and the collector, also if only one entrance has died", () => {
+  for (const [backoff, afterOutage, afterDeath] of [
+    [undefined, 6, 10],
+    [backoffs.vmagent, 24, 22],
+    [backoffs.collector, 38, 32],
+  ] as const) {
+    const { clock, run, seen } = createLeader(0, backoff);
+    const waited = (): number => (run(1, sound), seen.early > 10 ? 1 + waited() : 0);
+    run(20, sound);
+    clock.now += 19;
+    assert.equal(waited(), afterOutage);
+    run(60, sound, { ...sound, b: () => 0 });
+    assert.equal(waited(), afterDeath);
+  }
 });
 
 test("a message that was held up or overtaken does not count as fresh", () => {
@@ -93,27 +126,37 @@ test("a message that was held up or overtaken does not count as fresh", () => {
   assert.equal(Math.round(run(1, sound).at(-1) ?? 0), 14);
 });
 
-test("a new leader waits for the entrances of its predecessor, or for any if it knows none", () => {
-  const [former, next, restarted] = [createLeader(), createLeader(), createLeader()];
+test("a new leader waits for the entrances of its predecessor, whether it has followed that or restarts", () => {
+  const [former, follower] = [createLeader(), createLeader()];
   former.run(20, sound, { ...sound, b: () => 3 });
-  next.clock.now = 20;
-  next.watermarks.adopt(JSON.parse(JSON.stringify(former.watermarks.save())));
-  next.watermarks.begin(start * 1_000);
-  assert.deepEqual([next.run(10, sound), next.seen.reason], [[14, 23], "b is silent"]);
-  assert.deepEqual(next.run(1, sound), [10, 10]);
-  restarted.watermarks.begin((start - 3_600) * 1_000);
-  assert.equal(restarted.run(60, {}, {}).at(-1), 3_670);
+  follower.clock.now = 20;
+  follower.watermarks.adopt(JSON.parse(JSON.stringify(former.watermarks.save())));
+  assert.equal(restart(former, 3_600).run(60, {}, {}).at(-1), 3_673);
+  for (const next of [follower, restart(former, 0)]) {
+    assert.deepEqual([next.run(10, sound), next.seen.reason], [[14, 23], "b is silent"]);
+    assert.deepEqual(next.run(1, sound), [10, 10]);
+  }
 });
 
 test("a leader that restarts waits for senders even if its clock was ahead before", () => {
-  const { watermarks, run } = createLeader();
-  watermarks.begin((start + 3_600) * 1_000, (start - 30) * 1_000);
-  assert.deepEqual(run(5, sound), [41, 45]);
+  const former = createLeader(3_600);
+  former.run(20, sound);
+  assert.deepEqual(restart(former, 30).run(5, sound), [41, 45]);
 });
 
-test("a leader that restarts in the middle of a backlog closes nothing until senders have retried", () => {
-  const { watermarks, run } = createLeader();
-  watermarks.begin((start - 3) * 1_000, (start - 100) * 1_000);
+test("a leader that restarts goes on waiting for senders that are silent", () => {
+  const former = createLeader();
+  former.run(70, sound);
+  assert.equal(restart(former, 3_600).run(200, {}).at(-1), 3_810);
+});
+
+test("after an earlier release has stopped in the middle of a backlog, nothing closes until senders have retried", () => {
+  const { own, deliveries, run } = createLeader();
+  own.lead({
+    deliveries,
+    receivedMillis: (start - 3) * 1_000,
+    closedMillis: (start - 100) * 1_000,
+  });
   assert.deepEqual(run(4, sound), [101, 104]);
 });
 
@@ -130,27 +173,27 @@ test("a sender that falls behind is waited for as long as it is the only one, or
 });
 
 test("windows wait for the slowest queue of a sender that is behind, however far that trails", () => {
-  const { run, clock, deliveries } = createLeader();
+  const { run, clock, note, own, deliveries } = createLeader();
   run(20, sound);
   clock.now += 100;
-  deliveries.note((start + 25) * 1_000, "a");
-  deliveries.note((start + 65) * 1_000, "a");
+  note((start + 25) * 1_000, "a");
+  note((start + 65) * 1_000, "a");
   run(1, {}, {});
-  const ours = { blockedMillis: 0, overloadedMillis: 0 };
-  assert.deepEqual(deliveries.view(0, ours).backlogs, [
+  const ours = { blockedAgoMillis: Infinity, overloadedAgoMillis: Infinity };
+  assert.deepEqual(deliveries.view(own.now, 0, ours).backlogs, [
     { source: "a", reachedMillis: (start + 25) * 1_000 },
   ]);
 });
 
 test("no window waits for a backlog of closed windows, and its sender is named for half a minute", () => {
-  const { run, deliveries } = createLeader();
+  const { run, own, deliveries } = createLeader();
   run(20, sound);
   for (let behind = 1_800; behind >= 900; behind -= 3)
     assert.deepEqual(run(1, { ...sound, b: () => -behind }), [10, 10]);
   run(30, { b: () => 0 });
-  assert.deepEqual(deliveries.lateSenders, [{ sender: "b", behindSeconds: 900 }]);
+  assert.deepEqual(deliveries.lateSenders(own.now), [{ sender: "b", behindSeconds: 900 }]);
   run(1, sound);
-  assert.deepEqual(deliveries.lateSenders, []);
+  assert.deepEqual(deliveries.lateSenders(own.now), []);
 });
 
 test("while all senders are silent, windows wait for twenty latenesses", () => {
@@ -172,11 +215,11 @@ test("one long pause, as in a failover, does not hide the next silence", () => {
 });
 
 test("a new series gets somewhat more time than recent samples have needed, once that is known", () => {
-  const { clock, deliveries } = createLeader();
+  const { clock, note, own, deliveries } = createLeader();
   const after = (seconds: number): number => {
     clock.now += seconds;
-    deliveries.note((start + clock.now) * 1_000, "a", (start + clock.now - 1) * 1_000);
-    return deliveries.delayMillis;
+    note((start + clock.now) * 1_000, "a", (start + clock.now - 1) * 1_000);
+    return deliveries.delayMillis(own.now);
   };
   assert.deepEqual([after(0), after(39), after(1)], [Infinity, Infinity, 1_700]);
 });

@@ -15,6 +15,14 @@ import {
   Scratch,
   type SeriesBatch,
 } from "@quorate/samples";
+import {
+  type Backoff,
+  backoffs,
+  longerOf,
+  pauseOf,
+  type SenderInput,
+  type SlowSender,
+} from "../model/backoff.ts";
 import { NotReadyError } from "../model/not-ready-error.ts";
 import type { RoutedSamples, Watermark } from "../model/routed-part.ts";
 import { patienceMillis } from "../model/times.ts";
@@ -46,6 +54,8 @@ export type Inspect = (batch: SeriesBatch) => void;
 interface Held {
   readonly arrivedMillis: number;
   oldestMillis: number;
+  /** The earliest time at which it can have been sent for the first time. */
+  madeMillis: number;
 }
 
 export class Entrance {
@@ -59,6 +69,8 @@ export class Entrance {
   readonly #scratch = new Scratch();
   /** The unacknowledged requests, in order of arrival. */
   readonly #held = new Set<Held>();
+  /** The monotonic time of the last request of each kind of sender. */
+  readonly #seen = new Map<SlowSender, number>();
   /**
    * The time spent parsing and ingesting in the current period, and the share of the previous period so
    * spent.
@@ -71,13 +83,23 @@ export class Entrance {
     this.#admission = new Admission(dependencies.clock, dependencies.timers);
   }
 
+  /** Whether vmagent has written lately. Its parallel queues reorder requests when one of them retries. */
+  get expectsDisorder(): boolean {
+    return this.#seen.has("vmagent");
+  }
+
   get watermark(): Watermark {
     const nowMillis = this.#dependencies.clock.monotonicMillis();
     const [{ arrivedMillis = nowMillis } = {}] = this.#held;
     const { sinceMillis, millis } = this.#work;
     if (nowMillis - sinceMillis > 4 * horizonMillis)
       this.#work = { sinceMillis: nowMillis, millis: 0, share: millis / (nowMillis - sinceMillis) };
+    let backoff: Backoff | undefined;
+    for (const [sender, seenMillis] of this.#seen)
+      if (nowMillis - seenMillis > patienceMillis) this.#seen.delete(sender);
+      else backoff = longerOf(backoff, backoffs[sender]);
     return {
+      backoff,
       entrance: this.#name,
       sentMillis: nowMillis,
       heldMillis: nowMillis - Math.min(arrivedMillis, this.#refusals.oldestMillis(nowMillis)),
@@ -93,10 +115,11 @@ export class Entrance {
    *
    * @throws NotReadyError if the sender should retry later; InputError if the request is malformed.
    */
-  async write(input: PackedInput, inspect?: Inspect): Promise<InputCounts> {
+  async write(input: SenderInput, inspect?: Inspect): Promise<InputCounts> {
     const { clock } = this.#dependencies;
     const arrivedMillis = clock.monotonicMillis();
-    const held = { arrivedMillis, oldestMillis: arrivedMillis };
+    const held = { arrivedMillis, oldestMillis: arrivedMillis, madeMillis: arrivedMillis };
+    if (input.sender !== undefined) this.#seen.set(input.sender, arrivedMillis);
     this.isUsed = true;
     // StatsD senders never retry, so their lines are neither refused nor waited for. The listener limits
     // them.
@@ -106,8 +129,11 @@ export class Entrance {
       const sizeBytes = (input.compressed ?? input.bytes)?.length ?? 0;
       return await this.#admission.run(sizeBytes, () => this.#passOn(input, held, inspect));
     } catch (error) {
+      const nowMillis = clock.monotonicMillis();
+      const pauseMillis =
+        input.sender && pauseOf(backoffs[input.sender], nowMillis - held.madeMillis);
       if (error instanceof NotReadyError)
-        this.#refusals.add(clock.monotonicMillis(), held.oldestMillis);
+        this.#refusals.add(nowMillis, held.oldestMillis, pauseMillis);
       throw error;
     } finally {
       this.#held.delete(held);
@@ -125,6 +151,7 @@ export class Entrance {
     const { oldestMillis, newestMillis } = timesOf(batch);
     // A retry may arrive at another entrance, and only its timestamps show how long it has been delayed.
     held.oldestMillis -= Math.min(patienceMillis, Math.max(0, receivedMillis - oldestMillis));
+    if (batch.sampleCount > 0) held.madeMillis -= Math.max(0, receivedMillis - newestMillis);
     const samples = { source, tenant, canRepeat, isPlain: batch.compressed !== undefined };
     const passed = passOn({ batch, samples, receivedMillis, newestMillis });
     this.#work.millis += clock.monotonicMillis() - beganMillis;

@@ -2,17 +2,22 @@ import { patienceMillis, senderRetryMillis } from "../model/times.ts";
 
 /** The requests whose senders were told to retry. An entrance counts them as held until the retry is due. */
 export class Refusals {
-  /** The refusals that no later refusal supersedes. Both times are monotonic, and increase along the list. */
-  readonly #recent: { readonly atMillis: number; readonly oldestMillis: number }[] = [];
+  /** The refusals that no later refusal supersedes. The times are monotonic, and the oldest samples come first. */
+  readonly #recent: { readonly dueMillis: number; readonly oldestMillis: number }[] = [];
   /** The start of the current run of refusals. */
   #firstMillis = 0;
 
-  /** @param oldestMillis - The time of the request's oldest sample, or else of its arrival. */
-  add(atMillis: number, oldestMillis: number): void {
+  /**
+   * @param oldestMillis - The time of the request's oldest sample, or else of its arrival.
+   * @param pauseMillis - How long its sender may pause.
+   */
+  add(atMillis: number, oldestMillis: number, pauseMillis: number = 0): void {
     this.#expire(atMillis);
     if (this.#recent.length === 0) this.#firstMillis = atMillis;
-    while ((this.#recent.at(-1)?.oldestMillis ?? -Infinity) >= oldestMillis) this.#recent.pop();
-    this.#recent.push({ atMillis, oldestMillis });
+    let dueMillis = atMillis + Math.max(senderRetryMillis, pauseMillis);
+    while ((this.#recent.at(-1)?.oldestMillis ?? -Infinity) >= oldestMillis)
+      dueMillis = Math.max(dueMillis, this.#recent.pop()?.dueMillis ?? 0);
+    this.#recent.push({ dueMillis, oldestMillis });
   }
 
   /**
@@ -25,7 +30,6 @@ export class Refusals {
   }
 
   #expire(nowMillis: number): void {
-    while (nowMillis - (this.#recent[0]?.atMillis ?? Infinity) > senderRetryMillis)
-      this.#recent.shift();
+    while (nowMillis > (this.#recent[0]?.dueMillis ?? Infinity)) this.#recent.shift();
   }
 }

@@ -8,14 +8,13 @@ import {
   responseToTaken,
   type HttpResponse,
   packedHttpInput,
-  type PackedInput,
   type InputCounts,
   inputPaths,
   readHttpBody,
   type SeriesBatch,
 } from "@quorate/samples";
+import type { SenderInput } from "../model/backoff.ts";
 import { NotReadyError } from "../model/not-ready-error.ts";
-import { patienceMillis } from "../model/times.ts";
 import { MixedResources } from "./mixed-resources.ts";
 import type { SenderCredentials } from "./sender-credentials.ts";
 import { SenderLimit } from "./sender-limit.ts";
@@ -33,7 +32,7 @@ export interface InputHandlerDependencies {
   readonly tracer: Tracer | undefined;
   readonly credentials: SenderCredentials;
   /** Ingests a request. Resolves when it may be acknowledged. */
-  write(input: PackedInput, inspect?: (batch: SeriesBatch) => void): Promise<InputCounts>;
+  write(input: SenderInput, inspect?: (batch: SeriesBatch) => void): Promise<InputCounts>;
   /** Replaces the option of that name on a router, which learns it from its shard sets. */
   passesOriginals?(): boolean;
   /** Called for each request that must be retried because its sender exceeds the rate limit. */
@@ -50,18 +49,12 @@ export class InputHandler {
   readonly #dependencies: InputHandlerDependencies;
   readonly #limit: SenderLimit;
   readonly #mixed: MixedResources;
-  #vmagentMillis = -Infinity;
 
   constructor(options: InputHandlerOptions, dependencies: InputHandlerDependencies) {
     this.#options = options;
     this.#dependencies = dependencies;
     this.#limit = new SenderLimit(options.maxSenderRate, dependencies.clock);
     this.#mixed = new MixedResources(dependencies.clock, dependencies.logger);
-  }
-
-  /** Whether vmagent has written lately. Its parallel queues reorder requests when one of them retries. */
-  get expectsDisorder(): boolean {
-    return this.#dependencies.clock.monotonicMillis() - this.#vmagentMillis < patienceMillis;
   }
 
   /** The HTTP paths that accept samples. */
@@ -83,10 +76,12 @@ export class InputHandler {
    *
    * @throws NotReadyError if the sender should retry later; InputError if the request is invalid.
    */
-  async accept(received: PackedInput): Promise<InputCounts> {
+  async accept(received: SenderInput): Promise<InputCounts> {
     const { otlpPromoteResourceAttributes: promotedAttributes, passesOriginals } = this.#options;
     const isOtlp = received.format.startsWith("otlp");
-    const input = isOtlp ? { ...received, otlp: { promotedAttributes } } : received;
+    const input: SenderInput = isOtlp
+      ? { ...received, sender: "collector", otlp: { promotedAttributes } }
+      : received;
     const { source } = input;
     if (this.#limit.isExceeded(source)) {
       this.#dependencies.onDelayed(source);
@@ -113,8 +108,7 @@ export class InputHandler {
 
   async #respond(request: IncomingMessage, path: string): Promise<HttpResponse> {
     const { headers, method = "" } = request;
-    if (headers["user-agent"]?.startsWith("vmagent") === true)
-      this.#vmagentMillis = this.#dependencies.clock.monotonicMillis();
+    const isVmagent = headers["user-agent"]?.startsWith("vmagent") === true;
     if (headers["user-agent"]?.startsWith("Prometheus/") === true)
       this.#dependencies.onPrometheus?.(headers.host ?? "", path);
     try {
@@ -127,7 +121,8 @@ export class InputHandler {
         source: request.socket.remoteAddress ?? "",
         receivedMillis: this.#dependencies.clock.wallMillis(),
       });
-      return responseToTaken(input.format, await this.accept(input));
+      const counts = await this.accept(isVmagent ? { ...input, sender: "vmagent" } : input);
+      return responseToTaken(input.format, counts);
     } catch (error) {
       return responseToFailure({ path, headers }, error);
     }

@@ -1,4 +1,5 @@
 import type { InputCounts, SeriesBatch } from "@quorate/samples";
+import type { Backoff } from "./backoff.ts";
 import { compress } from "./compress.ts";
 
 /**
@@ -47,6 +48,8 @@ export interface Watermark {
   readonly isOverloaded?: boolean | undefined;
   /** Whether the process is stopping cleanly, so that its silence will hide no request. */
   readonly isStopping?: boolean | undefined;
+  /** The longest backoff of its recent senders, if one of them is slower than Prometheus. */
+  readonly backoff?: Backoff | undefined;
 }
 
 /** The store's revisions at the last changes of the rules and of the placement that a process knows. */

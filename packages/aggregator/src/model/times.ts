@@ -21,7 +21,7 @@ export const tickMillis = 250;
 export const heartbeatMillis = 500;
 /** The pause before a failed call to the store is tried again. */
 export const retryMillis = 1_000;
-/** A sender that was told to retry does so within this time. Prometheus needs at most five seconds. */
+/** A sender that was told to retry gets at least this long. Prometheus needs at most five seconds. */
 export const senderRetryMillis = 6_000;
 /** How long a silent entrance's watermark holds windows open, so that its senders can move to another one. */
 export const goneEntranceMillis = 10_000;

@@ -9,7 +9,7 @@ import { gateResults } from "../budgets/gates.ts";
 import { closingOf, type ClosingView } from "../decide/closing.ts";
 import { type FlushWindow, passThroughWindow, type PassThroughProgress } from "../model/flush.ts";
 import type { Watermark } from "../model/routed-part.ts";
-import { tickMillis } from "../model/times.ts";
+import { patientLatenesses, tickMillis } from "../model/times.ts";
 import type { Entry, Settings } from "../storage/entry.ts";
 import { RemoteWriteFlushBuilder } from "../storage/remote-write-flush-builder.ts";
 import type { Log } from "./log.ts";
@@ -52,12 +52,14 @@ export class Closer {
   readonly #dependencies: CloserDependencies;
   /** For each window length, the first row that was not complete in the window that ends at `endMillis`. */
   readonly #incomplete = new Map<number, { readonly endMillis: number; readonly row: number }>();
+  readonly #beganMillis: number;
   #forgottenMillis = -Infinity;
   #searchedMillis = -Infinity;
 
   constructor(options: CloserOptions, dependencies: CloserDependencies) {
     this.#options = options;
     this.#dependencies = dependencies;
+    this.#beganMillis = dependencies.senders.now.logMillis;
   }
 
   /** Finishes the operation that the previous leader has left, if any. @throws The reason of the term's signal. */
@@ -83,7 +85,7 @@ export class Closer {
     const { log, senders, tracer, receivers } = this.#dependencies;
     for (let next; (next = log.state.aggregation.nextEnd(windowMillis, endMillis)) !== undefined;) {
       const window = { windowMillis, endMillis: next };
-      const hasSlowSenders = senders.deliveries.hasSlowSenders || undefined;
+      const hasSlowSenders = log.state.deliveries.hasSlowSenders(senders.now) || undefined;
       const hasCompanions = receivers.every((each) => each.takesCompanions) || undefined;
       const close = (): Promise<void> =>
         this.#run({ kind: "close", ...window, hasSlowSenders, hasCompanions });
@@ -113,19 +115,23 @@ export class Closer {
   /** The time up to which all windows may be closed, and the time up to which complete windows may. */
   #decide(): readonly [closableMillis: number, earlyMillis: number] {
     const { log, senders, watermark } = this.#dependencies;
-    const { clock, watermarks, deliveries } = senders;
+    const [{ now, watermarks }, { deliveries, closedMillis }] = [senders, log.state];
+    const { latenessMillis } = this.#options;
     const own = watermark();
     if (own !== undefined) watermarks.hear(own);
     const entrances = watermarks.view();
     const view: ClosingView = {
       ...entrances,
-      clockMillis: clock.wallMillis(),
-      latenessMillis: this.#options.latenessMillis,
-      senders: deliveries.view(log.state.closedMillis, watermarks),
+      clockMillis: now.wallMillis,
+      latenessMillis,
+      senders: deliveries.view(now, closedMillis, watermarks),
     };
     const { untilMillis, reason } = closingOf(view);
-    this.reason = reason;
-    return [untilMillis, closingOf(view, deliveries.delayMillis).untilMillis];
+    const isPatient = now.logMillis - this.#beganMillis <= patientLatenesses * latenessMillis;
+    const awaitsFirst = isPatient && view.senders.newestMillis === -Infinity;
+    this.reason = reason ?? (awaitsFirst ? "no sender has written yet" : undefined);
+    if (awaitsFirst) return [-Infinity, -Infinity];
+    return [untilMillis, closingOf(view, deliveries.delayMillis(now)).untilMillis];
   }
 
   async #work(closableMillis: number, earlyMillis: number): Promise<void> {

@@ -1,24 +1,12 @@
-/** Estimates from requests how far senders have delivered, since senders provide no watermark. */
-import type { Clock } from "@quorate/platform";
+/**
+ * Estimates from requests how far senders have delivered, since senders provide no watermark. Only the log's
+ * entries change the estimate, and checkpoints hold it, so a new leader has what its predecessor had.
+ */
 import type { SendersView } from "../decide/closing.ts";
 import { maxDrift, patienceMillis, patientLatenesses, senderRetryMillis } from "../model/times.ts";
-import type { Watermarks } from "./watermarks.ts";
-
-/** A sender whose samples are older than the lateness. Its times are monotonic, unless they are timestamps. */
-interface Late {
-  readonly sinceMillis: number;
-  /** The time and the lag of the sender's last late request. */
-  seenMillis: number;
-  lagMillis: number;
-  /** When the sender's lag last shrank by at least the lateness, and the lag at that time. */
-  gainedMillis: number;
-  gainedLagMillis: number;
-  newestMillis: number;
-  /** The oldest timestamps in the sender's recent requests, negated. They track its slowest queue. */
-  readonly trail: RecentMax;
-  /** Whether an on-time request has come from the same address since the last late one. */
-  isOvertaken: boolean;
-}
+import type { RequestEntry, Settings } from "../storage/entry.ts";
+import type { Moment, RecentMax, SavedDeliveries } from "../storage/saved-senders.ts";
+import type { HoldUps } from "./watermarks.ts";
 
 /**
  * A sender is gone after this much silence, and is not catching up if its lag has not shrunk for this long.
@@ -27,196 +15,180 @@ const goneMillis = 30_000;
 const maxSenders = 100_000;
 /** The senders' usual request interval is known after this much observation. */
 const minObservedMillis = 60_000;
+const noValues: RecentMax = [-Infinity, Infinity, -Infinity, -Infinity];
+
+type Request = Partial<RequestEntry> & Pick<RequestEntry, "receivedMillis" | "newestMillis">;
 
 export class Deliveries {
-  readonly #latenessMillis: number;
-  readonly #clock: Clock;
-  readonly #late = new Map<string, Late>();
-  /** The longest pause between two requests, and the longest time that an aggregated sample took to arrive. */
-  readonly #pauses: RecentMax;
-  readonly #delays: RecentMax;
-  /** The newest timestamp, the monotonic time of its arrival, and the smallest recent lag of any sender. */
-  #front = { newestMillis: -Infinity, arrivedMillis: -Infinity, bestLagMillis: Infinity };
-  /** The monotonic times of the last request, and of the last request that had used up half the lateness. */
-  #lastMillis = Infinity;
-  #slowMillis = -Infinity;
-  #firstViewMillis: number | undefined;
+  /** All of its state. */
+  known: SavedDeliveries = {
+    ...{ at: { wallMillis: 0, logMillis: 0 }, lastMillis: Infinity, slowMillis: -Infinity },
+    ...{ newestMillis: -Infinity, arrivedMillis: -Infinity, bestLagMillis: Infinity },
+    ...{ disorderMillis: -Infinity, linesMillis: -Infinity, pauses: noValues, delays: noValues },
+    ...{ late: new Map(), watermarks: undefined, watermarksMillis: -Infinity },
+  };
+  readonly #settings: Pick<Settings, "latenessMillis">;
 
-  /** @param clock - A clock whose wall time never jumps, such as `SteadyClock`. */
-  constructor(latenessMillis: number, clock: Clock) {
-    [this.#latenessMillis, this.#clock] = [latenessMillis, clock];
-    this.#pauses = new RecentMax(patientLatenesses * latenessMillis);
-    this.#delays = new RecentMax(patientLatenesses * latenessMillis);
+  constructor(settings: Pick<Settings, "latenessMillis">) {
+    this.#settings = settings;
+  }
+
+  /** The longest usual pause between two requests; a minute until there has been one. */
+  get pauseMillis(): number {
+    const [millis] = this.known.pauses;
+    return millis > 0 ? millis : minObservedMillis;
   }
 
   /** The senders whose recent samples arrived after the lateness, with the largest lag first. */
-  get lateSenders(): readonly { readonly sender: string; readonly behindSeconds: number }[] {
-    const nowMillis = this.#clock.monotonicMillis();
-    return [...this.#late]
-      .filter(([, { seenMillis }]) => nowMillis - seenMillis <= goneMillis)
+  lateSenders(now: Moment): readonly { readonly sender: string; readonly behindSeconds: number }[] {
+    return [...this.known.late]
+      .filter(([, { seenMillis }]) => now.logMillis - seenMillis <= goneMillis)
       .map(([sender, { lagMillis }]) => ({ sender, behindSeconds: Math.round(lagMillis / 1_000) }))
       .sort((one, other) => other.behindSeconds - one.behindSeconds)
       .slice(0, 10);
   }
 
-  /** The newest timestamp that any sender has delivered. */
-  get newestMillis(): number {
-    return this.#front.newestMillis;
-  }
-
   /** The age of the newest sample that any sender has delivered; undefined before the first. */
-  get newestAgeSeconds(): number | undefined {
-    const millis = this.#clock.wallMillis() - this.#front.newestMillis;
+  newestAgeSeconds(now: Moment): number | undefined {
+    const millis = now.wallMillis - this.known.newestMillis;
     return Number.isFinite(millis) ? millis / 1_000 : undefined;
   }
 
   /** Whether some sender is late, or about to be. */
-  get hasSlowSenders(): boolean {
-    return this.#clock.monotonicMillis() - this.#slowMillis <= goneMillis;
+  hasSlowSenders(now: Moment): boolean {
+    return now.logMillis - this.known.slowMillis <= goneMillis;
   }
 
-  /** The longest usual pause between two requests; a minute until there has been one. */
-  get pauseMillis(): number {
-    return this.#pauses.value > 0 ? this.#pauses.value : minObservedMillis;
+  /** Whether a sender that reorders its requests, such as vmagent, has been seen lately. */
+  expectsDisorder(now: Moment): boolean {
+    return now.logMillis - this.known.disorderMillis < patienceMillis;
   }
 
   /**
    * Slightly more than the longest time that a recent sample took to arrive; Infinity until that is known.
    */
-  get delayMillis(): number {
-    const observedMillis = this.#clock.monotonicMillis() - this.#delays.firstMillis;
-    if (observedMillis < 4 * this.#latenessMillis) return Infinity;
-    return 1.2 * Math.max(0, this.#delays.value) + this.#latenessMillis / 20;
+  delayMillis(now: Moment): number {
+    const [[millis, firstMillis], { latenessMillis }] = [this.known.delays, this.#settings];
+    if (now.logMillis - firstMillis < 4 * latenessMillis) return Infinity;
+    return 1.2 * Math.max(0, millis) + latenessMillis / 20;
   }
 
-  /** Reports that requests were missed, so that the senders' progress is unknown. */
-  forget(): void {
-    this.#front = { ...this.#front, newestMillis: -Infinity };
-    this.#firstViewMillis = undefined;
+  /** Continues the log's clock by a wall clock. If the last leader's was ahead, the senders' clocks stand in for it. */
+  momentAt(wallMillis: number): Moment {
+    const { at, newestMillis } = this.known;
+    const sinceMillis =
+      at.wallMillis > wallMillis && newestMillis > 0 ? newestMillis : at.wallMillis;
+    return { wallMillis, logMillis: at.logMillis + Math.max(0, wallMillis - sinceMillis) };
   }
 
-  /**
-   * Reports the newest timestamp in a request.
-   *
-   * @param source - Undefined if its samples went to other shard sets.
-   * @param oldestMillis - The oldest timestamp of the samples that rules aggregate, if there are any.
-   */
-  note(newestMillis: number, source?: string, oldestMillis: number = Infinity): void {
-    const nowMillis = this.#clock.monotonicMillis();
-    const lagMillis = Math.max(0, this.#clock.wallMillis() - newestMillis);
-    // An outage raises the usual pause only a little, while a sender that has slowed down raises it step by
-    // step.
-    const limitMillis = 0.6 * this.#silenceMillis(nowMillis);
-    this.#pauses.add(nowMillis, Math.max(0, Math.min(nowMillis - this.#lastMillis, limitMillis)));
-    this.#lastMillis = nowMillis;
-    const front = this.#front;
-    const reachedMillis = Math.min(newestMillis, this.#clock.wallMillis());
-    if (reachedMillis > front.newestMillis) {
-      const driftMillis = maxDrift * (nowMillis - front.arrivedMillis);
-      const bestLagMillis = Math.min(lagMillis, front.bestLagMillis + driftMillis);
-      this.#front = { newestMillis: reachedMillis, arrivedMillis: nowMillis, bestLagMillis };
-    }
-    if (lagMillis > this.#latenessMillis / 2) this.#slowMillis = nowMillis;
-    if (oldestMillis < Infinity)
-      this.#delays.add(nowMillis, this.#clock.wallMillis() - oldestMillis);
-    const late = source === undefined ? undefined : this.#lateOf(source, newestMillis, lagMillis);
-    late?.trail.add(nowMillis, -Math.min(oldestMillis, newestMillis));
+  apply(request: Request): void {
+    const { known } = this;
+    const { at, source, newestMillis, oldestMillis, heardMillis, watermarks } = request;
+    const { logMillis } = (known.at = at ?? this.momentAt(request.receivedMillis));
+    // A leader of an earlier release logs neither times nor watermarks, so its entries outdate the last ones.
+    if (watermarks !== undefined || at === undefined)
+      [known.watermarks, known.watermarksMillis] = [watermarks, logMillis];
+    if (request.expectsDisorder === true) known.disorderMillis = logMillis;
+    if (request.lines?.isSingle === false) known.linesMillis = logMillis;
+    if (heardMillis !== undefined) this.#note(heardMillis);
+    if (newestMillis > -Infinity) this.#note(newestMillis, source, oldestMillis);
   }
 
   /**
    * @param closedMillis - A sender whose backlog is older delays only its own outputs; see `lags.ts`.
    * @param ours - When the aggregator last held senders up. The senders' timeouts count from then.
    */
-  view(
-    closedMillis: number,
-    ours: Pick<Watermarks, "blockedMillis" | "overloadedMillis">,
-  ): SendersView {
-    const { blockedMillis, overloadedMillis } = ours;
-    const nowMillis = this.#clock.monotonicMillis();
+  view({ logMillis, wallMillis }: Moment, closedMillis: number, ours: HoldUps): SendersView {
+    const { latenessMillis } = this.#settings;
+    const freeFor = (millis: number): number => Math.min(logMillis - millis, ours.blockedAgoMillis);
     const backlogs = [];
-    for (const [source, late] of this.#late) {
-      const { sinceMillis, seenMillis, gainedMillis, newestMillis, isOvertaken } = late;
-      if (nowMillis - Math.max(seenMillis, blockedMillis) > goneMillis) this.#late.delete(source);
+    for (const [source, late] of this.known.late) {
+      const lateMillis = Math.min(logMillis - late.sinceMillis, ours.overloadedAgoMillis);
       // A queue that is on time may briefly be ahead of the sender's other queues.
-      else if (isOvertaken && nowMillis - seenMillis > this.#latenessMillis / 5) continue;
-      else if (newestMillis < closedMillis) continue;
-      else if (nowMillis - Math.max(sinceMillis, overloadedMillis) >= patienceMillis) continue;
-      else if (nowMillis - Math.max(gainedMillis, blockedMillis) < goneMillis)
-        backlogs.push({ source, reachedMillis: -late.trail.value });
+      if (late.isOvertaken && logMillis - late.seenMillis > latenessMillis / 5) continue;
+      if (late.newestMillis < closedMillis || lateMillis >= patienceMillis) continue;
+      if (freeFor(late.gainedMillis) < goneMillis)
+        backlogs.push({ source, reachedMillis: -late.trail[0] });
     }
-    const { newestMillis, arrivedMillis } = this.#front;
-    const waitedMillis = nowMillis - (this.#firstViewMillis ??= nowMillis);
-    const isPatient = waitedMillis <= patientLatenesses * this.#latenessMillis;
-    // A leader that has seen no request yet knows only that senders had delivered the closed windows.
-    if (newestMillis === -Infinity && closedMillis > 0 && isPatient)
-      backlogs.push({ source: "every sender", reachedMillis: closedMillis + this.#latenessMillis });
-    const sinceMillis = nowMillis - arrivedMillis;
-    return { newestMillis, sinceMillis, pace: this.#paceAt(nowMillis), backlogs };
+    const { newestMillis, arrivedMillis, bestLagMillis, lastMillis } = this.known;
+    const sinceMillis = logMillis - arrivedMillis;
+    const isPatient = freeFor(arrivedMillis) <= patientLatenesses * latenessMillis;
+    const isSlow = wallMillis - sinceMillis - newestMillis - bestLagMillis > latenessMillis / 2;
+    const isSilent = logMillis - lastMillis > this.#silenceMillis(lastMillis);
+    const pace = isPatient && isSlow ? "slow" : isPatient && isSilent ? "silent" : "steady";
+    return { newestMillis, sinceMillis, pace, backlogs };
   }
 
-  #paceAt(nowMillis: number): SendersView["pace"] {
-    const { newestMillis, arrivedMillis, bestLagMillis } = this.#front;
-    if (nowMillis - arrivedMillis > patientLatenesses * this.#latenessMillis) return "steady";
-    const lagMillis = this.#clock.wallMillis() - (nowMillis - arrivedMillis) - newestMillis;
-    if (lagMillis - bestLagMillis > this.#latenessMillis / 2) return "slow";
-    const isSilent = nowMillis - this.#lastMillis > this.#silenceMillis(this.#lastMillis);
-    return isSilent ? "silent" : "steady";
+  /**
+   * @param source - Undefined if the request's samples went to other shard sets.
+   * @param oldestMillis - The oldest timestamp of the samples that rules aggregate, if there are any.
+   */
+  #note(newestMillis: number, source?: string, oldestMillis: number = Infinity): void {
+    const [{ known }, { latenessMillis }] = [this, this.#settings];
+    const { logMillis, wallMillis } = known.at;
+    const periodMillis = patientLatenesses * latenessMillis;
+    const lagMillis = Math.max(0, wallMillis - newestMillis);
+    // An outage raises the usual pause only a little, while a sender that has slowed down raises it step by
+    // step.
+    const pauseMillis = Math.min(
+      logMillis - known.lastMillis,
+      0.6 * this.#silenceMillis(logMillis),
+    );
+    known.pauses = withValue(known.pauses, Math.max(0, pauseMillis), logMillis, periodMillis);
+    known.lastMillis = logMillis;
+    const reachedMillis = Math.min(newestMillis, wallMillis);
+    if (reachedMillis > known.newestMillis) {
+      const driftMillis = maxDrift * (logMillis - known.arrivedMillis);
+      known.bestLagMillis = Math.min(lagMillis, known.bestLagMillis + driftMillis);
+      [known.newestMillis, known.arrivedMillis] = [reachedMillis, logMillis];
+    }
+    if (lagMillis > latenessMillis / 2) known.slowMillis = logMillis;
+    if (oldestMillis < Infinity)
+      known.delays = withValue(known.delays, wallMillis - oldestMillis, logMillis, periodMillis);
+    if (source !== undefined) this.#noteSender(source, newestMillis, oldestMillis);
   }
 
-  /** Updates the record of a sender. @returns Undefined if the request is on time. */
-  #lateOf(source: string, newestMillis: number, lagMillis: number): Late | undefined {
-    const nowMillis = this.#clock.monotonicMillis();
-    const known = this.#late.get(source);
-    if (lagMillis <= this.#latenessMillis) {
-      if (known !== undefined) known.isOvertaken = true;
-      return undefined;
+  #noteSender(source: string, newestMillis: number, oldestMillis: number): void {
+    const [{ late, at }, { latenessMillis }] = [this.known, this.#settings];
+    const [nowMillis, lagMillis] = [at.logMillis, at.wallMillis - newestMillis];
+    for (const [each, { seenMillis }] of late) {
+      if (nowMillis - seenMillis <= patienceMillis && late.size < maxSenders) break;
+      late.delete(each);
     }
-    const quietMillis = nowMillis - (known?.seenMillis ?? -Infinity);
-    const hadCaughtUp = known?.isOvertaken === true && quietMillis > this.#latenessMillis;
-    const seen = { seenMillis: nowMillis, lagMillis, isOvertaken: false };
-    const gained = { gainedMillis: nowMillis, gainedLagMillis: lagMillis };
-    if (known === undefined || quietMillis > goneMillis || hadCaughtUp) {
-      if (this.#late.size >= maxSenders) this.#late.clear();
-      const trail = new RecentMax(senderRetryMillis);
-      const late = { ...seen, ...gained, sinceMillis: nowMillis, newestMillis, trail };
-      this.#late.set(source, late);
-      return late;
-    }
-    Object.assign(known, seen, lagMillis <= known.gainedLagMillis - this.#latenessMillis && gained);
-    // The progress of a sender that was held up is measured from its worst lag.
-    known.gainedLagMillis = Math.max(known.gainedLagMillis, lagMillis);
-    known.newestMillis = Math.max(known.newestMillis, newestMillis);
-    return known;
+    const last = late.get(source);
+    if (lagMillis <= latenessMillis)
+      return void (last && late.set(source, { ...last, isOvertaken: true }));
+    const quietMillis = nowMillis - (last?.seenMillis ?? -Infinity);
+    const hadCaughtUp = last?.isOvertaken === true && quietMillis > latenessMillis;
+    const before = quietMillis > goneMillis || hadCaughtUp ? undefined : last;
+    const hasGained = before === undefined || lagMillis <= before.gainedLagMillis - latenessMillis;
+    const trailMillis = -Math.min(oldestMillis, newestMillis);
+    late.delete(source);
+    late.set(source, {
+      ...{ seenMillis: nowMillis, lagMillis, isOvertaken: false },
+      sinceMillis: before?.sinceMillis ?? nowMillis,
+      gainedMillis: hasGained ? nowMillis : before.gainedMillis,
+      gainedLagMillis: hasGained ? lagMillis : Math.max(before.gainedLagMillis, lagMillis),
+      newestMillis: Math.max(before?.newestMillis ?? -Infinity, newestMillis),
+      trail: withValue(before?.trail ?? noValues, trailMillis, nowMillis, senderRetryMillis),
+    });
   }
 
   /** The pause after which senders count as silent; Infinity until their usual request interval is known. */
   #silenceMillis(nowMillis: number): number {
-    const { value, firstMillis } = this.#pauses;
-    const isKnown = nowMillis - firstMillis >= Math.max(minObservedMillis, 4 * value);
-    return isKnown ? Math.max(2 * value, this.#latenessMillis / 2) : Infinity;
+    const [millis, firstMillis] = this.known.pauses;
+    const isKnown = nowMillis - firstMillis >= Math.max(minObservedMillis, 4 * millis);
+    return isKnown ? Math.max(2 * millis, this.#settings.latenessMillis / 2) : Infinity;
   }
 }
 
-/** The maximum over the current period and the previous one. */
-class RecentMax {
-  /** The time of the first value. */
-  firstMillis = Infinity;
-  readonly #periodMillis: number;
-  #period = { sinceMillis: -Infinity, present: -Infinity, previous: -Infinity };
-
-  constructor(periodMillis: number) {
-    this.#periodMillis = periodMillis;
-  }
-
-  get value(): number {
-    return Math.max(this.#period.present, this.#period.previous);
-  }
-
-  add(nowMillis: number, value: number): void {
-    const { sinceMillis, present } = this.#period;
-    if (nowMillis - sinceMillis > this.#periodMillis)
-      this.#period = { sinceMillis: nowMillis, present: -Infinity, previous: present };
-    this.#period.present = Math.max(this.#period.present, value);
-    this.firstMillis = Math.min(this.firstMillis, nowMillis);
-  }
+function withValue(
+  [max, firstMillis, current, sinceMillis]: RecentMax,
+  value: number,
+  nowMillis: number,
+  periodMillis: number,
+): RecentMax {
+  return nowMillis - sinceMillis > periodMillis
+    ? [Math.max(current, value), Math.min(firstMillis, nowMillis), value, nowMillis]
+    : [Math.max(max, value), firstMillis, Math.max(current, value), sinceMillis];
 }

@@ -16,7 +16,7 @@ import {
   type RoutedPart,
   type RoutedSamples,
 } from "../model/routed-part.ts";
-import { patienceMillis, requestMillis } from "../model/times.ts";
+import { heartbeatMillis, patienceMillis, requestMillis } from "../model/times.ts";
 import type { PassThroughDelays } from "../remote-write/pass-through/pass-through-feed.ts";
 import {
   type PassThroughArrival,
@@ -261,15 +261,18 @@ export class Sequencer {
   #entryOf(origin: RoutedPart): RequestEntry {
     const { log, senders } = this.#dependencies;
     const { samples, lines, isSingle = false } = origin;
-    const steadyMillis = senders.clock.wallMillis();
+    const at = senders.now;
+    const isCopyDue = at.logMillis - log.state.deliveries.known.watermarksMillis >= heartbeatMillis;
     return {
       kind: "request",
+      at,
+      watermarks: isCopyDue ? senders.watermarks.save() : undefined,
       isDivided: isDivided(origin),
       source: samples?.source ?? "",
       tenant: samples?.tenant ?? "",
       // After a jump of the system clock, it is not known at first whether the old or the new time is
       // right. The later of the two decides which samples are rejected as too far in the future.
-      receivedMillis: steadyMillis + Math.max(0, senders.clock.stepMillis()),
+      receivedMillis: at.wallMillis + Math.max(0, senders.clock.stepMillis()),
       samples: 0,
       newestMillis: -Infinity,
       oldestMillis: Infinity,
@@ -305,11 +308,11 @@ export class Sequencer {
    */
   #isCopy({ lines, isSingle }: RoutedPart): boolean {
     const { log, term, senders } = this.#dependencies;
-    const { serials, entrance } = log.state;
+    const { serials, entrance, deliveries } = log.state;
     if (lines === undefined) return false;
     if (serials.get(lines.entrance) === lines.serial) return true;
     if (isSingle === true || entrance === undefined || entrance === lines.entrance) return false;
-    const afterMillis = senders.clock.monotonicMillis() - lines.ageMillis - senders.linesMillis;
+    const afterMillis = senders.now.logMillis - lines.ageMillis - deliveries.known.linesMillis;
     return afterMillis < (term.isPresent(entrance) ? idleEntranceMillis : copyMillis);
   }
 

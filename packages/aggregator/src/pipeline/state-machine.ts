@@ -52,6 +52,7 @@ import type { SavedLog, SavedOrder, TransferredState } from "../storage/saved-st
 import { snapshotOf } from "../storage/snapshot.ts";
 import { uncompress } from "../storage/state-format.ts";
 import { isSameConfig, rulesOf, settingsOf } from "./config.ts";
+import { Deliveries } from "./deliveries.ts";
 import { LastFlushes } from "./last-flushes.ts";
 
 /** A result that waits for the end of its closing. A staleness marker has no value, as a NaN could lose its bits. */
@@ -72,6 +73,7 @@ export type LogHead = Pick<SavedLog, "replica" | "term" | "index">;
 export class StateMachine {
   readonly ownership: Ownership = new Ownership();
   readonly budgets: Budgets;
+  readonly deliveries: Deliveries;
   readonly lastFlushes: LastFlushes;
   readonly order: SeriesOrder = new SeriesOrder();
   readonly queue: FlushQueue;
@@ -113,6 +115,7 @@ export class StateMachine {
     this.#options = options;
     this.queue = queue;
     this.budgets = new Budgets(options);
+    this.deliveries = new Deliveries(options);
     this.lastFlushes = new LastFlushes(ownership, () => this.#aggregation.outputs);
     this.#aggregation = new Aggregation(options);
     this.#ingester = new Ingester(this.#aggregation);
@@ -272,6 +275,7 @@ export class StateMachine {
       sending: [...this.sending.values()],
       serials: new Map(this.serials),
       entrance,
+      deliveries: { ...this.deliveries.known, late: new Map(this.deliveries.known.late) },
     };
     const parts = snapshotOf(this.#aggregation, { shardSet, receivedMillis, log });
     const places = budgets.ledger.save([...budgets.ledger.pools.values()]);
@@ -316,11 +320,12 @@ export class StateMachine {
     this.#ingester = new Ingester(this.#aggregation);
     const { log, shardSet, receivedMillis } = restorer.head ?? {};
     [this.shardSet, this.receivedMillis] = [shardSet, receivedMillis];
-    this.order.restore(order, receivedMillis ?? 0);
+    this.order.restore(order, log?.deliveries?.at.wallMillis ?? receivedMillis ?? 0);
     this.budgets.ledger.adopt(places, () => true);
     if (log === undefined) return undefined;
     [this.ownership.isDivided, this.inheritedMillis] = [log.isDivided, log.inheritedMillis];
     [this.entrance, this.ahead] = [log.entrance, log.ahead];
+    this.deliveries.known = log.deliveries ?? this.deliveries.known;
     for (const [entrance, serial] of log.serials) this.serials.set(entrance, serial);
     for (const sending of log.sending) this.sending.set(sending.receiver, sending);
     for (const [id, endMillis] of log.sent) this.sent.set(id, endMillis);
@@ -349,6 +354,7 @@ export class StateMachine {
 
   #noteRequest(entry: RequestEntry): void {
     const { isDivided, windowsMillis = [], lines, samples, originals } = entry;
+    this.deliveries.apply(entry);
     this.ownership.isDivided ||= isDivided;
     for (const windowMillis of windowsMillis) this.#aggregation.outputs.scheduleOf(windowMillis);
     if (samples > 0) this.receivedMillis = entry.receivedMillis;

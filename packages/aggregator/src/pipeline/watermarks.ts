@@ -1,57 +1,35 @@
-/** The leader's record of each entrance's last watermark, and of outages in which no sender could write. */
+/** The leader's record of each entrance's last watermark, and of outages in which senders may have failed unseen. */
 import type { Clock } from "@quorate/platform";
 import { awaited, type ClosingView, type EntranceView, staying } from "../decide/closing.ts";
+import { type Backoff, backoffs, longerOf, pauseOf } from "../model/backoff.ts";
 import type { Watermark } from "../model/routed-part.ts";
 import {
+  goneEntranceMillis,
   heartbeatMillis,
   maxDrift,
-  patienceMillis,
   patientLatenesses,
-  senderRetryMillis,
   tickMillis,
 } from "../model/times.ts";
+import type { Heard, Outage, SavedWatermarks } from "../storage/saved-senders.ts";
 
-/** The record as a leader hands it to its followers. Its times are on the leader's monotonic clock. */
-export interface SavedWatermarks {
-  readonly nowMillis: number;
-  readonly entrances: readonly Heard[];
-  readonly outage?: Outage | undefined;
+/** How long ago senders were last held up here, and an entrance was last overloaded. */
+export interface HoldUps {
+  readonly blockedAgoMillis: number;
+  readonly overloadedAgoMillis: number;
 }
 
-interface Heard extends Watermark {
-  /** When the entrance sent the watermark, on this process's monotonic clock. */
-  readonly heardMillis: number;
-  /** How long the entrance has been delaying requests. */
-  readonly blockedMillis: number;
-}
-
-/**
- * Monotonic times: the watermark when an outage began, and when most and when all senders will have retried.
- */
-interface Outage {
-  readonly fromMillis: number;
-  readonly soonMillis: number;
-  readonly untilMillis: number;
-}
-
-/** The longest backoff of vmagent, including its jitter. */
-const maxBackoffMillis = 70_000;
 /** An entrance that is this far behind has missed a heartbeat or is delaying requests. */
 const behindMillis = 2 * heartbeatMillis;
 
-/**
- * A placeholder for the entrances of a shard set that has never had a sample, until one sends a watermark.
- */
-const beforeFirst = "/first";
-
-export class Watermarks {
-  /** The monotonic times at which senders were last held up here, and at which an entrance was last overloaded. */
-  blockedMillis: number = -Infinity;
-  overloadedMillis: number = -Infinity;
+export class Watermarks implements HoldUps {
   readonly #latenessMillis: number;
   readonly #clock: Clock;
   #entrances = new Map<string, Heard>();
   #outage: Outage | undefined;
+  #blockedMillis: number | undefined;
+  #overloadedMillis: number | undefined;
+  /** Whether the record is from the log, and no entrance has been heard since. */
+  #isRestored = false;
   /**
    * The calls of {@link Watermarks.view} since the last message. They measure silence without our own stalls.
    */
@@ -61,50 +39,45 @@ export class Watermarks {
     [this.#latenessMillis, this.#clock] = [latenessMillis, clock];
   }
 
-  /**
-   * Begins a term. Unless the previous leader has handed over its record, the entrances are assumed to have
-   * been silent since the last samples.
-   *
-   * @param closedMillis - The end of the closed windows; the entrances may have held any later sample. It
-   *   also replaces the time of the last samples if that time is in the future.
-   */
-  begin(receivedMillis: number | undefined, closedMillis: number = 0): void {
+  get blockedAgoMillis(): number {
+    return this.#clock.monotonicMillis() - (this.#blockedMillis ?? -Infinity);
+  }
+
+  get overloadedAgoMillis(): number {
+    return this.#clock.monotonicMillis() - (this.#overloadedMillis ?? -Infinity);
+  }
+
+  /** The longest backoff of the senders, if one of them is slower than Prometheus. */
+  get #backoff(): Backoff | undefined {
+    const all = [...this.#entrances.values()].map(({ backoff }) => backoff);
+    return all.reduce((one, other) => longerOf(one, other), this.#outage?.backoff);
+  }
+
+  /** The silence of an entrance that does no harm. While senders back off, any failure lengthens their pauses. */
+  get #harmlessMillis(): number {
+    return Math.max(behindMillis, this.#outage === undefined ? this.#latenessMillis / 5 : 0);
+  }
+
+  /** Begins a term, with the log's copy of the record unless the previous leader has handed it over. */
+  begin(logged: SavedWatermarks | undefined, ageMillis: number): void {
     this.#silentLooks = 0;
-    if (this.#entrances.size > 0) return;
-    const wallMillis = this.#clock.wallMillis();
-    const sinceMillis = receivedMillis ?? wallMillis;
-    const lastMillis = sinceMillis > wallMillis ? Math.max(0, closedMillis) : sinceMillis;
-    const ageMillis = Math.max(0, wallMillis - lastMillis);
-    const heardMillis = this.#clock.monotonicMillis() - ageMillis;
-    const openMillis = closedMillis > 0 ? lastMillis - closedMillis - this.#latenessMillis : 0;
-    const unknown = {
-      entrance: receivedMillis === undefined ? beforeFirst : "",
-      sentMillis: 0,
-      // Before the first leader of a shard set, routers may have waited for any length of time.
-      heldMillis: receivedMillis === undefined ? patienceMillis : Math.max(0, openMillis),
-      blockedMillis: 0,
-    };
-    this.#entrances.set("", { ...unknown, heardMillis });
+    if (this.#entrances.size > 0 || logged === undefined) return;
+    this.adopt({ ...logged, nowMillis: logged.nowMillis + ageMillis });
+    this.#isRestored = true;
   }
 
   hear(watermark: Watermark): void {
-    const { entrance, sentMillis, heldMillis } = watermark;
+    const { entrance, sentMillis } = watermark;
     const nowMillis = this.#clock.monotonicMillis();
     const before = this.#entrances.get(entrance);
     // A message may have been reordered on its way through a follower, or delayed by the network.
     const passedMillis = sentMillis - (before?.sentMillis ?? sentMillis);
     if (passedMillis < 0) return;
     const latestMillis = (before?.heardMillis ?? Infinity) + (1 + maxDrift) * passedMillis;
-    const heardMillis = Math.min(nowMillis, latestMillis);
-    if (!(nowMillis - (before?.heardMillis ?? -Infinity) <= behindMillis))
-      this.#endSilence(nowMillis);
-    const wasBlockedMillis = before?.blockedMillis ?? 0;
-    // The entrance has waited for the first retries already.
-    if (heldMillis <= behindMillis && wasBlockedMillis > senderRetryMillis)
-      this.#noteOutage(nowMillis - senderRetryMillis, wasBlockedMillis - senderRetryMillis);
-    const blockedMillis = heldMillis > behindMillis ? wasBlockedMillis + passedMillis : 0;
-    this.#entrances.set(entrance, { ...watermark, heardMillis, blockedMillis });
-    if (watermark.isOverloaded === true) this.blockedMillis = this.overloadedMillis = nowMillis;
+    if (this.#isRestored || nowMillis - (before?.heardMillis ?? -Infinity) > behindMillis)
+      this.#endSilence(nowMillis, entrance);
+    this.#entrances.set(entrance, { ...watermark, heardMillis: Math.min(nowMillis, latestMillis) });
+    if (watermark.isOverloaded === true) this.#blockedMillis = this.#overloadedMillis = nowMillis;
     this.#silentLooks = 0;
   }
 
@@ -113,7 +86,13 @@ export class Watermarks {
     const nowMillis = this.#clock.monotonicMillis();
     const waitedMillis = this.#silentLooks++ * Math.min(tickMillis, this.#latenessMillis / 4);
     if (waitedMillis > patientLatenesses * this.#latenessMillis) this.#entrances.clear();
-    const entrances = awaited([...this.#entrances.values()].map((each) => viewOf(each, nowMillis)));
+    const all = [...this.#entrances.values()].map((each) => viewOf(each, nowMillis));
+    // Slow senders of a silent entrance fail until they are moved to another one, and then they still pause.
+    if (this.#backoff !== undefined)
+      for (const { silentMillis } of this.#outage === undefined ? staying(all) : all)
+        if (silentMillis > this.#harmlessMillis)
+          this.#noteOutage(nowMillis - Math.max(0, silentMillis - goneEntranceMillis));
+    const entrances = awaited(all);
     this.#entrances = new Map(entrances.map(({ heard }) => [heard.entrance, heard]));
     const passedMillis = Math.min(nowMillis, this.#oldestMillis());
     if (passedMillis >= (this.#outage?.untilMillis ?? 0)) this.#outage = undefined;
@@ -123,27 +102,36 @@ export class Watermarks {
       isRecent: nowMillis - Math.max(0, ...ages) < this.#outage.soonMillis,
     };
     if (outage !== undefined || nowMillis - passedMillis > behindMillis)
-      this.blockedMillis = nowMillis;
+      this.#blockedMillis = nowMillis;
     return { entrances, outage };
   }
 
   save(): SavedWatermarks {
-    const nowMillis = this.#clock.monotonicMillis();
-    return { nowMillis, entrances: [...this.#entrances.values()], outage: this.#outage };
+    return {
+      nowMillis: this.#clock.monotonicMillis(),
+      entrances: [...this.#entrances.values()],
+      outage: this.#outage,
+      blockedMillis: this.#blockedMillis,
+      overloadedMillis: this.#overloadedMillis,
+    };
   }
 
-  /** Takes over the leader's record. A leader of 0.3.0 has none. */
+  /** Takes over a leader's record. A leader of 0.3.0 has none. */
   adopt(saved: SavedWatermarks | undefined): void {
-    const { nowMillis = 0, entrances = [], outage } = saved ?? {};
+    const { nowMillis = 0, entrances = [], outage, blockedMillis, overloadedMillis } = saved ?? {};
     const shift = this.#clock.monotonicMillis() - nowMillis;
     this.#entrances = new Map(
       entrances.map((each) => [each.entrance, { ...each, heardMillis: each.heardMillis + shift }]),
     );
     this.#outage = outage && {
+      backoff: outage.backoff,
       fromMillis: outage.fromMillis + shift,
       soonMillis: outage.soonMillis + shift,
       untilMillis: outage.untilMillis + shift,
     };
+    this.#blockedMillis = blockedMillis && blockedMillis + shift;
+    this.#overloadedMillis = overloadedMillis && overloadedMillis + shift;
+    this.#isRestored = false;
   }
 
   #oldestMillis(): number {
@@ -153,30 +141,40 @@ export class Watermarks {
   }
 
   /** Records an outage if all entrances were silent, since senders then had nowhere to write. */
-  #endSilence(nowMillis: number): void {
-    this.#entrances.delete(beforeFirst);
+  #endSilence(nowMillis: number, entrance: string): void {
     const heard = [...this.#entrances.values()].map(({ heardMillis }) => heardMillis);
     const silentMillis = nowMillis - Math.max(...heard);
-    const isShort = silentMillis <= Math.max(behindMillis, this.#latenessMillis / 5);
-    if (heard.length > 0 && (!isShort || this.#entrances.has("")))
+    if (heard.length > 0 && (this.#isRestored || silentMillis > this.#harmlessMillis)) {
       this.#noteOutage(nowMillis, Math.max(silentMillis, behindMillis));
-    this.#entrances.delete("");
+      // The outage covers the process that this entrance replaces.
+      for (const each of this.#entrances.keys())
+        if ([nameOf(entrance), ""].includes(nameOf(each))) this.#entrances.delete(each);
+    }
+    this.#isRestored = false;
   }
 
-  /** Senders double their backoff after each failure, so their pause is about as long as the outage. */
-  #noteOutage(endMillis: number, lengthMillis: number): void {
-    const pauseMillis = Math.min(1.1 * lengthMillis, maxBackoffMillis);
-    const { fromMillis = Infinity, untilMillis = -Infinity } = this.#outage ?? {};
-    this.#outage = {
-      fromMillis: Math.min(fromMillis, this.#oldestMillis()),
-      soonMillis: endMillis + Math.min(pauseMillis, senderRetryMillis),
-      untilMillis: Math.max(untilMillis, endMillis + pauseMillis),
-    };
+  /**
+   * Lets windows wait for requests that may have failed from the oldest watermark until `endMillis`.
+   *
+   * @param silentMillis - How long all entrances were silent.
+   */
+  #noteOutage(endMillis: number, silentMillis = 0): void {
+    const [before, backoff] = [this.#outage, this.#backoff];
+    const fromMillis = Math.min(before?.fromMillis ?? Infinity, this.#oldestMillis());
+    const pauseMillis = pauseOf(backoff ?? backoffs.prometheus, endMillis - fromMillis);
+    const soonMillis = Math.max(before?.soonMillis ?? -Infinity, endMillis + pauseMillis);
+    const lastMillis = endMillis + pauseOf(backoffs.unknown, silentMillis);
+    const untilMillis = Math.max(before?.untilMillis ?? -Infinity, soonMillis, lastMillis);
+    this.#outage = { fromMillis, soonMillis, untilMillis, backoff };
   }
+}
+
+function nameOf(entrance: string): string {
+  return entrance.slice(0, entrance.lastIndexOf("/"));
 }
 
 function viewOf(heard: Heard, nowMillis: number): EntranceView & { readonly heard: Heard } {
   const { entrance, heardMillis, heldMillis, isStopping } = heard;
-  const name = entrance.slice(0, entrance.lastIndexOf("/")) || "some process";
+  const name = nameOf(entrance) || "some process";
   return { name, silentMillis: nowMillis - heardMillis, heldMillis, isStopping, heard };
 }

@@ -116,7 +116,6 @@ export class Delivery {
     this.freshness = new Freshness(options, {
       log: dependencies.log,
       clock: dependencies.senders.clock,
-      deliveries: dependencies.senders.deliveries,
       awaitedBy: (lane) =>
         this.#unfinished(lane.windowMillis, progressId(lane.windowMillis, lane.receiver)).find(
           ({ cutoverMillis }) =>
@@ -267,7 +266,7 @@ export class Delivery {
       feed ??= new PassThroughFeed(this.#options, sentMillis, {
         queue,
         clock: senders.clock,
-        expectsDisorder: () => senders.expectDisorder,
+        expectsDisorder: () => log.state.deliveries.expectsDisorder(senders.now),
         nextTurn: () => nextTurn(client.runtime.timers),
       });
       const next = await feed.next(this.#running.size);

@@ -158,10 +158,8 @@ export class Follower {
         logger.warn("Replacing this replica's state with the leader's", {
           queuedSamples: log.queue.samples,
         });
-      if (message.kind === "state") {
-        this.#dependencies.senders.deliveries.forget();
-        await log.replace(stateOf(message.encoded, next));
-      } else this.#apply(message);
+      if (message.kind === "state") await log.replace(stateOf(message.encoded, next));
+      else this.#apply(message);
       isMatched = true;
       const isTurnDue = clock.monotonicMillis() - turnMillis > tickMillis;
       if (arrived.length > 0 && !isTurnDue) continue;
@@ -183,7 +181,7 @@ export class Follower {
     } else if (message.kind === "heartbeat") {
       [this.problem, this.#matchedMillis] = [undefined, senders.clock.monotonicMillis()];
       log.tail.trim(message.baseIndex);
-      senders.watermarks.adopt(message.watermarks);
+      senders.follow(message.logMillis, message.watermarks);
     }
   }
 }

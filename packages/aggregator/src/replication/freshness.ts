@@ -6,7 +6,6 @@
 import type { FreshnessStatus } from "@quorate/placement/internal";
 import type { Clock } from "@quorate/platform";
 import { passThroughWindow, progressId } from "../model/flush.ts";
-import type { Deliveries } from "../pipeline/deliveries.ts";
 import type { Log } from "../pipeline/log.ts";
 import type { PassThroughDelays } from "../remote-write/pass-through/pass-through-feed.ts";
 import type { SendResult } from "../remote-write/remote-writer.ts";
@@ -15,7 +14,6 @@ import { type Lane, lanesOf } from "./lane.ts";
 interface FreshnessDependencies {
   readonly log: Pick<Log, "state">;
   readonly clock: Clock;
-  readonly deliveries: Pick<Deliveries, "newestMillis" | "pauseMillis">;
   /** The shard set whose last samples a lane waits for, if any. */
   awaitedBy(lane: Lane): number | undefined;
 }
@@ -86,8 +84,7 @@ export class Freshness {
     lengths: readonly number[],
     acceptedMillis: number,
   ): { readonly newestMillis: number; readonly usualAgeSeconds: number } {
-    const { log, deliveries } = this.#dependencies;
-    const { sent, finished, aggregation } = log.state;
+    const { sent, finished, aggregation, deliveries } = this.#dependencies.log.state;
     const { latenessMillis, originalsDelayMillis = 0 } = this.#delays;
     const newestMillis =
       acceptedMillis ||
@@ -98,7 +95,7 @@ export class Freshness {
       : latenessMillis + Math.min(...lengths);
     // Time in which senders or windows advanced without samples of this kind counts as idle, not as delay.
     const reachedMillis = isPassThrough
-      ? deliveries.newestMillis
+      ? deliveries.known.newestMillis
       : Math.max(...finished.map(([, endMillis]) => endMillis));
     const isIdle = reachedMillis > newestMillis && (isPassThrough || !aggregation.hasLag);
     const idleMillis = isIdle ? reachedMillis - newestMillis : 0;

@@ -25,8 +25,8 @@ import { Fifo } from "../model/fifo.ts";
 import { NotReadyError } from "../model/not-ready-error.ts";
 import { lagMillis, tickMillis } from "../model/times.ts";
 import type { Log } from "../pipeline/log.ts";
+import type { Senders } from "../pipeline/senders.ts";
 import type { Term } from "../pipeline/term.ts";
-import type { Watermarks } from "../pipeline/watermarks.ts";
 import { type Entry, firstLogVersion, logVersion } from "../storage/entry.ts";
 import { transferSilenceMillis } from "../storage/state-transfer.ts";
 import type { InSyncSet, SetKeys } from "./in-sync.ts";
@@ -42,7 +42,7 @@ export interface LeaderDependencies {
   readonly watch: Pick<StoreWatch, "hear" | "isAway">;
   /** The term of the entries, if this leader resumes an earlier one without the store. It then changes no members. */
   readonly resumedTerm?: number | undefined;
-  readonly watermarks: Pick<Watermarks, "save">;
+  readonly senders: Senders;
   /** Called when {@link Leader.version} has changed. */
   onVersion(): void;
 }
@@ -216,8 +216,9 @@ export class Leader implements Term {
         const next: LeaderMessage[] = entries.map(({ encoded }) => ({ kind: "entry", encoded }));
         index += entries.length;
         if (follower.isHeartbeatDue) {
-          const watermarks = this.#dependencies.watermarks.save();
-          next.push({ kind: "heartbeat", baseIndex: tail.baseIndex, watermarks });
+          const { senders } = this.#dependencies;
+          const [{ logMillis }, watermarks] = [senders.now, senders.watermarks.save()];
+          next.push({ kind: "heartbeat", baseIndex: tail.baseIndex, logMillis, watermarks });
           follower.isHeartbeatDue = false;
         }
         if (next.length > 0) yield next;

@@ -78,13 +78,13 @@ export class Leadership {
     const { client, senders } = dependencies;
     const { timers, tracer } = client.runtime;
     [this.#options, this.#membership, this.#dependencies] = [options, membership, dependencies];
+    senders.lead(dependencies.log.state);
     const problem = (): string | undefined =>
       this.#state === "resigning" ? "the leader resigns" : this.#sequencer.problem();
     const term = (this.leader = new Leader(set, previous, {
       ...dependencies,
       timers,
       keys: membership?.keys,
-      watermarks: senders.watermarks,
       onVersion: () => this.configure(),
     }));
     this.#sequencer = new Sequencer(options, { ...dependencies, term, timers });
@@ -104,8 +104,7 @@ export class Leadership {
 
   /** Whether an entrance has recently been slower than its senders. */
   get isOverloaded(): boolean {
-    const { clock, watermarks } = this.#dependencies.senders;
-    return clock.monotonicMillis() - watermarks.overloadedMillis < overloadMillis;
+    return this.#dependencies.senders.watermarks.overloadedAgoMillis < overloadMillis;
   }
 
   /** The freshness of the receivers' data; undefined unless this leader sends. */
@@ -179,7 +178,6 @@ export class Leadership {
     this.configure();
     await closer.finish();
     if (membership !== undefined) await this.#continueFrom(membership.keys, origin);
-    senders.watermarks.begin(state.receivedMillis, state.closedMillis);
     this.#state = "leading";
     const tasks = [closer.run()];
     if (membership !== undefined) {

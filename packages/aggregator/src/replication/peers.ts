@@ -1,7 +1,7 @@
 /** How an instance or a router talks to instances. `http-peers.ts` does it over HTTP. */
 import type { Receipt, Refusal, Revisions, RoutedPart } from "../model/routed-part.ts";
-import type { SavedWatermarks } from "../pipeline/watermarks.ts";
 import type { Position } from "../storage/entry.ts";
+import type { SavedWatermarks } from "../storage/saved-senders.ts";
 import type { TransferredState } from "../storage/saved-state.ts";
 
 /** An instance that is called. Its shard set decides which permission the caller needs. */
@@ -51,6 +51,7 @@ export type LeaderMessage =
       readonly kind: "heartbeat";
       /** No follower needs the entries up to this index any more. */
       readonly baseIndex: number;
+      readonly logMillis?: number | undefined;
       readonly watermarks?: SavedWatermarks | undefined;
     }
   | { readonly kind: "refused"; readonly reason: string };

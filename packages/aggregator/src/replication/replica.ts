@@ -11,9 +11,10 @@ import type { Client } from "@quorate/client";
 import type { StoredPlacement } from "@quorate/placement";
 import { type FileSystem, type Logger, sleep, within } from "@quorate/platform";
 import type { Matcher } from "@quorate/rule-store";
-import type { InputCounts, PackedInput, SeriesBatch } from "@quorate/samples";
+import type { InputCounts, SeriesBatch } from "@quorate/samples";
 import { kinds } from "../budgets/places.ts";
 import { Entrance, type Inspect, type Request } from "../entrance/entrance.ts";
+import type { SenderInput } from "../model/backoff.ts";
 import { NotReadyError } from "../model/not-ready-error.ts";
 import {
   compressedOf,
@@ -56,8 +57,6 @@ export interface ReplicaDependencies {
   /** The receivers of results; at least one. */
   readonly receivers: readonly ResultReceiver[];
   readonly peers: Peers;
-  /** Whether a sender that reorders its requests, such as vmagent, has written here lately. */
-  readonly expectsDisorder?: () => boolean;
   /** @default none */
   readonly taps?: Taps;
   /** Counts the series that senders write here. Routers count those of their parts. @default none */
@@ -195,7 +194,7 @@ export class Replica {
   }
 
   /** Ingests a sender's request; see {@link Entrance.write}. */
-  async write(input: PackedInput, inspect?: Inspect): Promise<InputCounts> {
+  async write(input: SenderInput, inspect?: Inspect): Promise<InputCounts> {
     if (this.log === undefined) throw new NotReadyError(this.watch.problem ?? starting);
     return await this.#entrance.write(input, inspect);
   }
@@ -220,7 +219,7 @@ export class Replica {
     else yield* leader.serve(messages, this.#place.shardSet);
   }
 
-  /** Streams a part of the state to another instance. @throws NotReadyError */
+  /** Streams the state, or a part of it. @throws NotReadyError */
   async *serve(query: StateQuery): AsyncGenerator<TransferredState> {
     const { log } = this;
     if (log === undefined || log.isEmpty) throw new NotReadyError(starting);
@@ -272,7 +271,7 @@ export class Replica {
 
   /** Passes a whole request to this replica's shard set. */
   async #passOn({ batch, samples }: Request): Promise<InputCounts> {
-    const { taps, expectsDisorder } = this.#dependencies;
+    const { taps } = this.#dependencies;
     const types = this.log?.state.aggregation.binder.types;
     if (this.leadership?.sequencer === undefined && types)
       taps?.offer(samples.tenant, batch, types);
@@ -283,7 +282,7 @@ export class Replica {
       samples: { ...samples, use: "all" },
       compressed: compressedOf(batch),
       watermark: this.#entrance.watermark,
-      expectsDisorder: expectsDisorder?.() || undefined,
+      expectsDisorder: this.#entrance.expectsDisorder || undefined,
     };
     // No sender waits for StatsD lines, so they can wait for the next leader.
     const waitMillis = requestMillis + (samples.canRepeat ? 0 : this.#options.ttlSeconds * 1_000);

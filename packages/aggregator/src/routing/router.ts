@@ -12,9 +12,10 @@ import type { Placement } from "@quorate/placement";
 import { presencePrefix, type RouteStatus } from "@quorate/placement/internal";
 import { type Logger, messageOf, parseFields, sleep, within } from "@quorate/platform";
 import type { Matcher } from "@quorate/rule-store";
-import type { InputCounts, PackedInput, SeriesBatch } from "@quorate/samples";
+import type { InputCounts, SeriesBatch } from "@quorate/samples";
 import { MetricTypes } from "../aggregate/matching/series-type.ts";
 import { Entrance, type Inspect, type Request } from "../entrance/entrance.ts";
+import type { SenderInput } from "../model/backoff.ts";
 import { NotReadyError } from "../model/not-ready-error.ts";
 import { compressedOf, countsOf, noSamples, withoutRejected } from "../model/routed-part.ts";
 import {
@@ -40,8 +41,6 @@ export interface RouterDependencies extends Pick<Peers, "connect"> {
   readonly logger: Logger;
   /** Watches the rules. Whoever creates the matcher must call {@link Router.onRules} after each change. */
   readonly matcher: Matcher;
-  /** Whether a sender that reorders its requests, such as vmagent, has been seen lately. */
-  readonly expectsDisorder?: () => boolean;
   /** The rules with which a worker's instance has started without the store, if it does. */
   readonly recalled?: Promise<Config> | undefined;
 }
@@ -147,7 +146,7 @@ export class Router {
   }
 
   /** Ingests a sender's request; see {@link Entrance.write}. */
-  async write(input: PackedInput, inspect?: Inspect): Promise<InputCounts> {
+  async write(input: SenderInput, inspect?: Inspect): Promise<InputCounts> {
     try {
       // Windows have stopped waiting for a router that is gone. Its refusals must not delay them when it returns.
       const isGone = this.#clock.monotonicMillis() - this.#readyMillis > goneEntranceMillis;
@@ -353,7 +352,7 @@ export class Router {
   }
 
   async #tick(): Promise<void> {
-    const { client, expectsDisorder } = this.#dependencies;
+    const { client } = this.#dependencies;
     for (
       let ticks = 0;
       await sleep(client.runtime.timers, tickMillis, this.#closed.signal);
@@ -368,8 +367,8 @@ export class Router {
         this.#newestMillis && Math.min(this.#newestMillis, this.#clock.wallMillis());
       this.#newestMillis = undefined;
       const { revisions } = this.watch;
-      const { watermark } = this.#entrance;
-      const news = { windowsMillis, newestMillis, watermark, expectsDisorder: expectsDisorder?.() };
+      const { watermark, expectsDisorder } = this.#entrance;
+      const news = { windowsMillis, newestMillis, watermark, expectsDisorder };
       // A load balancer keeps senders away from a router that is not ready, so windows must not count on it.
       const isReady = this.problem === undefined;
       if (isReady) this.#readyMillis = watermark.sentMillis;

@@ -18,6 +18,12 @@ import {
 } from "../model/record-codec.ts";
 import type { LinesId, Revisions, RoutedPart } from "../model/routed-part.ts";
 import type { SavedPlaces } from "../model/saved-places.ts";
+import {
+  type Moment,
+  momentCodec,
+  type SavedWatermarks,
+  watermarksCodec,
+} from "./saved-senders.ts";
 
 /**
  * The version of the rules by which replicas apply entries. A leader uses the newest that all its followers know.
@@ -70,6 +76,10 @@ export interface RequestEntry extends Pick<RoutedPart, "windowsMillis" | "expect
   readonly source: string;
   readonly tenant: string;
   readonly receivedMillis: number;
+  /** When the leader made the entry; absent in earlier releases. */
+  readonly at?: Moment | undefined;
+  /** The leader's record of the entrances, in one entry of each heartbeat's interval. */
+  readonly watermarks?: SavedWatermarks | undefined;
   /** The number of samples that were accepted. */
   readonly samples: number;
   /** The newest timestamp in the request, and the oldest one that a rule aggregates. */
@@ -214,6 +224,8 @@ const request = record<RequestEntry>({
   source: ["source", text],
   tenant: ["tenant", text],
   receivedMillis: ["receivedMillis", number],
+  at: ["at", optional(momentCodec)],
+  watermarks: ["watermarks", optional(watermarksCodec)],
   samples: ["samples", number],
   newestMillis: ["newestMillis", number],
   oldestMillis: ["oldestMillis", number],

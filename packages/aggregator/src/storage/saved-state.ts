@@ -6,6 +6,7 @@ import type { BindingDefinition } from "../aggregate/matching/binding.ts";
 import type { TypeException } from "../aggregate/matching/series-type.ts";
 import type { Config, Position, Sending, Sent } from "./entry.ts";
 import type { OldPart } from "./format-1.ts";
+import type { SavedDeliveries } from "./saved-senders.ts";
 
 /**
  * One part of a saved aggregation, as plain data. Outputs come before the bindings (`routes`) that use
@@ -60,6 +61,8 @@ export interface SavedLog extends Position {
   /** The last batch of StatsD lines from each replica, and the replica whose copies of lines count. */
   readonly serials: ReadonlyMap<string, number>;
   readonly entrance: string | undefined;
+  /** What the requests have shown of their senders; absent in earlier releases. */
+  readonly deliveries: SavedDeliveries | undefined;
 }
 
 /** One part of a checkpoint, or of a state transfer to a replica, which adds the flushes that are still queued. */

@@ -34,6 +34,7 @@ import {
 import { oldPartCodec } from "./format-1.ts";
 import { debtsCodec, gapsCodec, missedCodec } from "./gap-codecs.ts";
 import { planCodec } from "./plan-codec.ts";
+import { deliveriesCodec } from "./saved-senders.ts";
 import {
   boolean,
   bytes,
@@ -269,6 +270,7 @@ const log = record<SavedLog>({
   sending: ["sending", list(record<Sending>(sendingFields))],
   serials: ["serials", map<string, number>(text, number)],
   entrance: ["entrance", optional(text)],
+  deliveries: ["deliveries", optional(deliveriesCodec)],
 });
 
 const statePart = union<"part", TransferredState>("part", {

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { sleep } from "@quorate/platform";
 import { SeededRandom, SimClock, SimScheduler, SimTimers } from "@quorate/platform/sim";
 import { Entrance } from "../../src/entrance/entrance.ts";
+import type { SlowSender } from "../../src/model/backoff.ts";
 import { NotReadyError } from "../../src/model/not-ready-error.ts";
 import { countsOf } from "../../src/model/routed-part.ts";
 import { SteadyClock } from "../../src/pipeline/steady-clock.ts";
@@ -15,13 +16,15 @@ function createEntrance(confirm: (timers: SimTimers) => Promise<unknown>) {
     ...{ clock, timers, random: new SeededRandom(1n) },
     passOn: async ({ batch }) => (await confirm(timers), countsOf(batch)),
   });
-  const write = (ageSeconds = 0): Promise<boolean> => {
+  const write = (ageSeconds = 0, sender?: SlowSender): Promise<boolean> => {
     const receivedMillis = Math.floor(clock.wallMillis());
     const { bytes } = batchOf([["up", receivedMillis / 1_000 - ageSeconds, 1]]);
-    return entrance.write({ format: "prometheus-1", source: "p", receivedMillis, bytes }).then(
-      () => true,
-      (error: unknown) => (assert.ok(error instanceof NotReadyError), false),
-    );
+    return entrance
+      .write({ format: "prometheus-1", source: "p", receivedMillis, bytes, sender })
+      .then(
+        () => true,
+        (error: unknown) => (assert.ok(error instanceof NotReadyError), false),
+      );
   };
   const heldAfter = async (seconds: number): Promise<number> => {
     await scheduler.advanceAndDrain(1_000 * seconds);
@@ -44,6 +47,19 @@ test("after a refusal it stays at the oldest sample until the sender can have re
   for (let second = 0; second <= 600; second += 5)
     held.push((void write(second), await heldAfter(5)));
   assert.deepEqual(held.slice(-3), [595, 600, 0]);
+});
+
+test("vmagent and the collector get the longer, the longer their request may have been failing", async () => {
+  const { write, heldAfter } = createEntrance(() => Promise.reject(new NotReadyError("no")));
+  for (const [sender, age, pause] of [
+    ["vmagent", 0, 6],
+    ["vmagent", 31, 35],
+    ["collector", 0, 8],
+    ["collector", 300, 50],
+  ] as const) {
+    void write(age, sender);
+    assert.deepEqual([await heldAfter(pause), await heldAfter(1)], [age + pause, 0]);
+  }
 });
 
 test("under overload the work goes on at full speed, is confirmed soon, and none is spent on refused requests", async () => {
