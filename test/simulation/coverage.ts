@@ -30,6 +30,7 @@ const promises: readonly string[] = [
     "B17",
   ],
   ...["R6 equal", "R6 bounded", "R7", "R8 equal", "R8 bounded", "R9", "R10", "R11", "R12", "R13"],
+  "R12 restored",
   ...["X1", "X2", "X3", "X4", "X5", "X6", "X7"],
   ...["N1", "N2", "N3", "Q1", "Q2"],
   ...["C1", "C11", "C12", "C33", "C35"],

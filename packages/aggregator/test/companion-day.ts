@@ -39,7 +39,7 @@ class Day {
   readonly #queues = new Map<string, Given[][]>();
   readonly #flushes = new Set<string>();
   #comparisons = 0;
-  #difference: Error | undefined;
+  #difference: unknown;
   readonly #states = new StateChecker({
     coverage: { checked: () => this.#comparisons++ },
     fail: (failure) => (this.#difference ??= failure),
@@ -74,7 +74,9 @@ class Day {
       },
     });
     this.instances.set(id, instance);
-    this.#states.watch(id, instance.replica);
+    const { runtime } = instance.client;
+    const random = new SeededRandom(BigInt(Math.floor(runtime.clock.wallMillis()))).split(id);
+    this.#states.watch(id, instance.replica, { ...runtime, random });
     const queue = this.#queues.get(id) ?? [];
     this.#queues.set(id, queue);
     void (async () => {

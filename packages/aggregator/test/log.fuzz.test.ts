@@ -4,13 +4,13 @@ import { SeededRandom, SimFileSystem } from "@quorate/platform/sim";
 import fc from "fast-check";
 import { fuzz } from "../../../test/support/fuzz.ts";
 import { observe } from "../../samples/test/observe.ts";
-import { countedFlag, place } from "../src/budgets/places.ts";
 import type { Log } from "../src/pipeline/log.ts";
 import type { EncodedEntry } from "../src/pipeline/tail.ts";
 import { decodeState } from "../src/storage/state-format.ts";
 import { batchOf, type Given } from "./aggregate/harness.ts";
 import { rulesOf } from "./aggregate/rules-of.ts";
 import { createBed } from "./pipeline-bed.ts";
+import { placesOf } from "./places-of.ts";
 import { rowsOf } from "./remote-write/harness.ts";
 
 const rules = rulesOf(`
@@ -46,20 +46,6 @@ async function queueOf(log: Log): Promise<readonly string[]> {
   for await (const { windowMillis, endMillis, requests } of log.queue.all())
     rows.push(...rowsOf(requests).map((row) => JSON.stringify([windowMillis, endMillis, row])));
   return rows.sort();
-}
-
-/** The admitted series, each with its pool and its flags. */
-function placesOf({ state }: Log): readonly string[] {
-  const { ledger } = state.budgets;
-  const places = [...ledger.pools.values()].flatMap((pool) => {
-    const words = new Int32Array(new Uint8Array(ledger.save([pool])[0]?.records ?? []).buffer);
-    return Array.from({ length: words.length / place.stride }, (_, index) => {
-      const at = index * place.stride;
-      const flags = (words[at + place.state] ?? 0) & ~countedFlag;
-      return [pool.key, words[at + place.low], words[at + place.high], flags].join();
-    });
-  });
-  return places.sort();
 }
 
 fuzz(

@@ -182,7 +182,8 @@ export class AggregatorReplica {
         ),
       },
     );
-    this.#options.states.watch(this.name, replica);
+    const random = this.#random.split(`twins of ${machine.name}`);
+    this.#options.states.watch(this.name, replica, { ...client.runtime, random });
     return replica;
   }
 }
