@@ -7,12 +7,13 @@ import { check } from "./check-failure.ts";
 const usualMillis = 2_000;
 /** The wait after a trouble: for a process that is silent, for senders to retry, and for their backlog. */
 const recoveryMillis = 20_000;
-/** Senders may back off for as long as a trouble has lasted, but no longer than this. */
-const maxBackoffMillis = 70_000;
+/** The manual: "After an outage, windows wait as long again for senders to retry, up to about a minute." */
+const minuteMillis = 60_000;
 
 /**
  * @param troubles - The faults, the moves of shards, and the times in which senders were held up.
  * @param epochMillis - The wall clock at the virtual time 0.
+ * @param pauseMillis - The longest pause of the run's senders, unless `recoveryMillis` covers it.
  * @throws CheckFailure
  */
 export function checkDelays(
@@ -21,7 +22,8 @@ export function checkDelays(
   {
     latenessMillis,
     epochMillis,
-  }: Pick<AggregatorTiming, "latenessMillis"> & { epochMillis: number },
+    pauseMillis,
+  }: Pick<AggregatorTiming, "latenessMillis"> & { epochMillis: number; pauseMillis: number },
   coverage: Coverage,
 ): void {
   const spans = joined(troubles);
@@ -32,7 +34,7 @@ export function checkDelays(
     const calmMillis = spans
       .filter(({ fromMillis }) => fromMillis < sentMillis)
       .map(({ fromMillis: from, untilMillis: until }) => {
-        return until + recoveryMillis + Math.min(1.1 * (until - from), maxBackoffMillis);
+        return until + recoveryMillis + Math.max(pauseMillis, Math.min(until - from, minuteMillis));
       })
       .reduce((one, other) => Math.max(one, other), -Infinity);
     const dueMillis = Math.max(endMillis + latenessMillis, busyMillis) + usualMillis;

@@ -10,6 +10,7 @@ import { check, CheckFailure } from "../checkers/check-failure.ts";
 import { Coverage } from "../coverage.ts";
 import { changesOf, resultsOf } from "../history/aggregator-terms.ts";
 import type { Truth } from "../history/truth.ts";
+import { pauseAfter } from "./aggregator-backoff.ts";
 import { Isolation } from "./aggregator-isolation.ts";
 import type { FixedChoices } from "./aggregator-operator.ts";
 import type { ReplicaOptions } from "./aggregator-replica.ts";
@@ -192,8 +193,10 @@ function judge(
     ...senders.flatMap(({ stalls, failures }) => [...stalls, ...failures]),
     ...cutoversMillis.map((millis) => ({ fromMillis: millis, untilMillis: millis })),
   ];
+  const slow = senders.filter(({ program }) => program !== "prometheus");
+  const pauseMillis = Math.max(0, ...slow.map(({ program }) => pauseAfter(program, Infinity, 1)));
   for (const receiver of receivers) {
-    checkDelays(receiver, [...troubles.all, ...holdUps], timing, coverage);
+    checkDelays(receiver, [...troubles.all, ...holdUps], { ...timing, pauseMillis }, coverage);
     checkResults({ inputs, results, receiver, timing }, coverage);
     checkOriginals({ inputs, receiver, timing, passesOriginals, budget }, coverage);
     checkProgress(truth, receiver, windowMillis);

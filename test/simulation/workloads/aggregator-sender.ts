@@ -1,4 +1,4 @@
-/** A Prometheus that scrapes pods, delivers to each target until that has taken everything, and keeps a history. */
+/** A sender that scrapes pods, delivers to each target until that has taken everything, and keeps a history. */
 import type { Input as Request } from "@quorate/aggregator";
 import { type SeededRandom, SimClock } from "@quorate/platform/sim";
 
@@ -7,6 +7,7 @@ import { metricTypes } from "../../support/traffic/pod.ts";
 import { type ScrapedSample, Scraper } from "../../support/traffic/scraper.ts";
 import { encodeMetadata, encodeSamples, type Sample } from "../../support/traffic/write-request.ts";
 import { type Input, seriesOf, type Stall } from "../history/aggregator-history.ts";
+import { drawProgram, pauseAfter, type SenderProgram } from "./aggregator-backoff.ts";
 import { Losses } from "./aggregator-losses.ts";
 import { explodingJob, rollingJob } from "./aggregator-settings.ts";
 import type { Respond } from "./aggregator-supervisor.ts";
@@ -84,6 +85,7 @@ const catchUpSpeed = 4;
 const explosion = { newSeries: 2, seriesMax: 160, ticks: 20 };
 
 export class AggregatorSender {
+  readonly program: SenderProgram;
   readonly inputs: Input[] = [];
   readonly stalls: Stall[] = [];
   /** The times in which its requests have failed, or were slow. */
@@ -101,6 +103,8 @@ export class AggregatorSender {
 
   constructor(name: string, options: SenderOptions, surroundings: Surroundings) {
     this.#name = name;
+    this.program = drawProgram(surroundings.random, name);
+    surroundings.world.trace(`${name} retries like ${this.program}`);
     this.#options = options;
     this.#surroundings = surroundings;
     this.#random = surroundings.random.split(name);
@@ -231,6 +235,7 @@ export class AggregatorSender {
     const { metadataMillis, delayMillis = 0 } = this.#options;
     const types = encodeMetadata(metricTypes);
     const wait = () => pause(this.#surroundings.world.outsideTimers, random.between(10, 300));
+    // The first request only finds out when the aggregators have been installed.
     for (const samples of metadataMillis ? [[], greeting] : [greeting])
       while (!this.#isStopped && !(await this.#post(queue, samples, types))) await wait();
     for (let typesDueMillis = 0; !this.#isStopped;) {
@@ -250,9 +255,23 @@ export class AggregatorSender {
       // After an outage, a request holds more.
       const due = outbox.oldestMillis < dueMillis ? outbox.next(random.between(1, 8)) : [];
       const request = due.filter(([first]) => (first?.atMillis ?? 0) < reachMillis);
-      if (request.length > 0 && (await this.#post(queue, request.flat()))) outbox.confirm(request);
-      else await wait();
+      if (request.length === 0) await wait();
+      else if (await this.#insist(queue, request.flat())) outbox.confirm(request);
     }
+  }
+
+  /** Retries a request with growing pauses. @returns False if the sender has stalled, crashed or stopped meanwhile. */
+  async #insist(queue: Queue, samples: readonly Sample[]): Promise<boolean> {
+    const [{ world }, { outbox, random }] = [this.#surroundings, queue];
+    for (let failures = 1; !(await this.#post(queue, samples)); failures++) {
+      const millis = Math.round(pauseAfter(this.program, failures, random.nextFloat()));
+      if (millis >= slowMillis)
+        world.trace(`${this.#name} pauses for ${millis} ms before it retries ${queue.target.name}`);
+      await pause(world.outsideTimers, millis);
+      const isStalled = this.#clock.wallMillis() < this.#stalledMillis;
+      if (isStalled || outbox !== queue.outbox || this.#isStopped) return false;
+    }
+    return true;
   }
 
   /** Sends a request, and notes what becomes of its samples. @returns Whether it was acknowledged in time. */
@@ -260,13 +279,15 @@ export class AggregatorSender {
     const { outsideTimers } = this.#surroundings.world;
     this.#noteSent(queue, samples);
     const bytes = Buffer.concat([...(types ? [types] : []), encodeSamples(samples)]);
+    const sender = this.program === "prometheus" ? undefined : this.program;
+    const input = { format: "prometheus-1", source: this.#name, sender, bytes } as const;
     const sentMillis = this.#clock.wallMillis();
     const isTaken = await new Promise<boolean>((resolve) => {
       const timer = outsideTimers.setTimer(this.#options.timeoutMillis ?? 5_000, () =>
         resolve(false),
       );
       outsideTimers.setTimer(queue.random.nextInt(20), () => {
-        queue.target.take({ format: "prometheus-1", source: this.#name, bytes }, (answer) => {
+        queue.target.take(input, (answer) => {
           timer.cancel();
           resolve(answer);
         });
