@@ -7,6 +7,7 @@ import { sourceArguments } from "../../support/typescript/arguments.mjs";
 import { focuses } from "../plan/focus.ts";
 import { schedules } from "../schedules/schedules.ts";
 import { describeEnd, wasStuck } from "../watchdog.ts";
+import { closingMutants } from "./closing-mutants.ts";
 import { consensusMutants } from "./consensus-mutants.ts";
 import { disasterMutants } from "./disaster-mutants.ts";
 import { discoveryMutants } from "./discovery-mutants.ts";
@@ -43,6 +44,7 @@ const mutants: readonly Mutant[] = [
   ...joinMutants,
   ...disasterMutants,
   ...rollbackMutants,
+  ...closingMutants,
 ];
 
 /** Each schedule is played with so many different chances. */

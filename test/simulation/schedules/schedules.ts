@@ -1,4 +1,5 @@
 import { backupSchedules } from "./backup-schedules.ts";
+import { closingSchedules } from "./closing-schedules.ts";
 import { consensusSchedules } from "./consensus-schedules.ts";
 import { consulSchedules } from "./consul-schedules.ts";
 import { deputySchedules } from "./deputy-schedules.ts";
@@ -29,4 +30,5 @@ export const schedules: readonly Schedule[] = [
   ...consulSchedules,
   ...joinSchedules,
   ...rollbackSchedules,
+  ...closingSchedules,
 ];

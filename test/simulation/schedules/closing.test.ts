@@ -1,0 +1,4 @@
+import { closingSchedules } from "./closing-schedules.ts";
+import { playSchedules } from "./play-schedules.ts";
+
+playSchedules(closingSchedules);
