@@ -12,6 +12,8 @@ import { servedMillis } from "./pacing.ts";
 import type { Surroundings, Workload } from "./workload.ts";
 
 const healthCheckMillis = 1_000;
+/** By default, HAProxy checks a server every two seconds, and takes it out after three failures. */
+const [readyCheckMillis, readyFailures] = [2_000, 3];
 
 export const aggregatorWorkload: Workload = async (surroundings) => {
   const { world, random, connect } = surroundings;
@@ -73,10 +75,17 @@ export const aggregatorWorkload: Workload = async (surroundings) => {
 /** A replica behind a load balancer, which fails the requests of one that does not pass its health check. */
 function backendOf(replica: AggregatorReplica, { world }: Surroundings): Backend {
   const isHealthy = (): boolean => replica.machine?.timers.isPaused === false;
+  let failures = readyFailures;
+  const isReady = (): boolean => replica.life?.program.isReady === true;
+  const probe = (): void => {
+    failures = isReady() ? 0 : failures + 1;
+    world.outsideTimers.setTimer(readyCheckMillis, probe);
+  };
+  probe();
   return {
     name: replica.name,
     get isReady() {
-      return isHealthy();
+      return isHealthy() && (isReady() || failures < readyFailures);
     },
     take: (input, respond) => {
       let isOpen = true;
