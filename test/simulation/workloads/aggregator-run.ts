@@ -81,8 +81,9 @@ export async function runSenders(
       judge(run, span, keptNow(), world.truth, new Coverage());
       return true;
     } catch (error) {
-      if (error instanceof CheckFailure) return false;
-      throw error;
+      if (!(error instanceof CheckFailure)) throw error;
+      world.trace(`the results are not yet right: ${error.message}`);
+      return false;
     }
   };
   const endMillis = clock.wallMillis() + run.waitMillis;
