@@ -131,10 +131,10 @@ export class Ingester {
       const isTooLong = !this.#begin(batch, index, notes);
       const isNew = this.#row === absent;
       const type = notes.kind === "gauge" && !canRepeat ? "level" : notes.kind;
-      // Remote write 1.0 carries exemplars as series without samples.
+      // Remote write 1.0 carries exemplars as series without samples, after the samples of their scrape.
       if (at === end && passesUntimed && !isTooLong) {
-        if (binder.select(series, type, receivedMillis).isPassedThrough)
-          passThrough.keepSeries(index);
+        const atMillis = at > 0 ? (numbers[2 * at - 2] ?? 0) : receivedMillis;
+        if (binder.select(series, type, atMillis).isPassedThrough) passThrough.keepSeries(index);
       }
       const isRejectable = at < end || isTooLong;
       this.#notRejected = end - at;

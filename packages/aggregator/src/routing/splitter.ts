@@ -152,9 +152,9 @@ export class Splitter {
       );
       const statedType = notes.kind === "gauge" && !canRepeat ? "level" : notes.kind;
       let passes = false;
-      // Remote write 1.0 carries exemplars as series without samples.
+      // Remote write 1.0 carries exemplars as series without samples, after the samples of their scrape.
       for (let at = first; at < end || at === first; at++) {
-        const atMillis = at < end ? (numbers[2 * at] ?? 0) : receivedMillis;
+        const atMillis = end > 0 ? (numbers[2 * Math.min(at, end - 1)] ?? 0) : receivedMillis;
         if (atMillis < table.fromMillis || atMillis >= table.untilMillis) continue;
         const histogram = histograms.size === 0 || at === end ? undefined : histograms.get(at);
         // The instance that would pass a sample through is also the one that rejects it, if that is due.

@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { mock, test } from "node:test";
 import { CompiledRules } from "@quorate/rules";
+import { rereadBatch } from "@quorate/samples";
 import { observe } from "../../../samples/test/observe.ts";
+import { encodeRequest } from "../remote-write/messages.ts";
 import { type Given, Harness, rollup } from "./harness.ts";
 import { rulesOf } from "./rules-of.ts";
 
@@ -135,6 +137,19 @@ test("a pass-through series that a new rule drops gets one staleness marker", ()
     for (const seconds of [50, 65, 80, 70, 125]) it.add([['up{env="dev"}', seconds, 1]]);
     assert.deepEqual(it.passed, { "up{env=dev} @50": 1, "up{env=dev} @65": "stale" });
   }
+});
+
+test("an exemplar passes through with its scrape, even if that arrives after a new rule's cut-over", () => {
+  const it = new Harness(rollup(), { passesOriginals: true });
+  it.rules = rulesOf("rules: [{ match: up, without: [env], interval: 1m }]", it.rules, 60);
+  const [labels, points] = [[{ name: "__name__", value: "up" }], [{ value: 1, timestamp: 59_000 }]];
+  const timeseries = [
+    { labels, samples: points },
+    { labels, exemplars: points },
+  ];
+  const arrival = { tenant: "", receivedMillis: 62_000, canRepeat: true };
+  const { passThrough } = it.ingester.ingest(rereadBatch(encodeRequest({ timeseries })), arrival);
+  assert.equal(passThrough.finish()?.exemplarCount, 1);
 });
 
 test("a pass-through series gets another staleness marker when a rule drops it a second time", () => {
