@@ -26,7 +26,7 @@ interface World {
 interface Twin {
   /** The state that it was restored from. */
   readonly origin: StateMachine;
-  /** Undefined until it has been restored. */
+  /** The restored log; undefined until it is ready. */
   log?: Log;
   readonly entries: Uint8Array[];
   /** How many more windows it follows. */

@@ -20,7 +20,7 @@ import type { Stage } from "./stage.ts";
 interface Sender {
   /** The timestamp up to which it tries to deliver at some time. @default that time */
   readonly reach?: (now: number) => number;
-  /** Its first scrape. @default 0 */
+  /** The time of its first scrape. @default 0 */
   readonly since?: number;
   /** Gives it an output of its own, which cannot wait by itself before its first sample. */
   readonly service?: "mail";

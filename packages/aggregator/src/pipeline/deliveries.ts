@@ -20,12 +20,21 @@ const noValues: RecentMax = [-Infinity, Infinity, -Infinity, -Infinity];
 type Request = Partial<RequestEntry> & Pick<RequestEntry, "receivedMillis" | "newestMillis">;
 
 export class Deliveries {
-  /** All of its state. */
+  /** The whole state. */
   known: SavedDeliveries = {
-    ...{ at: { wallMillis: 0, logMillis: 0 }, lastMillis: Infinity, slowMillis: -Infinity },
-    ...{ newestMillis: -Infinity, arrivedMillis: -Infinity, bestLagMillis: Infinity },
-    ...{ disorderMillis: -Infinity, linesMillis: -Infinity, pauses: noValues, delays: noValues },
-    ...{ late: new Map(), watermarks: undefined, watermarksMillis: -Infinity },
+    at: { wallMillis: 0, logMillis: 0 },
+    lastMillis: Infinity,
+    slowMillis: -Infinity,
+    newestMillis: -Infinity,
+    arrivedMillis: -Infinity,
+    bestLagMillis: Infinity,
+    disorderMillis: -Infinity,
+    linesMillis: -Infinity,
+    pauses: noValues,
+    delays: noValues,
+    late: new Map(),
+    watermarks: undefined,
+    watermarksMillis: -Infinity,
   };
   readonly #settings: Pick<Settings, "latenessMillis">;
 
@@ -165,7 +174,9 @@ export class Deliveries {
     const trailMillis = -Math.min(oldestMillis, newestMillis);
     late.delete(source);
     late.set(source, {
-      ...{ seenMillis: nowMillis, lagMillis, isOvertaken: false },
+      seenMillis: nowMillis,
+      lagMillis,
+      isOvertaken: false,
       sinceMillis: before?.sinceMillis ?? nowMillis,
       gainedMillis: hasGained ? nowMillis : before.gainedMillis,
       gainedLagMillis: hasGained ? lagMillis : Math.max(before.gainedLagMillis, lagMillis),
