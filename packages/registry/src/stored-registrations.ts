@@ -210,10 +210,16 @@ export class StoredRegistrations implements Registrations {
       catalog.keys,
     );
     desired.setNode(catalog.node(name)?.definition ?? { checks: [] });
-    for (const { definition } of catalog.instancesOf(name).values())
-      desired.setInstance(definition);
+    for (const { key, definition } of catalog.instancesOf(name).values())
+      if (!this.#repairs.has(key)) desired.setInstance(definition);
+    for (const definition of this.#repairs.lost())
+      if ("service" in definition) desired.setInstance(definition);
+      else desired.setNode(definition);
     const parts = { catalog, writer: this.#writer, reports: this.#reports, desired };
-    return { view: new DesiredView(name, parts), reconciler: new Reconciler(name, parts) };
+    return {
+      view: new DesiredView(name, parts),
+      reconciler: new Reconciler(name, { ...parts, repairs: this.#repairs }),
+    };
   }
 
   /** Rows without a queued change follow the store, which may confirm earlier changes after the queue has begun. */

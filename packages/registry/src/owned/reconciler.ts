@@ -11,6 +11,7 @@ import type { CatalogWriter, LeasedState } from "../catalog-writer.ts";
 import type { CheckReports } from "../check-reports.ts";
 import type { CheckDefinition, NodeDefinition, ServiceDefinition } from "../definitions.ts";
 import { isOutage } from "../errors.ts";
+import type { Repairs } from "../repairs.ts";
 import { nodeItself, type OwnerId } from "../states.ts";
 import type { DesiredState } from "./desired-state.ts";
 
@@ -27,6 +28,8 @@ export interface ReconcilerParts {
   readonly writer: CatalogWriter;
   readonly reports: CheckReports;
   readonly desired: DesiredState;
+  /** The repairs of an agent without a data directory. */
+  readonly repairs?: Repairs;
 }
 
 /** Writes the rows of one node that differ from what its agent wants. */
@@ -58,8 +61,9 @@ export class Reconciler {
 
   /** Resolves when the row is as desired. @throws Errors of the store; the row stays out of sync. */
   async write(id: OwnerId): Promise<void> {
-    for (let other = this.#writing.get(id); other !== undefined; other = this.#writing.get(id))
-      await other;
+    // A row that a restore has lost would seem removed already, and the repair would bring it back.
+    const earlier = () => this.#writing.get(id) ?? this.#parts.repairs?.write();
+    for (let other = earlier(); other !== undefined; other = earlier()) await other;
     if (!this.isEqual(id)) {
       const writing = this.#writeRow(id).finally(() => this.#writing.delete(id));
       this.#writing.set(id, writing);
