@@ -67,6 +67,8 @@ export class PartStream {
   #search: AbortController | undefined;
   /** The number of streams that were abandoned since a response last arrived in the usual time. */
   #moves = 0;
+  /** Whether a search was in vain, and no response has been prompt since. */
+  #isLate = false;
 
   constructor(transport: Transport, key: Uint8Array, listener: PartStreamListener) {
     [this.#transport, this.#key, this.#listener] = [transport, key, listener];
@@ -162,19 +164,29 @@ export class PartStream {
 
   #noteProgress({ endpoint }: OpenPartStream): void {
     const { endpoints, options } = this.#transport;
+    const tookMillis = this.heardMillis - this.#waitingMillis;
     if (this.#search !== undefined) endpoints.prefer(endpoint);
-    else if (this.heardMillis - this.#waitingMillis < options.readAttemptMillis) this.#moves = 0;
+    else if (tookMillis < options.readAttemptMillis) this.#moves = 0;
+    // No other member was faster. A search for every probe would double the load of slow members.
+    if (this.#search !== undefined) this.#isLate = true;
+    else if (tookMillis < this.#usualMillis() / 2) this.#isLate = false;
     this.#stopWaiting();
+  }
+
+  /** How long a response may take while all is well. */
+  #usualMillis(): number {
+    const { responseTimes, options } = this.#transport;
+    return responseTimes.patienceMillis(
+      Math.min(options.readAttemptMillis, this.#listener.maxPatienceMillis()),
+    );
   }
 
   #awaitResponse(): void {
     const open = this.#open;
     if (this.#patience !== undefined || open === undefined || !this.#listener.isWaiting()) return;
-    const { responseTimes, options, runtime } = this.#transport;
-    const usualMillis = responseTimes.patienceMillis(
-      Math.min(options.readAttemptMillis, this.#listener.maxPatienceMillis()),
-    );
-    const millis = Math.ceil(usualMillis * 2 ** Math.min(this.#moves, maxDoublings));
+    const { runtime } = this.#transport;
+    const doublings = Math.min(this.#moves || Number(this.#isLate), maxDoublings);
+    const millis = Math.ceil(this.#usualMillis() * 2 ** doublings);
     this.#waitingMillis = runtime.clock.monotonicMillis();
     this.#patience = runtime.timers.setTimer(millis, () => {
       // If this process has stalled, the response may be waiting to be read.
