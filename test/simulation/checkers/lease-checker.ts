@@ -20,6 +20,8 @@ export interface LeaseBounds {
   /** Most that any clock gains or loses, as a part of one; 0.05 is B13's. */
   readonly driftMax: number;
   readonly electionTimeoutMillis: number;
+  /** The longest delay of a member, as the world has measured it. */
+  readonly delayMillis: number;
 }
 
 /** One millisecond for numbers that were rounded on the way. */
@@ -85,7 +87,7 @@ class LeaseJudge {
   }
 
   /**
-   * L2: what nobody renews any more ends in time once the cluster is well; each leader that comes
+   * L2, L8: what nobody renews any more ends in time once the cluster is well; each leader that comes
    * before grants all of the time anew (L1).
    */
   expiriesOnTime(
@@ -93,7 +95,8 @@ class LeaseJudge {
     leadershipsMillis: readonly number[],
   ): void {
     if (healedMillis === undefined) return;
-    const { driftMax, electionTimeoutMillis } = this.#bounds;
+    const { driftMax, electionTimeoutMillis, delayMillis } = this.#bounds;
+    const promise = this.#wasSlow ? "L8" : "L2";
     const touched = new Map<bigint, number>();
     for (const call of this.#calls) {
       const leaseId = idOf(call);
@@ -104,20 +107,20 @@ class LeaseJudge {
       for (const { ttlSeconds, endedMillis, grantedMillis } of this.#lives.of(leaseId)) {
         const quietMillis = Math.max(touchedMillis, healedMillis, grantedMillis);
         const ttlMillis = ttlSeconds * 1_000 * (1 + driftMax);
-        const lateMillis = ttlMillis + 2 * electionTimeoutMillis + 1_000;
+        const lateMillis = Math.max(
+          ttlMillis + 2 * electionTimeoutMillis + 1_000,
+          this.#wasSlow ? 2 * ttlMillis + 10 * delayMillis : 0,
+        );
         let dueMillis = quietMillis + lateMillis;
         for (const atMillis of leadershipsMillis) {
           if (atMillis > quietMillis && atMillis <= dueMillis) dueMillis = atMillis + lateMillis;
         }
-        // L8: the time that the members stay saturated takes the place of the TTL.
-        const caughtUpMillis = healedMillis + lateMillis - ttlMillis + 10_000 * (1 + driftMax);
-        if (this.#wasSlow) dueMillis = Math.max(dueMillis, caughtUpMillis);
         if (dueMillis > endMillis) continue;
-        check(endedMillis <= dueMillis, "L2", () => {
+        check(endedMillis <= dueMillis, promise, () => {
           const end = endedMillis === Infinity ? "not yet" : `at ${endedMillis}`;
           return `lease ${leaseId} of ${ttlSeconds} s, left alone at ${quietMillis}, ended ${end}`;
         });
-        this.#coverage.checked("L2");
+        this.#coverage.checked(promise);
       }
     }
   }

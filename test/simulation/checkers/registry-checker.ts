@@ -2,8 +2,6 @@
  * Judges registry watches: what an observer believes to run after all events of a revision is what
  * the store held at that revision, deletions slept through by compaction included (R1).
  */
-import { parseInstance } from "@quorate/client";
-
 import type { Coverage } from "../coverage.ts";
 import type {
   Expected,
@@ -19,13 +17,12 @@ import { check } from "./check-failure.ts";
 /** @throws CheckFailure with the promise that is broken. */
 export function checkRegistries(
   observers: readonly RegistryObserver[],
-  root: string,
   truth: Truth,
   coverage: Coverage,
 ): void {
   const view = new TruthView(truth);
   for (const observer of observers) {
-    follow(observer, view, root, coverage);
+    follow(observer, view, coverage);
     checkLast(observer, coverage);
   }
 }
@@ -49,7 +46,6 @@ function tookMillis({ askedMillis, reachedMillis = Infinity }: Expected): number
 function follow(
   { name, prefix, events, last }: RegistryObserver,
   view: TruthView,
-  root: string,
   coverage: Coverage,
 ): void {
   const rows = new Map<string, SeenInstance>();
@@ -65,7 +61,7 @@ function follow(
     const isWhole = next === undefined ? isSettled : next.revision > event.revision;
     if (!isWhole) return;
     const seen = textOf(rows.values());
-    const real = textOf(instancesAt(view, prefix, root, event.revision));
+    const real = textOf(instancesAt(view, prefix, event.revision));
     check(seen === real, "R1", () => {
       return `observer ${name} at revision ${event.revision} has ${seen}, expected ${real}`;
     });
@@ -97,17 +93,12 @@ function checkLast({ name, last, events }: RegistryObserver, coverage: Coverage)
 }
 
 /** What the store held: rows that are instances. */
-function instancesAt(
-  view: TruthView,
-  prefix: string,
-  root: string,
-  revision: number,
-): readonly SeenInstance[] {
+function instancesAt(view: TruthView, prefix: string, revision: number): readonly SeenInstance[] {
   const instances: SeenInstance[] = [];
   for (const [key, { value, lease }] of view.pairsAt(prefix, revision)) {
-    const parsed = parseInstance(key.slice(root.length), value);
-    if ("problem" in parsed) continue;
-    instances.push({ key, address: parsed.instance.address, leaseId: lease });
+    // The workload writes rows with an address, and plain text that is no row.
+    const [, address] = /"address":"([^"]+)"/.exec(Buffer.from(value).toString()) ?? [];
+    if (address !== undefined) instances.push({ key, address, leaseId: lease });
   }
   return instances;
 }

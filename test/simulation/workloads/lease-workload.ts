@@ -34,7 +34,11 @@ export const leaseWorkload: Workload = async (surroundings) => {
   const endMillis = nowMillis();
   const { electionMillis: electionTimeoutMillis, plan, coverage } = world;
   return (truth) => {
-    const bounds = { driftMax: plan.machine.driftMax, electionTimeoutMillis };
+    const bounds = {
+      driftMax: plan.machine.driftMax,
+      electionTimeoutMillis,
+      delayMillis: world.delayMillis,
+    };
     checkLeases({ calls, healedMillis, endMillis }, truth, coverage, bounds);
     checkLeaseKeys(truth, coverage);
   };

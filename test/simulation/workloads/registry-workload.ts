@@ -46,7 +46,7 @@ export const registryWorkload: Workload = async (surroundings) => {
   settle({ revision, askedMillis: nowMillis() });
   await Promise.all([...followers, ...keeping]);
   return (truth) => {
-    checkRegistries(observers, root, truth, world.coverage);
+    checkRegistries(observers, truth, world.coverage);
     checkServices(kept, world.coverage);
   };
 };

@@ -77,6 +77,7 @@ export class MemberProcess implements ObservedProcess {
       onRan: () => {
         if (this.#parts !== undefined) world.observer.stepped(this);
       },
+      onDelay: (millis) => (world.delayMillis = Math.max(world.delayMillis, millis)),
       onUncaught: (error) => this.#fail(error),
     });
     this.slowDown(undefined);

@@ -5,6 +5,8 @@ import type { SimClock, SimScheduler } from "@quorate/platform/sim";
 export interface ProcessTimersHooks {
   /** A callback of the process has run. @default nobody hears of it */
   readonly onRan?: () => void;
+  /** A callback has waited so long for its turn. @default nobody hears of it */
+  readonly onDelay?: (millis: number) => void;
   /** A callback has thrown: the process dies of it. */
   readonly onUncaught: (error: unknown) => void;
 }
@@ -12,11 +14,14 @@ export interface ProcessTimersHooks {
 /** Something that the process has to do. */
 class Task implements Timer {
   readonly callback: () => void;
+  /** The virtual time from which it could run. */
+  readonly dueMillis: number;
   isCancelled = false;
   timer: Timer | undefined;
 
-  constructor(callback: () => void) {
+  constructor(callback: () => void, dueMillis: number) {
     this.callback = callback;
+    this.dueMillis = dueMillis;
   }
 
   cancel(): void {
@@ -59,7 +64,7 @@ export class ProcessTimers implements Timers {
   }
 
   setTimer(delayMillis: number, callback: () => void): Timer {
-    const task = new Task(callback);
+    const task = new Task(callback, this.#scheduler.nowMillis + delayMillis / this.#clock.rate);
     if (!this.#isAlive) return task;
     task.timer = this.#scheduler.schedule(delayMillis / this.#clock.rate, () => {
       if (this.#isPaused || this.#isWorkingOff) this.#due.push(task);
@@ -74,7 +79,8 @@ export class ProcessTimers implements Timers {
 
   /** Hands the process something from outside: now, when it goes on, or never. */
   run(callback: () => void): void {
-    if (this.#isPaused || this.#isWorkingOff) this.#arrived.push(new Task(callback));
+    if (this.#isPaused || this.#isWorkingOff)
+      this.#arrived.push(new Task(callback, this.#scheduler.nowMillis));
     else this.#run(callback);
   }
 
@@ -109,6 +115,7 @@ export class ProcessTimers implements Timers {
       if (this.#turn.length === 0)
         this.#turn = [...this.#due.splice(0), ...this.#arrived.splice(0)].reverse();
       const task = this.#turn.pop();
+      if (task !== undefined) this.#hooks.onDelay?.(this.#scheduler.nowMillis - task.dueMillis);
       if (task === undefined || task.isCancelled) this.#workOffLater(0);
       else this.#run(task.callback);
     });

@@ -79,6 +79,8 @@ export class World {
   isShrinking = false;
   /** Faults of the plan that last. */
   activeFaults = 0;
+  /** The longest that a timer or a packet has waited in a member. */
+  delayMillis = 0;
   /** A snapshot that was saved in the run; a new cluster is restored from it afterwards. */
   backup: Backup | undefined;
   #operator: ClientMachine | undefined;
