@@ -38,6 +38,7 @@ jobs:
           - npm run sim -- --focus routers --seconds 3600
           - npm run sim -- --focus disasters --seconds 3600
           - npm run sim -- --focus overload --seconds 1800
+          - npm run sim -- --focus discovery --seconds 1800
           - npm run sim -- --focus apps --seconds 600
           # This seed has 32 shard sets.
           - npm run sim -- --focus routers --seed 4

@@ -32,6 +32,7 @@ const promises: readonly string[] = [
   ...["R6 equal", "R6 bounded", "R7", "R8 equal", "R8 bounded", "R9", "R10", "R11", "R12", "R13"],
   "R12 restored",
   ...["X1", "X2", "X3", "X4", "X5", "X6", "X7"],
+  ...["H1", "H2", "H3", "H4", "H5", "H6", "H8", "H9", "L8"],
   ...["N1", "N2", "N3", "Q1", "Q2"],
   ...["C1", "C11", "C12", "C33", "C35"],
   ...["D8 acknowledgements", "D8 bounds", "D8 campaigns", "D8 votes"],
@@ -40,7 +41,7 @@ const promises: readonly string[] = [
 
 /** The promises that no seed judges. Schedules do, except for M6 and V3, which need real processes. */
 const beyondSeeds: readonly string[] = [
-  ...["H1", "H2", "H3", "H4", "H5", "H6", "H7", "H8", "H9", "H10", "L8"],
+  ...["H7", "H10"],
   ...["K5", "K6", "K7", "M5", "M6", "M9", "R3", "V3", "V4"],
 ];
 

@@ -9,6 +9,7 @@ import { runDisasters } from "./disasters/run-disasters.ts";
 import { Site } from "./disasters/site.ts";
 import { Injector } from "./faults/injector.ts";
 import { isWhole } from "./faults/join-faults.ts";
+import { fleetWorldAfter, playFleet } from "./fleets/play-fleet.ts";
 import { heal, serveAtDistance, whyNotConverged } from "./healing.ts";
 import type { Plan } from "./plan/plan.ts";
 import { restoreAndChange, worldAfter } from "./restored-cluster.ts";
@@ -85,6 +86,10 @@ export async function runPlan(plan: Plan, options: RunOptions = {}): Promise<Run
         const damaged = new DamagedCluster(first, options);
         worlds.push((world = damaged.world));
         await follow(world, damaged.play(), sequelMillis);
+      }
+      if (plan.fleet !== undefined && !world.hasFailed()) {
+        worlds.push((world = fleetWorldAfter(first, plan.fleet, options)));
+        await follow(world, playFleet(world, plan.fleet), sequelMillis);
       }
     });
   } catch (error) {

@@ -4,6 +4,7 @@ import { defaultMemberLimits, type MemberLimits } from "@quorate/server/member";
 import { calmFaults, drawLinkFaults, type LinkFaults } from "../world/link-faults.ts";
 import { atDistance } from "./distance.ts";
 import { drawDisasters } from "../disasters/draw-disasters.ts";
+import { drawFleet } from "../fleets/draw-fleet.ts";
 import { drawFaultKinds, drawFaults, type FaultKind } from "./fault.ts";
 import { focuses, focusPlan, type Focus } from "./focus.ts";
 import { workloadKinds, type MachinePlan, type Plan, type WorkloadKind } from "./plan.ts";
@@ -18,7 +19,7 @@ export function drawPlan(seed: bigint, focus?: Focus): Plan {
   const random = new SeededRandom(seed).split("focus");
   const theme = focus ?? (random.chance(0.2) ? random.pick(drawnFocuses) : undefined);
   const broad = drawBroadPlan(seed);
-  const plan = theme === undefined ? withSlowMembers(broad) : focusPlan(broad, theme);
+  const plan = theme === undefined ? withFleet(withSlowMembers(broad)) : focusPlan(broad, theme);
   if (plan.faults.some(({ kind }) => forgetful.includes(kind))) return withPromptWitnesses(plan);
   const distance = new SeededRandom(seed).split("distance");
   return theme === "distance" || distance.chance(0.15) ? atDistance(plan, distance) : plan;
@@ -26,9 +27,16 @@ export function drawPlan(seed: bigint, focus?: Focus): Plan {
 
 /** The other themes are played only when asked for. */
 const drawnFocuses = focuses.filter(
-  (focus) =>
-    focus !== "routers" && focus !== "disasters" && focus !== "overload" && focus !== "apps",
+  (focus) => !["routers", "disasters", "overload", "apps", "discovery"].includes(focus),
 );
+
+/** One plan in five is followed by a fleet. The rest of the plan stays as it is. */
+function withFleet(plan: Plan): Plan {
+  const seed = BigInt(plan.seed);
+  return new SeededRandom(seed).split("has fleet").chance(0.2)
+    ? { ...plan, fleet: drawFleet(seed) }
+    : plan;
+}
 
 /** In one plan of five, work takes time and members become slow. The rest of the plan stays as it is. */
 function withSlowMembers(plan: Plan): Plan {

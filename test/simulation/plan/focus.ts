@@ -1,6 +1,7 @@
 /** Narrows a plan to one theme: what rarely comes together in a random subset does so there. */
 import { SeededRandom } from "@quorate/platform/sim";
 import { defaultMemberLimits } from "@quorate/server/member";
+import { drawFleet } from "../fleets/draw-fleet.ts";
 import { drawFaults, type FaultKind } from "./fault.ts";
 import type { Plan, WorkloadKind } from "./plan.ts";
 
@@ -26,6 +27,7 @@ export const focuses = [
   "disasters",
   "overload",
   "apps",
+  "discovery",
 ] as const;
 
 /** One of {@link focuses}. */
@@ -85,7 +87,10 @@ const themes: Readonly<Record<Exclude<Focus, "disasters">, Theme>> = {
     gapMillis: 3_000,
     lastMillis: 2_000,
     faultyMillis: [10_000, 30_000],
-    change: ({ machine }) => ({ machine: { ...machine, workMillis: 0.05 } }),
+    change: ({ machine, seed }) => ({
+      machine: { ...machine, workMillis: 0.05 },
+      fleet: drawFleet(BigInt(seed), "overload"),
+    }),
   },
   apps: {
     faults: [...disturbances, "pause", "clog", "reset-clients", "cut-clients", "half-open-clients"],
@@ -115,6 +120,15 @@ const themes: Readonly<Record<Exclude<Focus, "disasters">, Theme>> = {
     gapMillis: 1_000,
     faultyMillis: [1, 2],
     change: () => ({ isDamagePlayed: true }),
+  },
+  // So does the fleet.
+  discovery: {
+    faults: [],
+    workloads: [],
+    members: [1],
+    gapMillis: 1_000,
+    faultyMillis: [1, 2],
+    change: ({ seed }) => ({ isDamagePlayed: false, fleet: drawFleet(BigInt(seed)) }),
   },
   // Faults begin while the cluster is being founded, and nobody replaces a lost disk.
   joining: {

@@ -10,6 +10,7 @@ import {
 } from "@quorate/server/member";
 import { calmFaults, type LinkFaults } from "../world/link-faults.ts";
 import type { Disasters } from "../disasters/draw-disasters.ts";
+import type { FleetPlan } from "../fleets/draw-fleet.ts";
 import type { Fault } from "./fault.ts";
 
 /** Kinds of workloads that a plan can have. */
@@ -46,6 +47,8 @@ export interface Plan {
   readonly roundTripMillis?: number;
   /** Whether a new cluster with these settings is damaged after the run. @default false */
   readonly isDamagePlayed?: boolean;
+  /** The agents that a new cluster serves after the run. @default none */
+  readonly fleet?: FleetPlan;
   /** How many machines `--join` names, from the first. @default members have no `--join` */
   readonly joinListed?: number | undefined;
   /** Time between reads that every member is asked for beside all workloads; 0 for none. */

@@ -32,6 +32,8 @@ export async function shrink(
     before = best;
     await dropParts(best.workloads, (workloads) => attempt({ workloads }));
     await dropParts(best.faults, (faults) => attempt({ faults }));
+    const { fleet } = best;
+    if (fleet) await dropParts(fleet.rounds, (rounds) => attempt({ fleet: { ...fleet, rounds } }));
     for (const members of [1, 2, 3, 5]) {
       if (members >= best.members || (await attempt({ members }))) break;
     }

@@ -151,6 +151,40 @@ const schedulesOf = (isPartial: boolean): readonly Schedule[] => [
       }
     },
   },
+  {
+    name: "the store is wiped, and instances leave before their agent has put them back",
+    rows: ["H5"],
+    plan: { ...plan, members: 1 },
+    script: async (stage) => {
+      const { world } = stage;
+      const fleet = new Fleet(stage, isPartial);
+      const agent = await fleet.addHost("a", false);
+      await fleet.expectTruth("H1");
+      const leave = () => fleet.deregister(agent, fleet.livingOn(agent).slice(-1));
+      const wipe = async (meanwhile?: () => Promise<void>): Promise<void> => {
+        world.replaceStore(undefined);
+        await meanwhile?.();
+        for (const machine of world.machines) machine.start();
+        const { catalog } = agent.node;
+        await stage.until(
+          "the loss",
+          () => catalog.instancesOf("a").size === 0 && catalog.ageMillis < 1_000,
+        );
+      };
+      const leaveLater = () => stage.wait(5_000).then(leave);
+      await wipe();
+      const reconnect = fleet.cutOff(agent);
+      await leaveLater();
+      reconnect();
+      await stage.wait(ttlMillis);
+      await fleet.expectTruth("H5");
+      await fleet.addServices(agent);
+      await wipe(leaveLater);
+      await leave();
+      await stage.wait(ttlMillis);
+      await fleet.expectTruth("H5");
+    },
+  },
 ];
 
 /** The schedules with agents that hold only parts of the catalog. */

@@ -15,6 +15,8 @@ export const ttlMillis = 8_000;
 export const removalMillis = 10_000;
 /** What every promise allows beside one TTL. */
 const slackMillis = 5_000;
+/** How long an agent that reconnects may still offer what has gone meanwhile. */
+const lingerMillis = 10_000;
 /** The interval between two heartbeats, and between two probes. */
 const beatMillis = 2_000;
 const kinds = ["ttl", "tcp", "none"] as const;
@@ -35,7 +37,7 @@ export interface Service {
   state: "living" | "dead" | "deregistered";
 }
 
-/** The hosts of one schedule. */
+/** The hosts of one run. */
 export class Fleet {
   readonly services: Service[] = [];
   /** The agents that run. */
@@ -48,7 +50,9 @@ export class Fleet {
   /** The disks of the hosts whose agents have a data directory. */
   readonly #disks = new Map<string, SimFileSystem>();
   readonly #isPartial: boolean;
-  #isSteady = false;
+  #lastPort = 0;
+  /** The promise that is broken if a living instance fails now. */
+  #steadiness: string | undefined;
 
   /** @param isPartial - Whether agents hold parts of the catalog, or mirror all of it as on etcd. */
   constructor(stage: Stage, isPartial: boolean) {
@@ -60,9 +64,13 @@ export class Fleet {
     this.#witness.listen({
       onInstance: (previous, next) => {
         const service = this.services.find(({ id }) => id === previous?.definition.id);
-        const isOut = (next?.status ?? "critical") === "critical";
-        if (this.#isSteady && isOut && service?.state === "living")
-          stage.world.fail(new CheckFailure("H3", `${service.id} lives, but is taken out`));
+        // A new instance is critical until its first result.
+        const isOut =
+          next === undefined || (next.status === "critical" && previous?.status !== "critical");
+        if (this.#steadiness !== undefined && isOut && service?.state === "living")
+          stage.world.fail(
+            new CheckFailure(this.#steadiness, `${service.id} lives, but is taken out`),
+          );
       },
     });
     void this.#witness.start();
@@ -107,8 +115,8 @@ export class Fleet {
 
   /** Registers a service with each kind of check. */
   async addServices({ node }: Agent): Promise<readonly Service[]> {
-    const added = kinds.map((kind, place): Service => {
-      const port = this.services.length + place + 1;
+    const added = kinds.map((kind): Service => {
+      const port = ++this.#lastPort;
       return { host: node.name, id: `${node.name}-${kind}-${port}`, port, kind, state: "living" };
     });
     for (const service of added) {
@@ -142,6 +150,17 @@ export class Fleet {
     this.#disks.get(agent.node.name)?.crash();
   }
 
+  /** The services that live on an agent's host. */
+  livingOn({ node }: Agent): readonly Service[] {
+    return this.services.filter(({ host, state }) => host === node.name && state === "living");
+  }
+
+  /** Ends an agent for good, with all services of its host. */
+  async killHost(agent: Agent): Promise<void> {
+    for (const service of this.livingOn(agent)) service.state = "dead";
+    await this.stop(agent, "kill");
+  }
+
   /** Cuts an agent off from the store; its services still reach it. @returns Ends that. */
   cutOff(agent: Agent): () => void {
     const { clients, present } = this.#stage.world;
@@ -154,13 +173,13 @@ export class Fleet {
     };
   }
 
-  /** Does something during which, and for a TTL after which, no living instance may fail (H3). */
-  async steadily(act: () => Promise<void>): Promise<void> {
-    this.#isSteady = true;
+  /** Does something during which, and for a TTL after which, no living instance may fail. */
+  async steadily(act: () => Promise<void>, promise = "H3"): Promise<void> {
+    this.#steadiness = promise;
     await act();
     await this.#stage.wait(ttlMillis + 1_000);
-    this.#isSteady = false;
-    await this.expectTruth("H3", 0);
+    this.#steadiness = undefined;
+    await this.expectTruth(promise, 0);
   }
 
   /** Waits until all connected agents, and `Registry`, offer the living services and no others. */
@@ -171,6 +190,15 @@ export class Fleet {
       stage.expect(stage.nowMillis < end, `${promise}: after ${withinMillis} ms, ${wrong}`);
       await stage.wait(200);
     }
+    stage.world.coverage.checked(promise);
+  }
+
+  /** Looks only when the promised time is over, since a catalog under repair may be right for a moment. */
+  async expectTruthAtLast(ofLiving: string, ofGone = ofLiving): Promise<void> {
+    await this.#stage.wait(ttlMillis + slackMillis);
+    const wrong = await this.#findWrong(this.services.filter(({ state }) => state === "living"));
+    this.#stage.expect(wrong === "", `${ofLiving}: in the end, ${wrong}`);
+    await this.expectTruth(ofGone, lingerMillis - ttlMillis);
   }
 
   /** Waits until instances are not even listed as critical. */
@@ -180,7 +208,22 @@ export class Fleet {
     await this.#stage.until("a removal", isGone, removalMillis + slackMillis, "H2");
   }
 
-  async #findWrong(): Promise<string> {
+  /** Waits until agents have removed their dead instances (H2), and a deputy the hosts without an agent (H8). */
+  async expectReaped(): Promise<void> {
+    const { coverage } = this.#stage.world;
+    const hasAgent = ({ host }: Service): boolean =>
+      [...this.agents].some(({ node }) => node.name === host);
+    const dead = this.services.filter((each) => each.state === "dead" && hasAgent(each));
+    const orphans = this.services.filter((each) => !hasAgent(each));
+    const isReaped = (): boolean => orphans.every(({ host }) => !this.#witness.node(host));
+    await Promise.all([
+      this.expectRemoved(dead),
+      this.#stage.until("the reaping", isReaped, removalMillis + slackMillis, "H8"),
+    ]);
+    coverage.checked("H8", orphans.length);
+  }
+
+  async #findWrong(services = this.services): Promise<string> {
     const listed = await this.#stage.insist("a list", () => this.#registry.resolve("web"));
     const views = new Map([["Registry", listed.instances.map(({ address }) => address)]]);
     for (const agent of this.agents) {
@@ -189,7 +232,7 @@ export class Fleet {
       if (!this.#cutOff.has(agent)) views.set(agent.machine.name, available.map(hostPortOf));
     }
     for (const [who, addresses] of views) {
-      for (const { host, id, port, state } of this.services)
+      for (const { host, id, port, state } of services)
         if (addresses.includes(`${host}:${port}`) !== (state === "living"))
           return `${who} ${state === "living" ? "lacks" : "offers"} ${id}, which is ${state}`;
     }

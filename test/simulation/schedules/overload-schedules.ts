@@ -2,25 +2,16 @@ import { Catalog, LocalNode } from "@quorate/registry";
 import { CheckFailure } from "../checkers/check-failure.ts";
 import { addMember } from "../faults/membership-faults.ts";
 import { plainPlan } from "../plan/plan.ts";
-import type { Machine } from "../world/machine.ts";
-import { type Agent, Fleet, ttlMillis } from "./fleet.ts";
+import { Fleet, ttlMillis } from "./fleet.ts";
+import { overload, paused, slow } from "./overload.ts";
 import type { Schedule } from "./schedule.ts";
 import type { Stage } from "./stage.ts";
 
 const plan = { workloads: [], probeMillis: 0, machine: { ...plainPlan.machine, workMillis: 0.05 } };
 const hosts = ["a", "b", "c", "d", "e", "f"];
 
-/** Each begins a trouble of some members, and returns what ends it. */
-const slow = (workMillis: number) => (machines: readonly Machine[]) => {
-  for (const { process } of machines) process?.slowDown(workMillis);
-  return () => machines.forEach(({ process }) => process?.slowDown(undefined));
-};
-const paused = (machines: readonly Machine[]) => {
-  for (const { process } of machines) process?.pause();
-  return () => machines.forEach(({ process }) => process?.goOn());
-};
-
 const troubles = [
+  ["all members respond a little later than agents expect", 3, slow(45), 40_000],
   ["all members are slow for two minutes", 3, slow(150), 120_000],
   ["all members all but stand still for a minute", 3, slow(1_000), 60_000],
   ["all members are paused for 20 s", 3, paused, 20_000],
@@ -35,21 +26,7 @@ export const overloadSchedules: readonly Schedule[] = [
     plan: { ...plan, members },
     script: async (stage) => {
       const fleet = await startFleet(stage);
-      const atRest = await rateOf(stage, fleet, 20_000);
-      await fleet.steadily(async () => {
-        const end = begin(stage.world.present);
-        const meanwhile = await rateOf(stage, fleet, millis);
-        end();
-        stage.expect(
-          meanwhile <= 1.5 * atRest,
-          `H9: agents send ${(meanwhile / atRest).toFixed(2)} times as much as at rest`,
-        );
-        const sinceMillis = stage.nowMillis;
-        const isCurrent = ({ node }: Agent): boolean =>
-          node.catalog.ageMillis < stage.nowMillis - sinceMillis;
-        await stage.until("current agents", () => [...fleet.agents].every(isCurrent), 10_000, "H9");
-        await stage.wait(10_000);
-      });
+      await overload(stage, fleet, millis, () => begin(stage.world.present));
     },
   })),
   ...Object.entries({ slow: slow(500), frozen: paused }).map(([how, begin]): Schedule => ({
@@ -249,17 +226,5 @@ async function killHost(fleet: Fleet): Promise<void> {
     one.node.name < other.node.name ? 1 : -1,
   );
   if (agent === undefined) throw new Error("Cannot find an agent");
-  for (const service of fleet.services)
-    if (service.host === agent.node.name) service.state = "dead";
-  await fleet.stop(agent, "kill");
-}
-
-/** The messages and connections that members get from the agents in a millisecond. */
-async function rateOf(stage: Stage, { agents }: Fleet, millis: number): Promise<number> {
-  const { sent } = stage.world.clients;
-  const count = (): number =>
-    [...agents].reduce((sum, { machine }) => sum + (sent.get(machine.name) ?? 0), 0);
-  const before = count();
-  await stage.wait(millis);
-  return (count() - before) / millis;
+  await fleet.killHost(agent);
 }
