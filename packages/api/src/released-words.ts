@@ -4,15 +4,15 @@
  * Anything new gets a field instead.
  */
 export const releasedWords = {
-  /** In the error of a member with `--require-users`. */
+  /** Words in the error of a member with `--require-users`. */
   "users-missing": "until it has users",
-  /** In `windowsWaitFor` of an aggregator's status. */
+  /** Words in `windowsWaitFor` of an aggregator's status. */
   overloaded: "more slowly",
-  /** In an aggregator's response to a path that its release lacks. */
+  /** Words in an aggregator's response to a path that its release lacks. */
   "unknown-path": "There is nothing here",
   /** The problem that release 0.3.0 shows for stored readers in parts, of which it sees no expression. */
   "readers-in-parts": "the stored readers are too many for this release; upgrade it",
-  /** In the first line of a list of arriving series, before the URLs that have the other parts. */
+  /** Words in the first line of a list of arriving series, before the URLs that have the other parts. */
   "other-entrances": ", also at ",
 } as const;
 

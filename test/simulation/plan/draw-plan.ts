@@ -26,9 +26,9 @@ export function drawPlan(seed: bigint, focus?: Focus): Plan {
 }
 
 /** The other themes are played only when asked for. */
-const drawnFocuses = focuses.filter(
-  (focus) => !["routers", "disasters", "overload", "apps", "discovery"].includes(focus),
-);
+const drawnFocuses = focuses
+  .filter((focus) => focus !== "disasters")
+  .filter((focus) => !["routers", "overload", "apps", "discovery"].includes(focus));
 
 /** One plan in five is followed by a fleet. The rest of the plan stays as it is. */
 function withFleet(plan: Plan): Plan {
