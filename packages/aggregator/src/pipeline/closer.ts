@@ -129,7 +129,8 @@ export class Closer {
     const { untilMillis, reason } = closingOf(view);
     const isPatient = now.logMillis - this.#beganMillis <= patientLatenesses * latenessMillis;
     const awaitsFirst = isPatient && view.senders.newestMillis === -Infinity;
-    this.reason = reason ?? (awaitsFirst ? "no sender has written yet" : undefined);
+    this.reason =
+      reason ?? (awaitsFirst && closedMillis > 0 ? "no sender has written yet" : undefined);
     if (awaitsFirst) return [-Infinity, -Infinity];
     return [untilMillis, closingOf(view, deliveries.delayMillis(now)).untilMillis];
   }
