@@ -140,6 +140,18 @@ export class Entrance {
     }
   }
 
+  /** Counts the requests that await their retries as refused again, since a load balancer may have done that. */
+  refuseAgain(): void {
+    const { sentMillis: nowMillis, backoff } = this.watermark;
+    const oldestMillis = this.#refusals.oldestMillis(nowMillis);
+    if (oldestMillis === Infinity) return;
+    this.#refusals.add(
+      nowMillis,
+      oldestMillis,
+      backoff && pauseOf(backoff, nowMillis - oldestMillis),
+    );
+  }
+
   #passOn(input: PackedInput, held: Held, inspect?: Inspect): Promise<InputCounts> {
     const { clock, counter, passOn } = this.#dependencies;
     const { source, tenant = "" } = input;

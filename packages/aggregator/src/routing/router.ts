@@ -130,6 +130,10 @@ export class Router {
       .filter(({ shardSet }) => !this.#gone.includes(shardSet));
   }
 
+  get #isGone(): boolean {
+    return this.#clock.monotonicMillis() - this.#readyMillis > goneEntranceMillis;
+  }
+
   /** Reads the rules and the placement, and follows them from then on. */
   async start(): Promise<void> {
     const placements = this.watch.placements(this.#closed.signal);
@@ -149,8 +153,7 @@ export class Router {
   async write(input: SenderInput, inspect?: Inspect): Promise<InputCounts> {
     try {
       // Windows have stopped waiting for a router that is gone. Its refusals must not delay them when it returns.
-      const isGone = this.#clock.monotonicMillis() - this.#readyMillis > goneEntranceMillis;
-      const problem = isGone && input.format !== "statsd" ? this.problem : undefined;
+      const problem = this.#isGone && input.format !== "statsd" ? this.problem : undefined;
       if (problem !== undefined) throw new NotReadyError(problem);
       return await this.#entrance.write(input, inspect);
     } catch (error) {
@@ -360,6 +363,7 @@ export class Router {
     ) {
       for (const { link } of this.#routes()) link.tick();
       this.watch.tick();
+      if (this.problem !== undefined && !this.#isGone) this.#entrance.refuseAgain();
       if (ticks % heartbeatTicks !== 0) continue;
       this.#findGone();
       const windowsMillis = [...(this.#splitter?.windowsMillis ?? [])];

@@ -62,6 +62,18 @@ test("vmagent and the collector get the longer, the longer their request may hav
   }
 });
 
+test("a retry that may have failed unseen is awaited anew, and nothing else is", async () => {
+  const { entrance, write, heldAfter } = createEntrance(() =>
+    Promise.reject(new NotReadyError("no")),
+  );
+  void write();
+  await heldAfter(5);
+  entrance.refuseAgain();
+  assert.deepEqual([await heldAfter(6), await heldAfter(1)], [11, 0]);
+  entrance.refuseAgain();
+  assert.equal(await heldAfter(1), 0);
+});
+
 test("under overload the work goes on at full speed, is confirmed soon, and none is spent on refused requests", async () => {
   const work = { begun: 0, longestMillis: 0, untilMillis: 0 };
   // The shard set does one request after the other, in 50 ms each.
