@@ -252,7 +252,12 @@ export class Delivery {
     const [{ state }, { name }] = [log, lane];
     const id = progressId(passThroughWindow, receiver.name);
     const gateMillis = (): number => this.#gateMillis(passThroughWindow, id);
-    let queue = new GatedQueue(lane, gateMillis);
+    const dependencies = {
+      clock: senders.clock,
+      expectsDisorder: () => log.state.deliveries.expectsDisorder(senders.now),
+      nextTurn: () => nextTurn(client.runtime.timers),
+    };
+    let queue: GatedQueue;
     let feed: PassThroughFeed | undefined;
     return async () => {
       const [left, { sentMillis }] = [state.sending.get(name), lane];
@@ -261,14 +266,10 @@ export class Delivery {
         const rounds = left.sorted ?? (await roundsBetween(then, sentMillis, left.untilMillis));
         return await this.#sendRounds(receiver, lane, { ...left, sorted: undefined }, rounds, true);
       }
-      if (queue.withheld !== undefined && queue.withheld.gateMillis !== gateMillis())
-        [queue, feed] = [new GatedQueue(lane, gateMillis), undefined];
-      feed ??= new PassThroughFeed(this.#options, sentMillis, {
-        queue,
-        clock: senders.clock,
-        expectsDisorder: () => log.state.deliveries.expectsDisorder(senders.now),
-        nextTurn: () => nextTurn(client.runtime.timers),
-      });
+      if (feed === undefined || (queue.withheld && queue.withheld.gateMillis !== gateMillis())) {
+        queue = new GatedQueue(lane, gateMillis);
+        feed = new PassThroughFeed(this.#options, sentMillis, { ...dependencies, queue }, feed);
+      }
       const next = await feed.next(this.#running.size);
       if (next === undefined) return false;
       const [{ untilMillis, rounds, isSorted }, { withheld }] = [next, queue];

@@ -23,12 +23,14 @@ async function createSetting(isDisorderExpected = false) {
   const clock = new SimClock(scheduler, { wallMillis: 1_800_000_000_000 });
   const queue = await FlushQueue.open({ directory: "/q" }, { files, clock, logger: noopLogger });
   const writer = new PassThroughWriter(new SeriesOrder(), latenessMillis);
-  const feed = new PassThroughFeed({ latenessMillis }, 0, {
+  const dependencies = {
     queue,
     clock,
     expectsDisorder: () => isDisorderExpected,
     nextTurn: () => Promise.resolve(),
-  });
+  };
+  let feed = new PassThroughFeed({ latenessMillis }, 0, dependencies);
+  const rewind = () => (feed = new PassThroughFeed({ latenessMillis }, 0, dependencies, feed));
   const rounds: Flush[] = [];
   /** Advances time while reading the feed, as a leader does. */
   const pass = async (millis: number): Promise<void> => {
@@ -44,7 +46,7 @@ async function createSetting(isDisorderExpected = false) {
   };
   const add = (timeseries: readonly Series[], tenant = ""): void =>
     write(tenant, rereadBatch(encodeRequest({ timeseries })));
-  return { scheduler, queue, write, rounds, pass, add };
+  return { scheduler, queue, write, rounds, pass, add, rewind };
 }
 
 const sample = (name: string, timestamp: number): Series => ({
@@ -242,6 +244,30 @@ test("old samples go in a request of their own, and copies go nowhere", async ()
       [true, [key("a"), 1, 0]],
     ],
   );
+});
+
+test("old samples that trickle in before a fresh one take one round", async () => {
+  const { rounds, pass, add } = await createSetting(true);
+  add([sample("a", 10)]);
+  await pass(10_000);
+  for (const time of [1, 2, 3, 4, 5, 11]) {
+    add([sample("a", time)]);
+    await pass(500);
+  }
+  await pass(latenessMillis);
+  assert.deepEqual(
+    rounds.map(({ samples }) => samples),
+    [1, 5, 1],
+  );
+});
+
+test("samples that have waited for a former owner are not delayed a second time", async () => {
+  const { rounds, pass, add, rewind } = await createSetting(true);
+  add([sample("a", 1)]);
+  await pass(latenessMillis - 500);
+  rewind();
+  await pass(1_000);
+  assert.equal(rounds.length, 1);
 });
 
 test("filterFlush keeps the destinations of the remaining series", async () => {

@@ -101,6 +101,8 @@ export class PassThroughFeed {
   #waitingSamples = 0;
   #waitingBytes = 0;
   #readEndMillis: number;
+  /** The newest flush that this feed or a former one has read. Reading flushes again does not renew their delay. */
+  #newest: Pick<Waiting, "endMillis" | "readMillis">;
   /** The newest timestamp that has gone into the reorder buffer. */
   #sortedMillis = 0;
   /** The `endMillis` of the last flush with an out-of-order request, and when that flush was read. */
@@ -108,12 +110,17 @@ export class PassThroughFeed {
   /** The flush that waits longest for requests that it has overtaken. */
   #ahead = { endMillis: 0, readMillis: 0, waitMillis: 0 };
 
-  /** @param afterMillis - Flushes that end at or before this time are skipped. */
+  /**
+   * @param afterMillis - Flushes that end at or before this time are skipped.
+   * @param former - The feed that has read some of the same flushes.
+   */
   constructor(
     delays: PassThroughDelays,
     afterMillis: number,
     { queue, clock, nextTurn, expectsDisorder }: PassThroughFeedDependencies,
+    former?: PassThroughFeed,
   ) {
+    this.#newest = former ? former.#newest : { endMillis: -Infinity, readMillis: 0 };
     this.#delays = delays;
     this.#readEndMillis = afterMillis;
     this.#queue = queue;
@@ -207,7 +214,9 @@ export class PassThroughFeed {
 
   #add(flush: Flush): void {
     const { endMillis, samples } = flush;
-    const readMillis = this.#clock.monotonicMillis();
+    if (endMillis > this.#newest.endMillis)
+      this.#newest = { endMillis, readMillis: this.#clock.monotonicMillis() };
+    const { readMillis } = this.#newest;
     const requests = flush.requests.map(decodeQueued);
     const sizeBytes = requests.reduce((sum, { body }) => sum + body.length, 0);
     this.#waiting.push({ endMillis, readMillis, samples, sizeBytes, requests });
@@ -229,10 +238,15 @@ export class PassThroughFeed {
       if (samples >= samplesMax || (!isFull && this.#ageOf(each) < delayMillis)) break;
       count += 1;
       samples += each.samples;
-      this.#waitingBytes -= each.sizeBytes;
     }
+    // Late and old samples are often copies. They go with the next fresh ones, not in many rounds before them.
+    const fresh = this.#waiting.findIndex(({ requests }) => !requests.every(isBehind));
+    const hasRoom = !isFull && samples < samplesMax;
+    if (hasRoom && fresh >= count && this.#waiting[0]?.requests.some(isBehind)) return [];
+    const due = this.#waiting.splice(0, count);
+    for (const { sizeBytes } of due) this.#waitingBytes -= sizeBytes;
     this.#waitingSamples -= samples;
-    return this.#waiting.splice(0, count);
+    return due;
   }
 
   /** How long a flush has waited. A backward step of the wall clock does not shorten it. */
@@ -268,6 +282,10 @@ export async function roundsBetween(
     flushes.push({ endMillis: flush.endMillis, requests: flush.requests.map(decodeQueued) });
   }
   return joined(roundsOf(flushes), untilMillis);
+}
+
+function isBehind({ isLate, isOld }: QueuedRequest): boolean {
+  return isLate === true || isOld === true;
 }
 
 function joined(
