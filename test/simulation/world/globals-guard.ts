@@ -1,6 +1,7 @@
 /** What a simulation must never touch (D1): time, timers, chance and I/O of the real machine. */
 import childProcess from "node:child_process";
 import crypto from "node:crypto";
+import { getEventListeners } from "node:events";
 import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import net from "node:net";
@@ -44,7 +45,7 @@ export async function withGuardedGlobals<Result>(work: () => Promise<Result>): P
   const undo = forbidden.flatMap(([owner, names]) =>
     names.split(" ").map((name) => replace(owner, name, thrower(name))),
   );
-  undo.push(replace(globalThis, "Date", guardedDate()));
+  undo.push(replace(globalThis, "Date", guardedDate()), trackSignals());
   syncBuiltinESMExports();
   try {
     return await work();
@@ -60,6 +61,22 @@ function replace(owner: object, name: string, value: unknown): () => void {
   const { enumerable = true } = before;
   Object.defineProperty(owner, name, { configurable: true, writable: true, enumerable, value });
   return () => Object.defineProperty(owner, name, before);
+}
+
+/**
+ * Node keeps a signal of `AbortSignal.any` while it has a listener. Simulated processes die without removing
+ * theirs, so each would keep its whole world. @returns Removes them.
+ */
+function trackSignals(): () => void {
+  const any = AbortSignal.any.bind(AbortSignal);
+  const made: AbortSignal[] = [];
+  const put = replace(AbortSignal, "any", (all: AbortSignal[]) => made[made.push(any(all)) - 1]);
+  return () => {
+    put();
+    for (const signal of made)
+      for (const listener of getEventListeners(signal, "abort"))
+        signal.removeEventListener("abort", listener as () => void);
+  };
 }
 
 function thrower(name: string): () => never {
