@@ -14,7 +14,7 @@ import type { Entry, Settings } from "../storage/entry.ts";
 import { RemoteWriteFlushBuilder } from "../storage/remote-write-flush-builder.ts";
 import type { Log } from "./log.ts";
 import type { Senders } from "./senders.ts";
-import type { Term } from "./term.ts";
+import { appendAdmissions, type Term } from "./term.ts";
 
 export interface CloserOptions extends Pick<Settings, "latenessMillis" | "seriesTtlMillis"> {
   /** Whether a window is closed before its lateness is over, once all its samples have arrived. @default false */
@@ -75,7 +75,6 @@ export class Closer {
     const builder = closing && new RemoteWriteFlushBuilder(closing);
     if (builder !== undefined)
       await this.#inSlices(state.results(gateResults(state.budgets, builder.add.bind(builder))));
-    this.#appendAdmissions();
     const results = builder?.finish();
     term.append({ kind: "done", results: results?.samples === 0 ? undefined : results });
   }
@@ -150,7 +149,7 @@ export class Closer {
     }
     await this.#search(closableMillis);
     state.budgets.maintain();
-    this.#appendAdmissions();
+    appendAdmissions(this.#dependencies);
   }
 
   async #run(first: Entry): Promise<void> {
@@ -160,12 +159,6 @@ export class Closer {
     await this.finish();
     // After a backlog many windows are due, and heartbeats must get through between them.
     await nextTurn(timers);
-  }
-
-  #appendAdmissions(): void {
-    const { log, term } = this.#dependencies;
-    const changes = log.state.budgets.ledger.takeChanges();
-    if (changes !== undefined) term.append({ kind: "admissions", ...changes });
   }
 
   async #search(closableMillis: number): Promise<void> {
@@ -208,6 +201,7 @@ export class Closer {
     for (;;) {
       term.signal.throwIfAborted();
       const step = steps.next();
+      appendAdmissions(this.#dependencies);
       if (step.done === true) return step.value;
       await nextTurn(timers);
     }

@@ -26,7 +26,7 @@ import type { RequestEntry } from "../storage/entry.ts";
 import { uncompress } from "../storage/state-format.ts";
 import type { Log } from "./log.ts";
 import type { Senders } from "./senders.ts";
-import type { Term } from "./term.ts";
+import { appendAdmissions, type Term } from "./term.ts";
 
 /** Gets each batch, to list the arriving series for `/arrivals`. */
 export interface Taps {
@@ -285,9 +285,8 @@ export class Sequencer {
   }
 
   #append(request: RequestEntry): void {
-    const { log, term, senders } = this.#dependencies;
-    const changes = log.state.budgets.ledger.takeChanges();
-    if (changes !== undefined) term.append({ kind: "admissions", ...changes });
+    const { term, senders } = this.#dependencies;
+    appendAdmissions(this.#dependencies);
     term.append(request);
     senders.note(request);
   }

@@ -1,4 +1,5 @@
 import type { Entry } from "../storage/entry.ts";
+import type { Log } from "./log.ts";
 
 /** One replica's term as the leader, as seen by the components that append entries. */
 export interface Term {
@@ -17,4 +18,10 @@ export interface Term {
   committed(level: "written" | "synced"): Promise<void>;
   /** Whether the instance with this id is the leader, or is connected to it. */
   isPresent(id: string): boolean;
+}
+
+/** Logs the leader's changes of admitted series. It must follow them at once, since the term may end at any pause. */
+export function appendAdmissions({ log, term }: { readonly log: Log; readonly term: Term }): void {
+  const changes = log.state.budgets.ledger.takeChanges();
+  if (changes !== undefined) term.append({ kind: "admissions", ...changes });
 }

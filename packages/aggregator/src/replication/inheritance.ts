@@ -15,7 +15,7 @@ import type { Pool } from "../budgets/pool.ts";
 import type { SavedPlaces } from "../model/saved-places.ts";
 import { silenceMillis, tickMillis } from "../model/times.ts";
 import type { Log } from "../pipeline/log.ts";
-import type { Term } from "../pipeline/term.ts";
+import { appendAdmissions, type Term } from "../pipeline/term.ts";
 import { candidateUrls } from "./in-sync.ts";
 import type { Peers } from "./peers.ts";
 
@@ -76,6 +76,7 @@ export class Inheritance {
     if (parts === undefined || ledger.held.passesDirect) return;
     const isCopied = (_: Pool, kind: number): boolean => kind === kinds.direct;
     ledger.adopt(parts, isCopied, isCopied);
+    appendAdmissions(this.#dependencies);
     this.#directMillis = nowMillis;
   }
 
@@ -93,6 +94,7 @@ export class Inheritance {
       if (parts === undefined) return;
       // A shard may have moved on already, while its last samples are still on their way here.
       ledger.adopt(parts, (_, kind, spread) => kind !== kinds.direct && ownership.hasShard(spread));
+      appendAdmissions(this.#dependencies);
       this.#inherited.set(move, nowMillis);
     });
     await Promise.all(copies);
