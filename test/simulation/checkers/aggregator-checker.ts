@@ -51,9 +51,7 @@ export function checkResults(history: AggregatorHistory, coverage: Coverage): vo
   const { results, receiver, timing } = history;
   const names = new Map(results.map((result) => [`${result.name} ${result.service}`, result]));
   const arrivals = new Map<string, number>();
-  /** Who first sent a sample of each window of each result. */
-  const firstSenders = new Map<string, string>();
-  /** When the last sample of each first arrived: late samples can give a total a second one in its window. */
+  /** When the last sample of each window of each result first arrived: late samples can give a total a second one in its window. */
   const [wholeMillis, seen] = [new Map<string, number>(), new Set<string>()];
   for (const { sender, samples, atMillis: arrivedMillis } of receiver.arrivals) {
     for (const sample of samples) {
@@ -64,15 +62,10 @@ export function checkResults(history: AggregatorHistory, coverage: Coverage): vo
         (names.get(name)?.windows[0]?.endMillis ?? Infinity) - timing.windowMillis;
       check(atMillis > firstMillis, "R6", () => `no rule makes "${name}" at ${atMillis}`);
       const window = `${name} ${Math.ceil(atMillis / timing.windowMillis)}`;
-      const firstSender = firstSenders.get(window) ?? sender;
-      firstSenders.set(window, firstSender);
       if (!seen.has(`${name} ${atMillis}`)) wholeMillis.set(window, arrivedMillis);
       seen.add(`${name} ${atMillis}`);
       // Whoever sends a result, however often, sends the same value, and in time.
       const found = receiver.stored.get(name)?.get(atMillis);
-      // A successor that cannot ask the former owner repeats a total's first window with its 0. R7 judges whether that was needed.
-      const isStart = value === 0 && atMillis % timing.windowMillis === 1;
-      if (isStart && found === undefined && firstSender !== sender) continue;
       check(Object.is(found, value), "R6", () => {
         return `${sender} sends ${value} for "${name}" at ${atMillis}, the receiver has ${found ?? "nothing"}`;
       });

@@ -23,16 +23,17 @@ interface Reading {
 const resetShare = 7 / 8;
 
 /**
- * Removes the zeros from a flush that the results before it make needless.
+ * Finds the zeros of a flush that the results before it make needless.
  *
  * @param readBefore - Hands over the requests of the window before, which other shard sets have sent.
  * @param nextTurn - Called between two requests, so that the event loop goes on.
+ * @returns A byte for each series of the flush: 1 if its 0 is needless.
  */
-export async function withoutStartZeros(
+export async function findNeedlessZeros(
   flush: Flush,
   readBefore: (onRequest: (bytes: Uint8Array) => void) => Promise<unknown>,
   nextTurn: () => Promise<unknown>,
-): Promise<Flush> {
+): Promise<Uint8Array> {
   // Only this flush's series are noted, because the other flushes together can be many times as large.
   const lasts = new Map<string, Reading | undefined>();
   for (const bytes of flush.requests) {
@@ -47,13 +48,28 @@ export async function withoutStartZeros(
         lasts.set(id, { tag: cursor.fieldTag, value: cursor.valueOrCount });
     }
   });
-  let { samples } = flush;
+  const needless: number[] = [];
+  for (const bytes of flush.requests) {
+    for (const { cursor, place } = open(bytes); cursor.next();)
+      needless.push(+isNeedless(cursor, lasts.get(place + cursor.key), flush.windowMillis));
+    await nextTurn();
+  }
+  return Uint8Array.from(needless);
+}
+
+/** Removes the zeros that {@link findNeedlessZeros} has found in a flush. */
+export async function withoutZeros(
+  flush: Flush,
+  needless: Uint8Array,
+  nextTurn: () => Promise<unknown>,
+): Promise<Flush> {
+  let [{ samples }, series] = [flush, 0];
   const requests: Uint8Array[] = [];
   for (const bytes of flush.requests) {
-    const { body, destination, cursor, place } = open(bytes);
+    const { body, destination, cursor } = open(bytes);
     const parts: Uint8Array[] = [];
     while (cursor.next()) {
-      if (skipsZero(cursor, lasts.get(place + cursor.key), flush.windowMillis)) {
+      if (needless[series++] === 1 && skipZero(cursor, flush.windowMillis)) {
         const labels = body.subarray(cursor.labelsBegin, cursor.labelsEnd);
         parts.push(...fieldOf(seriesTag, [labels, body.subarray(cursor.fieldBegin, cursor.end)]));
         samples -= 1;
@@ -65,11 +81,18 @@ export async function withoutStartZeros(
   return { ...flush, requests, samples };
 }
 
-/** Whether the cursor's series begins with a needless 0. If so, the cursor is left at the sample after it. */
-function skipsZero(cursor: SeriesCursor, last: Reading | undefined, windowMillis: number): boolean {
-  if (last === undefined || !cursor.nextField()) return false;
-  if (cursor.timeMillis % windowMillis !== 1 || cursor.valueOrCount !== 0) return false;
-  if (!cursor.nextField() || cursor.fieldTag !== last.tag) return false;
+/** Moves the cursor to the sample after its series' starting 0. @returns False if there is none. */
+function skipZero(cursor: SeriesCursor, windowMillis: number): boolean {
+  if (!cursor.nextField() || cursor.timeMillis % windowMillis !== 1) return false;
+  return cursor.valueOrCount === 0 && cursor.nextField();
+}
+
+function isNeedless(
+  cursor: SeriesCursor,
+  last: Reading | undefined,
+  windowMillis: number,
+): boolean {
+  if (!skipZero(cursor, windowMillis) || cursor.fieldTag !== last?.tag) return false;
   // A staleness marker is NaN, and so keeps the 0.
   return last.value === 0 || cursor.valueOrCount <= resetShare * last.value;
 }

@@ -421,8 +421,10 @@ export class StateMachine {
         (each.gateMillis ?? 0) <= gateMillis;
       this.ahead = this.ahead.filter((each) => !isCovered(each));
     }
+    const id = progressId(windowMillis, receiver);
+    if (endMillis >= (this.sending.get(id)?.untilMillis ?? Infinity)) this.sending.delete(id);
     if (gateMillis < Infinity) this.ahead = [...this.ahead, sent];
-    else this.sent.set(progressId(windowMillis, receiver), endMillis);
+    else this.sent.set(id, endMillis);
     this.#dropSent(windowMillis);
   }
 

@@ -6,9 +6,10 @@ import type { Client } from "@quorate/client";
 import { shardSetPrefix } from "@quorate/placement";
 import { type Logger, messageOf, nextTurn } from "@quorate/platform";
 import type { Flush, FlushWindow } from "../model/flush.ts";
-import { withoutStartZeros } from "../model/start-zeros.ts";
+import { findNeedlessZeros, withoutZeros } from "../model/start-zeros.ts";
 import { lagMillis } from "../model/times.ts";
 import type { Log } from "../pipeline/log.ts";
+import type { Term } from "../pipeline/term.ts";
 import { candidateUrls } from "./in-sync.ts";
 import type { Peers } from "./peers.ts";
 import { readProgress } from "./progress.ts";
@@ -17,6 +18,7 @@ export interface HandoverDependencies {
   readonly client: Client;
   readonly logger: Logger;
   readonly log: Pick<Log, "state">;
+  readonly term: Term;
   readonly peers: Pick<Peers, "fetch">;
 }
 
@@ -36,7 +38,10 @@ export class Handover {
    * @param id - The receiver's progress for the flush's window length.
    */
   async fit(flush: Flush, id: string, signal: AbortSignal): Promise<Flush> {
-    const { client, logger, log } = this.#dependencies;
+    const { client, logger, log, term } = this.#dependencies;
+    const [known, pause] = [log.state.sending.get(id), () => nextTurn(client.runtime.timers)];
+    if (known?.untilMillis === flush.endMillis && known.needlessZeros !== undefined)
+      return await withoutZeros(flush, known.needlessZeros, pause);
     const { ownership, lastFlushes } = log.state;
     const { windowMillis } = flush;
     const last = { windowMillis, endMillis: flush.endMillis - windowMillis };
@@ -54,7 +59,11 @@ export class Handover {
           }),
         ),
       );
-    return await withoutStartZeros(flush, readBefore, () => nextTurn(client.runtime.timers));
+    const needlessZeros = await findNeedlessZeros(flush, readBefore, pause);
+    // The next leader must repeat the same samples, even if it cannot ask the former owners.
+    const untilMillis = flush.endMillis;
+    term.append({ kind: "sending", receiver: id, untilMillis, round: 0, needlessZeros });
+    return await withoutZeros(flush, needlessZeros, pause);
   }
 
   /** Reads the requests of a shard set's flush, from its leader or else a follower. @throws Error with the reason. */

@@ -109,6 +109,8 @@ export interface Sending {
   readonly round: number;
   /** All rounds, if they were sorted. Otherwise they follow from the flushes. */
   readonly sorted?: readonly Flush[] | undefined;
+  /** Set for the first results after a move of shards, and `receiver` is then a `progressId`; see `handover.ts`. */
+  readonly needlessZeros?: Uint8Array | undefined;
   /** The value of {@link Sent.gateMillis} once all rounds have arrived. */
   readonly gateMillis?: number | undefined;
 }
@@ -184,6 +186,7 @@ export const sendingFields: Fields<Sending> = {
   untilMillis: ["untilMillis", number],
   round: ["round", number],
   sorted: ["sorted", optional<readonly Flush[]>(list(flushCodec))],
+  needlessZeros: ["needlessZeros", optional(bytes)],
   gateMillis: ["gateMillis", optional(number)],
 };
 
