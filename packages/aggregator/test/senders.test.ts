@@ -117,6 +117,12 @@ test("even complete windows wait for the backoff of vmagent and the collector, a
   }
 });
 
+test("a restart with a clock that is ahead does not make live entrances look silent", () => {
+  const before = createLeader(-60, backoffs.collector);
+  before.run(20, { a: () => -60 });
+  assert.equal(restart(before, 1, backoffs.collector).run(75, sound)[1], 10);
+});
+
 test("a message that was held up or overtaken does not count as fresh", () => {
   const { run, watermarks, clock } = createLeader();
   run(20, sound, { ...sound, b: () => 0 });

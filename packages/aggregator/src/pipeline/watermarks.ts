@@ -62,7 +62,10 @@ export class Watermarks implements HoldUps {
   begin(logged: SavedWatermarks | undefined, ageMillis: number): void {
     this.#silentLooks = 0;
     if (this.#entrances.size > 0 || logged === undefined) return;
-    this.adopt({ ...logged, nowMillis: logged.nowMillis + ageMillis });
+    // The copy's age is by two wall clocks, so it must not date the entrances' next messages.
+    const sentMillis = Number.MIN_SAFE_INTEGER;
+    const entrances = logged.entrances.map((each) => ({ ...each, sentMillis }));
+    this.adopt({ ...logged, entrances, nowMillis: logged.nowMillis + ageMillis });
     this.#isRestored = true;
   }
 
