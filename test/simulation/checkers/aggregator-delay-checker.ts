@@ -29,7 +29,7 @@ export function checkDelays(
   const spans = joined(troubles);
   // A window also waits until the receiver has the one before, which may be a former owner's.
   let busyMillis = -Infinity;
-  for (const { endMillis, atMillis, doneMillis, sender } of windows) {
+  for (const { endMillis, atMillis, doneMillis, lagMillis, sender } of windows) {
     const sentMillis = epochMillis + atMillis;
     const calmMillis = spans
       .filter(({ fromMillis }) => fromMillis < sentMillis)
@@ -38,8 +38,10 @@ export function checkDelays(
       })
       .reduce((one, other) => Math.max(one, other), -Infinity);
     const dueMillis = Math.max(endMillis + latenessMillis, busyMillis) + usualMillis;
-    check(sentMillis <= Math.max(dueMillis, calmMillis), "R13", () => {
-      const late = Math.round(sentMillis - Math.max(dueMillis, calmMillis));
+    // The manual: "If an aggregator's clock is behind, its results are late by as much."
+    const lastMillis = Math.max(dueMillis, calmMillis) + lagMillis;
+    check(sentMillis <= lastMillis, "R13", () => {
+      const late = Math.round(sentMillis - lastMillis);
       return `${sender} sends the window until ${endMillis} too late by ${late} ms`;
     });
     if (calmMillis < Infinity) coverage.checked("R13");

@@ -40,6 +40,8 @@ export interface SentWindow {
   readonly atMillis: number;
   /** The virtual time of the receiver's last response to it. */
   readonly doneMillis: number;
+  /** How far the clock of any replica was behind. */
+  readonly lagMillis: number;
   /** Begins the keys of the sender's shard set. */
   readonly shardSet: string;
   readonly sender: string;

@@ -51,14 +51,20 @@ export class AggregatorReceiver {
     from: {
       readonly name: string;
       readonly shardSet: string;
+      /** The earliest time that a replica's clock shows. */
+      readonly clockMillis: number;
       readonly timers: ProcessTimers;
       readonly signal: AbortSignal;
     },
   ): Promise<void> {
     const { name, shardSet, timers, signal } = from;
     const atMillis = this.#world.scheduler.nowMillis;
+    const lagMillis = Math.max(
+      0,
+      new SimClock(this.#world.scheduler).wallMillis() - from.clockMillis,
+    );
     // Samples that are passed on have none.
-    const window = { endMillis, atMillis, doneMillis: atMillis, shardSet, sender: name };
+    const window = { endMillis, atMillis, doneMillis: atMillis, lagMillis, shardSet, sender: name };
     if (windowMillis > 0) this.windows.push(window);
     for (const request of requests) {
       signal.throwIfAborted();

@@ -166,7 +166,9 @@ export class AggregatorReplica {
           name: receiver.name,
           send: (flush, signal) => {
             const shardSet = this.shardSetKey ?? "";
-            return receiver.send(flush, { name: this.name, shardSet, timers, signal });
+            const clocks = this.#options.replicas.map((each) => each.machine?.client.runtime.clock);
+            const clockMillis = Math.min(...clocks.flatMap((clock) => clock?.wallMillis() ?? []));
+            return receiver.send(flush, { name: this.name, shardSet, clockMillis, timers, signal });
           },
         })),
         peers: peersOf(

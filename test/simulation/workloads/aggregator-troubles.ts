@@ -63,7 +63,7 @@ export async function disturb(
 
 function actsOf(
   { signal, world }: Surroundings,
-  { replicas, receivers, troubles }: Victims,
+  { replicas, receivers }: Victims,
   random: SeededRandom,
   longest: number,
 ): readonly Act[] {
@@ -110,8 +110,6 @@ function actsOf(
       step(millis);
       await pause(outsideTimers, random.nextInt(longest), signal);
       if (random.chance(0.7)) step(-millis);
-      // A clock that stays behind may delay results by as much.
-      else if (millis < 0) troubles.begin();
     },
     async (victim) => {
       victim.resign();
