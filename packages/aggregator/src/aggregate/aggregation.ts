@@ -160,8 +160,11 @@ export class Aggregation {
    * {@link Aggregation.close} does not block the event loop with that.
    */
   *prepareClose(windowMillis: number, endMillis: number): Generator<undefined> {
-    for (const group of this.outputs.scheduleOf(windowMillis).groups)
-      yield* this.tracker.refreshBindings(endWith(group, endMillis));
+    const { groups } = this.outputs.scheduleOf(windowMillis);
+    // Series may be about to get their first output here, and checkpoints hold no group without one.
+    if (groups.length === 0 && this.options.version > 2)
+      yield* this.tracker.refreshBindings(endMillis);
+    for (const group of groups) yield* this.tracker.refreshBindings(endWith(group, endMillis));
   }
 
   /**
