@@ -30,7 +30,7 @@ export interface InheritanceDependencies {
 const roundMillis = 1_000;
 /** The pause between copies from the same instance, while nothing is known to have changed. */
 const pauseMillis = 10_000;
-/** How long after a move the former owner is still asked, since it closes its last windows later. */
+/** How long after a move the former owner is asked again, since it closes its last windows later. */
 const afterMoveMillis = 30_000;
 
 export class Inheritance {
@@ -86,10 +86,11 @@ export class Inheritance {
     const copies = ownership.formerOwners.map(async ({ shardSet, cutoverMillis }) => {
       const leftMillis = cutoverMillis - nowMillis;
       const move = `${shardSet} ${cutoverMillis}`;
-      if (leftMillis < -afterMoveMillis) return void this.#inherited.delete(move);
-      if (leftMillis > exceededMillis) return;
+      if (Math.abs(leftMillis) > exceededMillis) return void this.#inherited.delete(move);
+      const copiedMillis = this.#inherited.get(move) ?? 0;
+      if (leftMillis < -afterMoveMillis && copiedMillis > cutoverMillis) return;
       const isUrgent = Math.abs(leftMillis) < 2 * roundMillis;
-      if (nowMillis - (this.#inherited.get(move) ?? 0) < pauseMillis && !isUrgent) return;
+      if (nowMillis - copiedMillis < pauseMillis && !isUrgent) return;
       const parts = await this.#fetch(shardSet, "all", signal);
       if (parts === undefined) return;
       // A shard may have moved on already, while its last samples are still on their way here.
