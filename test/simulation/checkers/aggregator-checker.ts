@@ -195,7 +195,11 @@ function checkWindow(
   );
   const hasEnded = rule === undefined || (window.after.every(isStale) && values.length === 0);
   expect(!hasEnded || !isShown, "a staleness marker");
-  const times = rule?.is === "Total" ? timesOf(window) : [endMillis];
+  // A total's last result comes just before its marker, if both are in a window without samples.
+  const isFinal =
+    readings.length < samples.length && window.sure.every((each) => !Number.isFinite(each.value));
+  const times =
+    rule?.is === "Total" ? [...timesOf(window), ...(isFinal ? [endMillis - 1] : [])] : [endMillis];
   const isSingle = values.length <= 1 || window.late.length > 0;
   expect(
     isSingle && values.every(([at]) => times.includes(at)),
