@@ -524,10 +524,12 @@ export class Output {
       this.#openResults = window === undefined ? 0 : ~(-1 << this.keys.length);
     } else if (!isSilent || this.keys.length === 0) {
       // Silent inputs give no result: repeating the last one would claim that nothing has happened.
-      const atMillis = this.#timestampOf(window, endMillis, isFilledIn, results);
+      const isFinal = this.#leavesWithDebts(window, endMillis, results);
+      const atMillis = this.#timestampOf(window, endMillis, isFilledIn, results) - Number(isFinal);
       const resumes = this.#settleGaps(window, atMillis, results);
       noteMixedBuckets(window, results);
       this.#finishAll(window, { startMillis, atMillis, resumes, isSilent }, results);
+      if (isFinal) for (const index of this.keys.keys()) this.#end(index, endMillis, results);
     }
     if (!isFilledIn) this.#noteSilence(endMillis);
   }
@@ -574,6 +576,12 @@ export class Output {
     for (const { increase } of debts) results.leaveOut(this, increase);
     this.#debts = undefined;
     return false;
+  }
+
+  /** Whether only its debts keep a total going when its shard moves. The next owner knows none, and sends no marker. */
+  #leavesWithDebts(window: Window | undefined, endMillis: number, results: Results): boolean {
+    if (this.#debts === undefined || this.#isLive || hasSamples(window)) return false;
+    return this.#isPlainTotal && results.version > 2 && !results.wants(this, endMillis);
   }
 
   /** @returns Whether a total continues across a gap, with the increase of that time. */
