@@ -241,7 +241,7 @@ export class Recovery {
   /** Asks all processes, and says what a recovery would do. */
   async plan(wish: Wish): Promise<Plan> {
     await this.#readBackup();
-    const survey = await this.#survey(planMillis);
+    const survey = await this.#survey(planMillis, 0);
     const urls = this.#member && urlPairsOf(this.#member.state.members.members);
     const reports = survey.reports.map((each, at) => (at === 0 ? this.#withPrefixes(each) : each));
     return planRecovery({ ...survey, reports, urls }, wish);
@@ -342,10 +342,11 @@ export class Recovery {
   }
 
   /**
-   * Asks all URLs, and the silent ones again: a request may hang on a network that works again. A response that comes
-   * after the time is up counts for the next survey.
+   * Asks all URLs, and the silent ones again: a request may hang on a network that works again.
+   *
+   * @param maxAgeMillis - How long a response that came too late for the survey before still counts.
    */
-  async #survey(millis: number): Promise<Survey> {
+  async #survey(millis: number, maxAgeMillis = surveyIntervalMillis): Promise<Survey> {
     const { clock, timers } = this.#dependencies;
     const askedAtMillis = clock.monotonicMillis();
     // Do not wait: the disk of the backups may hang, and must not block a member.
@@ -357,7 +358,7 @@ export class Recovery {
     }
     const heard = this.#urls().map((url) => {
       const last = this.#heard.get(url);
-      const isRecent = last !== undefined && last.atMillis >= askedAtMillis - surveyIntervalMillis;
+      const isRecent = last !== undefined && last.atMillis >= askedAtMillis - maxAgeMillis;
       return [url, isRecent ? last.report : "no response"] as const;
     });
     const own = this.report;
