@@ -65,10 +65,10 @@ export class Entrance {
   readonly #name: string;
   readonly #dependencies: EntranceDependencies;
   readonly #admission: Admission;
-  readonly #refusals = new Refusals();
   readonly #scratch = new Scratch();
   /** The unacknowledged requests, in order of arrival. */
   readonly #held = new Set<Held>();
+  readonly #refusals = new Refusals(this.#held);
   /** The monotonic time of the last request of each kind of sender. */
   readonly #seen = new Map<SlowSender, number>();
   /**

@@ -1,11 +1,17 @@
 import { patienceMillis, senderRetryMillis } from "../model/times.ts";
 
-/** The requests whose senders were told to retry. An entrance counts them as held until the retry is due. */
+/** The requests whose senders were told to retry. An entrance counts them as held until the retry is due and passed on. */
 export class Refusals {
   /** The refusals that no later refusal supersedes. The times are monotonic, and the oldest samples come first. */
   readonly #recent: { readonly dueMillis: number; readonly oldestMillis: number }[] = [];
   /** The start of the current run of refusals. */
   #firstMillis = 0;
+  readonly #held: Iterable<{ readonly arrivedMillis: number }>;
+
+  /** @param held - The unacknowledged requests, oldest first. Any that came in time may be a retry. */
+  constructor(held: Iterable<{ readonly arrivedMillis: number }>) {
+    this.#held = held;
+  }
 
   /**
    * @param oldestMillis - The time of the request's oldest sample, or else of its arrival.
@@ -30,6 +36,7 @@ export class Refusals {
   }
 
   #expire(nowMillis: number): void {
-    while (nowMillis > (this.#recent[0]?.dueMillis ?? Infinity)) this.#recent.shift();
+    const [{ arrivedMillis = nowMillis } = {}] = this.#held;
+    while (arrivedMillis > (this.#recent[0]?.dueMillis ?? Infinity)) this.#recent.shift();
   }
 }

@@ -49,6 +49,17 @@ test("after a refusal it stays at the oldest sample until the sender can have re
   assert.deepEqual(held.slice(-3), [595, 600, 0]);
 });
 
+test("a refusal counts for as long as its retry is held", async () => {
+  let tries = 0;
+  const { write, heldAfter } = createEntrance((timers) =>
+    tries++ === 0 ? Promise.reject(new NotReadyError("no")) : sleep(timers, 4_000),
+  );
+  void write(10);
+  await heldAfter(5);
+  void write(15);
+  assert.deepEqual([await heldAfter(3), await heldAfter(2)], [18, 0]);
+});
+
 test("vmagent and the collector get the longer, the longer their request may have been failing", async () => {
   const { write, heldAfter } = createEntrance(() => Promise.reject(new NotReadyError("no")));
   for (const [sender, age, pause] of [
