@@ -214,6 +214,17 @@ test("requests without common series share a round, and a backlog of small round
   );
 });
 
+test("the metadata of a merged backlog share one request", async () => {
+  const { scheduler, write, rounds, pass, add } = await createSetting();
+  for (let time = 0; time < 20; time += 1) {
+    add([sample("a", time)]);
+    write("", rereadBatch(encodeRequest({ metadata: [{ help: `${time}` }] })));
+    await scheduler.advanceAndDrain(1_000);
+  }
+  await pass(1_000);
+  assert.equal(rounds[0]?.requests.length, 2);
+});
+
 test("a flush of an earlier release, which has no envelope, keeps its place among the others", async () => {
   const { queue, rounds, pass, add } = await createSetting();
   add([sample("a", 1)]);

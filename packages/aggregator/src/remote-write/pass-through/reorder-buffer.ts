@@ -1,6 +1,7 @@
 import type { SeriesKey } from "@quorate/samples";
 import { defaultDestination } from "../../model/destination.ts";
 import { plainBody, type QueuedRequest } from "../../model/queued-request.ts";
+import { requestBytesMax } from "../../model/write-request.ts";
 import { encodeRequests, isSample, metadataOf, type Point, pointsOf } from "../request-points.ts";
 
 interface HeldPoint extends Point {
@@ -26,7 +27,10 @@ export class ReorderBuffer {
     this.#tenants.set(tenant, held);
     const body = plainBody(request);
     const metadata = metadataOf(body);
-    if (metadata.length > 0) held.metadata.push(metadata);
+    if (metadata.length > 0) {
+      const fits = (held.metadata.at(-1)?.length ?? 0) + metadata.length <= requestBytesMax;
+      held.metadata.push(Buffer.concat([...(fits ? held.metadata.splice(-1) : []), metadata]));
+    }
     const isLate = request.isLate === true;
     for (const { key, tag, timeMillis, bytes } of pointsOf(body)) {
       const points = held.series.get(key);
