@@ -32,7 +32,7 @@ export function encodeHead({ heldMillis = 0, ...head }: Head, clock: Clock): str
  * derived.
  */
 export function headReader(address: string, clock: Clock): (fields: object) => Head {
-  const refusals = new Refusals();
+  const refusals = new Refusals([]);
   return (fields) => {
     const { isDirect: _, isForwarded, held, ...head } = toStoredHead(fields);
     const via = head.via ?? (isForwarded === true ? "" : undefined);
