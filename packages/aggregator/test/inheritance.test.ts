@@ -22,6 +22,7 @@ test("a new owner asks the successor of a former leader that hangs", async () =>
   const ledger = {
     held: { passesDirect: true },
     adopt: (parts: unknown[]) => adopted.push(...parts),
+    takeChanges: () => undefined,
   };
   const state = {
     budgets: { begin: () => undefined, ledger, nowMillis: 20_000 },
