@@ -233,19 +233,20 @@ export class Tracker {
       const { outputs, fromMillis } = current;
       let onlyCounts = isOnTime && current === binding;
       // A shard or a rule can come back. The staleness markers of the time between went to other shard sets.
-      if (
-        routedMillis !== undefined &&
-        wasSilentAt(state, Math.max(routedMillis, fromMillis), group)
-      )
-        continue;
+      const hasLeft =
+        routedMillis !== undefined && wasSilentAt(state, Math.max(routedMillis, fromMillis), group);
       for (const output of outputs) {
         if (output.group !== group) continue;
         const own = lags.size === 0 ? undefined : lags.get(output);
         onlyCounts &&= own === undefined && output.consumes !== "latest";
-        // A lagging output may still have open windows from before its rule took effect.
-        const sinceMillis = Math.max(lastMillis, isLive ? fromMillis : -Infinity);
-        const afterMillis = own === undefined ? endMillis - 1 : sinceMillis;
-        this.#carry(row, output, state, afterMillis, own?.untilMillis ?? endMillis, 1);
+        // A lagging output may still have open windows from before a cut-over.
+        if (own !== undefined && this.#options.version > 2)
+          this.#carryOn(row, current, state, own.untilMillis, 1, output);
+        else if (!hasLeft) {
+          const sinceMillis = Math.max(lastMillis, isLive ? fromMillis : -Infinity);
+          const afterMillis = own === undefined ? endMillis - 1 : sinceMillis;
+          this.#carry(row, output, state, afterMillis, own?.untilMillis ?? endMillis, 1);
+        }
       }
       if (onlyCounts) tallies[owner] = 1;
     }
@@ -428,6 +429,8 @@ export class Tracker {
   /**
    * Carries a series' last sample into each window that ends by `toMillis`. Each window uses the rules
    * in force at its end.
+   *
+   * @param only - Leaves the series' other outputs alone.
    */
   #carryOn(
     row: number,
@@ -435,12 +438,13 @@ export class Tracker {
     state: SeriesState,
     toMillis: number,
     weight: 1 | -1,
+    only?: Output,
   ): void {
     const { lastMillis } = state;
     if ((state.flags & hasEnded) !== 0 || lastMillis === -Infinity) return;
     if (lastMillis >= binding.fromMillis) {
       for (const output of binding.outputs) {
-        if (output.isWithinWindow(lastMillis, toMillis)) continue;
+        if (output.isWithinWindow(lastMillis, toMillis) || output !== (only ?? output)) continue;
         const endMillis = this.#carriedUntil(state, output.group, lastMillis, toMillis);
         this.#carry(row, output, state, lastMillis, endMillis, weight);
       }
@@ -451,6 +455,7 @@ export class Tracker {
       const then = this.#bindingAt(row, binding, fromMillis);
       const endMillis = Math.min(untilMillis, then.untilMillis);
       for (const output of then.outputs) {
+        if (output !== (only ?? output)) continue;
         const ownMillis = this.#carriedUntil(state, output.group, fromMillis, endMillis);
         this.#carry(row, output, state, fromMillis, ownMillis, weight);
       }

@@ -45,6 +45,13 @@ for (const [name, compiled, samplesAt, isReported] of [
     assert.deepEqual(play(compiled, samplesAt, 400), { ...timely, isReported });
   });
 
+test("a gauge that has vanished stays in the windows that lag across a change of rules", () => {
+  const compiled = rulesOf(`rules: [${rule()}, ${rule("", "b")}]`, rules(), 120);
+  const gauges = (at: number): Given[] =>
+    (at < 60 ? [1, 2] : [1]).map((pod) => [`g{job="a",pod="${pod}"}`, at, pod]);
+  assert.deepEqual(play(compiled, gauges, 200).results, play(compiled, gauges, 0).results);
+});
+
 test("a total of deltas is flat in hindsight while nothing has happened", () => {
   const it = new Harness(rules());
   it.add(delta(5));
