@@ -69,6 +69,8 @@ export class Entrance {
   /** The unacknowledged requests, in order of arrival. */
   readonly #held = new Set<Held>();
   readonly #refusals = new Refusals(this.#held);
+  /** The monotonic time at which a request was last acknowledged. */
+  #passedMillis = -Infinity;
   /** The monotonic time of the last request of each kind of sender. */
   readonly #seen = new Map<SlowSender, number>();
   /**
@@ -98,11 +100,15 @@ export class Entrance {
     for (const [sender, seenMillis] of this.#seen)
       if (nowMillis - seenMillis > patienceMillis) this.#seen.delete(sender);
       else backoff = longerOf(backoff, backoffs[sender]);
+    let oldestMillis = Math.min(arrivedMillis, this.#refusals.oldestMillis(nowMillis));
+    // A request that hangs here may be the retry for which another entrance is about to stop waiting.
+    if (nowMillis - Math.max(arrivedMillis, this.#passedMillis) > horizonMillis)
+      for (const { madeMillis } of this.#held) oldestMillis = Math.min(oldestMillis, madeMillis);
     return {
       backoff,
       entrance: this.#name,
       sentMillis: nowMillis,
-      heldMillis: nowMillis - Math.min(arrivedMillis, this.#refusals.oldestMillis(nowMillis)),
+      heldMillis: nowMillis - oldestMillis,
       ...(this.isStopping && { isStopping: true }),
       isOverloaded:
         nowMillis - arrivedMillis > horizonMillis || this.#work.share > 0.5 || undefined,
@@ -127,7 +133,9 @@ export class Entrance {
     this.#held.add(held);
     try {
       const sizeBytes = (input.compressed ?? input.bytes)?.length ?? 0;
-      return await this.#admission.run(sizeBytes, () => this.#passOn(input, held, inspect));
+      const counts = await this.#admission.run(sizeBytes, () => this.#passOn(input, held, inspect));
+      this.#passedMillis = clock.monotonicMillis();
+      return counts;
     } catch (error) {
       const nowMillis = clock.monotonicMillis();
       const pauseMillis =

@@ -33,10 +33,12 @@ function createEntrance(confirm: (timers: SimTimers) => Promise<unknown>) {
   return { entrance, clock, write, heldAfter };
 }
 
-test("the watermark stays at a request's arrival until it is confirmed", async () => {
+test("the watermark stays at a request's arrival until it is confirmed, and at its samples while nothing is", async () => {
   const { write, heldAfter } = createEntrance((timers) => sleep(timers, 3_000));
   void write(5);
-  assert.deepEqual([await heldAfter(2), await heldAfter(2)], [2, 0]);
+  assert.deepEqual([await heldAfter(0.5), await heldAfter(1.5)], [0.5, 7]);
+  void write(3_000);
+  assert.deepEqual([await heldAfter(1.5), await heldAfter(2)], [1.5, 0]);
 });
 
 test("after a refusal it stays at the oldest sample until the sender can have retried, for ten minutes at most", async () => {
