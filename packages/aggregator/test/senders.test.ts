@@ -189,6 +189,9 @@ test("windows wait for the slowest queue of a sender that is behind, however far
   assert.deepEqual(deliveries.view(own.now, 0, ours).backlogs, [
     { source: "a", reachedMillis: (start + 25) * 1_000 },
   ]);
+  run(3, sound);
+  const count = (mayPause: boolean) => deliveries.view(own.now, 0, ours, mayPause).backlogs.length;
+  assert.deepEqual([count(true), count(false)], [1, 0], "once another queue is on time");
 });
 
 test("no window waits for a backlog of closed windows, and its sender is named for half a minute", () => {

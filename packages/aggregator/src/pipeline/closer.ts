@@ -123,7 +123,7 @@ export class Closer {
       ...entrances,
       clockMillis: now.wallMillis,
       latenessMillis,
-      senders: deliveries.view(now, closedMillis, watermarks),
+      senders: deliveries.view(now, closedMillis, watermarks, entrances.outage?.isRecent),
     };
     const { untilMillis, reason } = closingOf(view);
     const isPatient = now.logMillis - this.#beganMillis <= patientLatenesses * latenessMillis;

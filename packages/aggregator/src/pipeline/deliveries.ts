@@ -106,15 +106,22 @@ export class Deliveries {
   /**
    * @param closedMillis - A sender whose backlog is older delays only its own outputs; see `lags.ts`.
    * @param ours - When the aggregator last held senders up. The senders' timeouts count from then.
+   * @param mayPause - Whether some queue of a sender may still be pausing after an outage.
    */
-  view({ logMillis, wallMillis }: Moment, closedMillis: number, ours: HoldUps): SendersView {
+  view(
+    { logMillis, wallMillis }: Moment,
+    closedMillis: number,
+    ours: HoldUps,
+    mayPause: boolean = false,
+  ): SendersView {
     const { latenessMillis } = this.#settings;
     const freeFor = (millis: number): number => Math.min(logMillis - millis, ours.blockedAgoMillis);
     const backlogs = [];
     for (const [source, late] of this.known.late) {
       const lateMillis = Math.min(logMillis - late.sinceMillis, ours.overloadedAgoMillis);
       // A queue that is on time may briefly be ahead of the sender's other queues.
-      if (late.isOvertaken && logMillis - late.seenMillis > latenessMillis / 5) continue;
+      if (late.isOvertaken && !mayPause && logMillis - late.seenMillis > latenessMillis / 5)
+        continue;
       if (late.newestMillis < closedMillis || lateMillis >= patienceMillis) continue;
       if (freeFor(late.gainedMillis) < goneMillis)
         backlogs.push({ source, reachedMillis: -late.trail[0] });
