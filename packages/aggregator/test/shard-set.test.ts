@@ -161,6 +161,16 @@ test("an empty replica waits a minute for those that had the state, and then say
   assert.deepEqual([leads(c), hasLost(c)], [[true], true]);
 });
 
+test("an empty replica goes on waiting for a member that calls it, but has lost the store", async (t) => {
+  const { world, a, b } = await createPair();
+  t.mock.method(b.client, "put", () => Promise.reject(new Error("no route")));
+  await world.settle(world.client.delete(b.replica.shardSet?.candidacy.own?.key ?? ""));
+  a.kill();
+  const wiped = world.launch("a");
+  await world.wait(90);
+  assert.deepEqual([leads(wiped), hasLost(wiped)], [[false], false]);
+});
+
 test("the only member begins anew at once if its disk is wiped, or older than what it has sent", async () => {
   for (const hasImage of [false, true]) {
     const { world, a, b, feed } = await createPair();

@@ -215,8 +215,11 @@ export class Replica {
     messages: AsyncIterable<FollowerMessage>,
   ): AsyncGenerator<readonly LeaderMessage[]> {
     const leader = this.shardSet?.leadership?.leader;
-    if (leader === undefined) yield [{ kind: "refused", reason: "it does not lead" }];
-    else yield* leader.serve(messages, this.#place.shardSet);
+    if (leader !== undefined) return yield* leader.serve(messages, this.#place.shardSet);
+    const first = await messages[Symbol.asyncIterator]().next();
+    if (first.done !== true && first.value.kind === "hello")
+      this.shardSet?.hear(first.value.replica);
+    yield [{ kind: "refused", reason: "it does not lead" }];
   }
 
   /** Streams the state, or a part of it. @throws NotReadyError */

@@ -46,6 +46,7 @@ export class ShardSet {
   #heldMillis: number;
   /** The monotonic time at which the store was last silent. */
   #silentMillis = -Infinity;
+  readonly #startedMillis: number;
   /** Whether this process is known to have all committed entries of the terms that its log has led. */
   #hasClaimed = false;
   /** Why this replica does not begin a term although nobody leads. */
@@ -58,7 +59,8 @@ export class ShardSet {
     [this.#options, this.#dependencies] = [options, dependencies];
     const keys = (this.keys = new SetKeys(options, client, this.#left.signal));
     this.candidacy = new Candidacy(options, { ...dependencies, keys, replica: () => log.replica });
-    this.#termMillis = this.#heldMillis = this.#ledMillis = client.runtime.clock.monotonicMillis();
+    this.#startedMillis = client.runtime.clock.monotonicMillis();
+    this.#termMillis = this.#heldMillis = this.#ledMillis = this.#startedMillis;
     keys.onChange = () => {
       this.leadership?.leader.checkSet();
       this.#changed.resolve();
@@ -127,6 +129,12 @@ export class ShardSet {
   /** Sends a heartbeat to the leader, if that is another replica. */
   notify(part: RoutedPart): void {
     this.#follower?.link.send({ ...part, via: this.#options.id }).catch(() => undefined);
+  }
+
+  /** Notes that a replica runs, though it may not reach the store. If it is in sync, its state is not lost. */
+  hear(replica: string): void {
+    if (this.keys.latest?.members.includes(replica) === true)
+      this.#heldMillis = this.#dependencies.client.runtime.clock.monotonicMillis();
   }
 
   /** Leaves the shard set. @param resigns - Whether a leader first hands over to a follower. */
@@ -262,6 +270,11 @@ export class ShardSet {
     if (othersOf({ replica, set, running }).length > 0)
       [this.#heldMillis, this.#obstacle] = [nowMillis, undefined];
     const silentMillis = nowMillis - (this.#follower?.heardMillis ?? this.#termMillis);
+    // A live leader may have lost its key in an outage of the store that ended before this process began.
+    const storeMillis = Math.max(
+      this.#silentMillis,
+      this.isFollowing ? this.#startedMillis : -Infinity,
+    );
     const from = log.state.shardSet;
     const origin = from === undefined ? "unplaced" : from === shardSet ? "own" : "other";
     return {
@@ -270,7 +283,7 @@ export class ShardSet {
       running,
       earlierId,
       isLeaderLost: silentMillis >= ttlSeconds * 1_000 || this.#follower?.isGone === true,
-      wasStoreSilent: nowMillis - this.#silentMillis < ttlSeconds * 1_000,
+      wasStoreSilent: nowMillis - storeMillis < ttlSeconds * 1_000,
       aloneMillis: nowMillis - this.#heldMillis,
       hasClaimed: this.#hasClaimed,
       log: {
