@@ -222,6 +222,18 @@ test("a saturated follower delays only the leases that may be renewed through it
   assert.deepEqual(expiries[0]?.ids.toSorted(), [1n, 3n]);
 });
 
+test("a follower's report holds until its next turn, which may be longer than the last", () => {
+  const { lessor, expiries, grant, saturation, run } = createLessor();
+  lessor.promote(1);
+  grant(1n, 6);
+  run(3_800);
+  saturation.respond(toMemberId(2n), encodeSeconds([2, 1.4]));
+  assert.deepEqual(
+    [3_500, 200].map((millis) => (run(millis), expiries.length)),
+    [0, 1],
+  );
+});
+
 test("a lease that is handed over waits only for the member through which it was renewed", () => {
   const { lessor, leases, expiries, saturation, run } = createLessor();
   const [slow, well] = [toMemberId(2n), toMemberId(3n)];

@@ -169,7 +169,8 @@ export class Saturation implements MemberPart {
   respond(from: MemberId, payload: Uint8Array): Uint8Array {
     // 0.4.0 does not report its delay.
     const [seconds = 0, delaySeconds = seconds] = decodeSeconds(payload);
-    const leftMillis = Math.min(1_000 * seconds, maxCatchUpMillis);
+    // The next report waits for the follower's next turn, which is longer still while its queues grow.
+    const leftMillis = Math.min(1_000 * (seconds + 2 * delaySeconds), maxCatchUpMillis);
     const untilMillis = this.#dependencies.clock.monotonicMillis() + leftMillis;
     this.#peers.set(from, { untilMillis, delayMillis: 1_000 * delaySeconds });
     return encodeSeconds([this.lastingMillis / 1_000]);
