@@ -15,8 +15,8 @@ export interface AskedMember {
   readonly leader: MemberId | undefined;
   /** Whether it takes itself for a learner, which refuses whatever the network does. */
   readonly isLearner: boolean;
-  /** Has it read, and write, for a client that asks for a leader; calls back once for each. */
-  ask(onEnd: (status: RpcStatus) => void): void;
+  /** Has it read, and write, for a client that asks for a leader; calls back once for each. A busy process begins a call later. */
+  ask(onEnd: (status: RpcStatus) => void, onBegin: () => void): void;
 }
 
 /** What is looked at. */
@@ -37,6 +37,7 @@ interface Standing {
 interface Question {
   readonly askedMillis: number;
   readonly answers: RpcStatus[];
+  begunCalls: number;
 }
 
 /** Time between two looks. */
@@ -74,14 +75,19 @@ export class MinorityChecker {
     for (const member of this.#cutOff(view)) {
       const asked = questions.get(member.memberId);
       if (asked !== undefined) this.#judge(member, asked);
-      const answers: RpcStatus[] = [];
-      this.#questions.set(member.memberId, { askedMillis: view.nowMillis, answers });
-      member.ask((status) => answers.push(status));
+      const next: Question = { askedMillis: view.nowMillis, answers: [], begunCalls: 0 };
+      const isQueued = asked !== undefined && asked.begunCalls < callsPerQuestion;
+      this.#questions.set(member.memberId, isQueued ? asked : next);
+      if (!isQueued)
+        member.ask(
+          (status) => next.answers.push(status),
+          () => next.begunCalls++,
+        );
     }
   }
 
-  #judge({ name }: AskedMember, { askedMillis, answers }: Question): void {
-    check(answers.length === callsPerQuestion, "V2", () => {
+  #judge({ name }: AskedMember, { askedMillis, answers, begunCalls }: Question): void {
+    check(answers.length === begunCalls, "V2", () => {
       return `${name} is cut off and lets clients wait since ${askedMillis}`;
     });
     for (const { code, message } of answers) {

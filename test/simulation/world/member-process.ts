@@ -180,7 +180,12 @@ export class MemberProcess implements ObservedProcess {
   }
 
   /** Serves a unary call as if a client had sent it; `onEnd` gets how it ended. */
-  call(path: string, request: Uint8Array, onEnd: (status: RpcStatus) => void): void {
+  call(
+    path: string,
+    request: Uint8Array,
+    onEnd: (status: RpcStatus) => void,
+    onBegin?: () => void,
+  ): void {
     this.#timers.run(() => {
       const method = this.#required().methods.find((one) => one.path === path);
       if (method?.kind !== "unary") throw new Error(`Cannot call "${path}": it is no unary method`);
@@ -192,6 +197,7 @@ export class MemberProcess implements ObservedProcess {
         respond: () => onEnd({ code: 0, message: "" }),
         fail: onEnd,
       };
+      onBegin?.();
       method.handle(request, call);
     });
   }

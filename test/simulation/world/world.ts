@@ -364,9 +364,9 @@ function toAsked({ name, memberId, running }: Machine): AskedMember {
     ...{ name, memberId, configuration: running?.status().configuration },
     ...{ leader: running?.member?.leader, isLearner: running?.member?.isLearner === true },
     process: running?.isPaused === false ? running : undefined,
-    ask: (onEnd) => {
-      running?.call(range.path, readRequest, onEnd);
-      running?.call(deleteRange.path, writeRequest, onEnd);
+    ask: (onEnd, onBegin) => {
+      running?.call(range.path, readRequest, onEnd, onBegin);
+      running?.call(deleteRange.path, writeRequest, onEnd, onBegin);
     },
   };
 }
