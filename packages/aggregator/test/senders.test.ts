@@ -194,6 +194,16 @@ test("windows wait for the slowest queue of a sender that is behind, however far
   assert.deepEqual([count(true), count(false)], [1, 0], "once another queue is on time");
 });
 
+test("a late sender that has fallen silent is not awaited anew after an outage", () => {
+  const { clock, note, own, deliveries } = createLeader();
+  note((start - 20) * 1_000, "a");
+  clock.now += 40;
+  const count = (blockedAgoMillis: number) =>
+    deliveries.view(own.now, 0, { blockedAgoMillis, overloadedAgoMillis: Infinity }).backlogs
+      .length;
+  assert.deepEqual([count(0), count(7_000)], [1, 0]);
+});
+
 test("no window waits for a backlog of closed windows, and its sender is named for half a minute", () => {
   const { run, own, deliveries } = createLeader();
   run(20, sound);

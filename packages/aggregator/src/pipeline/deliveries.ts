@@ -123,6 +123,9 @@ export class Deliveries {
       if (late.isOvertaken && !mayPause && logMillis - late.seenMillis > latenessMillis / 5)
         continue;
       if (late.newestMillis < closedMillis || lateMillis >= patienceMillis) continue;
+      // The wait after an outage includes the sender's pause. Its newer samples may go to other shard sets.
+      if (logMillis - late.seenMillis > goneMillis && ours.blockedAgoMillis > senderRetryMillis)
+        continue;
       if (freeFor(late.gainedMillis) < goneMillis)
         backlogs.push({ source, reachedMillis: -late.trail[0] });
     }
