@@ -51,6 +51,35 @@ export const consensusSchedules: readonly Schedule[] = [
     },
   },
   {
+    name: "the echo of an earlier read reaches a leader that has been replaced",
+    rows: ["C4"],
+    script: async (stage) => {
+      const register = new Register(stage);
+      const { leader, helper } = await stage.cast();
+      const others = stage.followersOf(leader);
+      const { peers } = stage.world;
+      const slow = { ...calmFaults, delayMinMillis: 10_000 };
+      const hasten = peers.worsen(slow, ({ from }) => from === helper.memberId);
+      const almostThere = stage.wait(9_800);
+      await register.readFrom([leader]);
+      await stage.wait(20);
+      hasten();
+      // A living sender would reset its connection to the silent leader, and so lose the echo.
+      stage.powerOff(helper);
+      stage.up(helper);
+      leader.process?.pause();
+      const mend = peers.worsen(
+        { ...calmFaults, dropProbability: 1 },
+        ({ to }) => to === leader.memberId,
+      );
+      await stage.insist("a write", () => register.write(stage.client(...others).client));
+      await almostThere;
+      leader.process?.goOn();
+      await register.readFrom([leader]);
+      mend();
+    },
+  },
+  {
     name: "late and repeated heartbeat answers meet the reads of leaders that were stopped",
     rows: ["C4"],
     plan: {
