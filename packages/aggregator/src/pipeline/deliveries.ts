@@ -48,6 +48,11 @@ export class Deliveries {
     return millis > 0 ? millis : minObservedMillis;
   }
 
+  /** When the first sample arrived, by the log's clock; Infinity before that. */
+  get firstMillis(): number {
+    return this.known.pauses[1];
+  }
+
   /** The senders whose recent samples arrived after the lateness, with the largest lag first. */
   lateSenders(now: Moment): readonly { readonly sender: string; readonly behindSeconds: number }[] {
     return [...this.known.late]

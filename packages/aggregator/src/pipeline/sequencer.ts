@@ -126,9 +126,13 @@ export class Sequencer {
       if (part.windowsMillis !== undefined) this.#append(this.#entryOf(part));
       await this.#committed();
     } else counts = await this.#ingest(part, samples, read ?? this.#reread(part));
-    // The window of a shard set's very first sample is skipped, so until that sample arrives, any sample is
-    // useful.
-    const hasBegun = log.state.aggregation.tracker.beganMillis < Infinity;
+    // The window of a shard set's very first sample is skipped, so any sample is useful until that one has
+    // arrived. Newer ones may overtake it, which does not matter to a set whose shards come later.
+    const { aggregation, deliveries, ownership } = log.state;
+    const isSettled = senders.now.logMillis - deliveries.firstMillis >= this.#latenessMillis;
+    const hasBegun =
+      aggregation.tracker.beganMillis < Infinity &&
+      (isSettled || ownership.formerOwners.length > 0);
     const dropsOriginals = log.state.config?.settings.passesOriginals === false && hasBegun;
     const receipt = { isLeading: true, isReplicated: true, dropsOriginals } as const;
     return counts?.skipped.length ? { ...receipt, counts } : receipt;
