@@ -60,7 +60,7 @@ function receiverOf(requests: readonly (readonly Sample[])[]): ReceiverHistory {
 function judge(
   is: RuleVersion["is"],
   samples: readonly Sample[],
-  { isStalling = false, cutovers = [0], repeated = [] as readonly Sample[], repeater = "a2" } = {},
+  { isStalling = false, cutovers = [0], repeated = [] as readonly Sample[] } = {},
 ): Coverage {
   const value = cutovers.map((cutoverMillis) => ({
     metric: "m",
@@ -77,7 +77,7 @@ function judge(
   );
   const [inputs, coverage] = [inputSeriesOf(sendersWith(isStalling), timing), new Coverage()];
   const { arrivals, ...rest } = receiverOf([samples, repeated]);
-  const senders = arrivals.map((each, at) => (at === 0 ? each : { ...each, sender: repeater }));
+  const senders = arrivals.map((each, at) => (at === 0 ? each : { ...each, sender: "a2" }));
   checkResults({ inputs, results, timing, receiver: { ...rest, arrivals: senders } }, coverage);
   return coverage;
 }
@@ -164,14 +164,12 @@ test("checkResults rejects a window that counts a sample which was sent after it
   }
 });
 
-test("checkResults lets only a successor add a 0 to a window, and only a needless one", () => {
+test("checkResults rejects a successor that repeats a window with a 0 which its predecessor left out", () => {
   const fallen = changed((value, at) => (at < middleMillis ? value : value - 240))(right.Total);
   const [cutovers, zero] = [[0, 14_000], { labels, atMillis: 14_001, value: 0 }];
-  judge("Total", fallen, { cutovers, repeated: [zero] });
-  for (const wrong of [{ repeated: [zero], repeater: "a1" }, { repeated: [{ ...zero, value: 1 }] }])
-    assert.throws(() => judge("Total", fallen, { cutovers, ...wrong }), { promise: "R6" });
-  const repeated = right.Total.slice(0, 1);
-  assert.throws(() => judge("Total", right.Total.slice(1), { repeated }), { promise: "R7" });
+  judge("Total", fallen, { cutovers, repeated: fallen });
+  assert.throws(() => judge("Total", fallen, { cutovers, repeated: [zero] }), { promise: "R6" });
+  assert.throws(() => judge("Total", right.Total.slice(1)), { promise: "R7" });
 });
 
 test("checkResults lets a total restart at a cut-over, and nowhere else", () => {
