@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { connect } from "@quorate/client";
 import { parse, parseAllDocuments } from "yaml";
+import { goneEntranceMillis } from "../../packages/aggregator/src/model/times.ts";
 import { binaries, startApiServer, writeKubeconfig } from "../support/api-server.ts";
 import { ChildProgram, type ProgramEnd } from "../support/child-program.ts";
 import { ClusterProcesses } from "../support/cluster-processes.ts";
@@ -90,6 +91,14 @@ describe("the chart", { skip }, () => {
       if (process.env["REWRITE"] === "1") writeFileSync(path, expected);
       assert.equal(readFileSync(path, "utf8"), expected);
     }
+  });
+
+  test("takes a router that is not ready out of its service before windows stop waiting for it", async () => {
+    const sets = resourcesIn(await render("--set=receiver=none,router.replicas=2"), "StatefulSet");
+    const routers = sets.find(({ metadata }) => metadata.name === "quorate-router");
+    const { periodSeconds = 10, failureThreshold = 3 } =
+      routers?.spec?.template?.spec.containers[0]?.readinessProbe ?? {};
+    assert.ok(1_000 * periodSeconds * failureThreshold < goneEntranceMillis);
   });
 
   test("turns settings into flags", async () => {

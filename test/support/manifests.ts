@@ -11,7 +11,14 @@ export type Probe = "startupProbe" | "livenessProbe" | "readinessProbe";
 
 /** The fields of a container that tests read. */
 export interface Container extends Partial<
-  Record<Probe, { httpGet: { path: string; port: string; scheme: string } }>
+  Record<
+    Probe,
+    {
+      httpGet: { path: string; port: string; scheme: string };
+      periodSeconds?: number;
+      failureThreshold?: number;
+    }
+  >
 > {
   name: string;
   image: string;

@@ -7,7 +7,7 @@ The template of a pod. Takes a dict:
   command   the program and its operands, as a list
   settings  the chart's flags, in YAML
   ports     a list of container ports
-  probe     the port and scheme of the probes, as a dict; absent for a pod that does not serve
+  probe     the port, scheme and readySeconds of the probes, as a dict; absent for a pod that does not serve
   isJob     whether the pod runs to its end
   claims    a dict from the names of volume claims to their paths
   folders   the names of folders in /etc/quorate; see quorate.folder
@@ -118,7 +118,7 @@ spec:
         failureThreshold: 6
       readinessProbe:
         httpGet: { path: /readyz, port: {{ .port }}, scheme: {{ upper .scheme }} }
-        periodSeconds: 5
+        periodSeconds: {{ .readySeconds | default 5 }}
         timeoutSeconds: 5
       {{- end }}
       resources: {{- toYaml (.values.resources | default dict) | nindent 8 }}

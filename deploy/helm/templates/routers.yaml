@@ -10,7 +10,8 @@ spec:
   ports:
     - { name: http, port: 7206, targetPort: http }
 ---
-{{- /* Routers have no state, but each needs a name that its certificate is valid for. */}}
+{{- /* Routers have no state, but each needs a name that its certificate is valid for.
+One that is not ready must leave the Service while windows still wait for its senders: three probes within 10 s. */}}
 {{ include "quorate.statefulSet" (dict
   "root" .
   "name" $name
@@ -20,7 +21,7 @@ spec:
   "command" (list "quorate-aggregator" "--role=router")
   "settings" (include "quorate.inputSettings" (list . $service))
   "ports" (list (dict "name" "http" "containerPort" 7206))
-  "probe" (dict "port" "http" "scheme" (include "quorate.scheme" .))
+  "probe" (dict "port" "http" "scheme" (include "quorate.scheme" .) "readySeconds" 2)
   "folders" (ternary (list "tls" "senders") list .Values.security.enabled)
   "minReadySeconds" 10
 ) }}
