@@ -20,7 +20,8 @@ export function bumpedRevision(saved: number, bump: number, wallMillis: number):
   if (bump <= bumpMax) return saved + bump;
   throw new RestoreError(
     `Cannot add ${bump} to revision ${saved}: a later recovery, which takes its revision from the clock, could make ` +
-      `fencing tokens fall; give --bump-revision ${bumpMax} for every member, which passes all revisions so far`,
+      `fencing tokens fall; give --bump-revision ${bumpMax} instead, which passes all revisions so far. ` +
+      "Use this same number on every member, although they suggest others: with different numbers, their data differ",
   );
 }
 

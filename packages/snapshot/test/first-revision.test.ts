@@ -6,7 +6,10 @@ const now = Date.UTC(2027, 0);
 const saved = firstRevision(0, now - 60_000) + 500;
 
 test("no bump passes a later recovery that finds no data", () => {
-  assert.throws(() => bumpedRevision(saved, 1e9, now), /give --bump-revision 59999500 /);
+  assert.throws(
+    () => bumpedRevision(saved, 1e9, now),
+    /give --bump-revision 59999500 .*same number on every member/,
+  );
   assert.ok(bumpedRevision(saved, 59_999_500, now) < firstRevision(0, now + 1));
 });
 
