@@ -127,6 +127,8 @@ test("quoratectl recover", async (t) => {
         assert.notEqual(clusterId, before.clusterId);
         assert.ok(revision > before.revision + 1e9);
         assert.ok((await readdir(member.dataDirectory)).some((name) => name.startsWith("old-")));
+        // Nobody knows when the survivor got its last write.
+        assert.doesNotMatch(await member.logged(/may lack writes/), /UTC/);
       }
     },
   );

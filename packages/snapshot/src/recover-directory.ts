@@ -61,10 +61,7 @@ export async function prepareRecovery(
       await saveWholeLog(await open(source), snapshotPath, dependencies);
       await fileSystem.removeDirectory(source);
     }
-    const origin = {
-      revision: 0,
-      atMillis: order.kind === "continue" ? clock.wallMillis() : timeOfBackup(order.file),
-    };
+    const origin = { revision: 0, atMillis: timeOfBackup(order.file) };
     const raise = (saved: number): number => {
       origin.revision = saved;
       return firstRevision(Math.max(saved, order.revision), clock.wallMillis());

@@ -31,7 +31,7 @@ export interface Generation {
 /** The point up to which a recovered cluster has the writes of the former one. */
 export interface Origin {
   readonly revision: number;
-  /** 0 for a file that was uploaded. */
+  /** Known only for a scheduled backup, and otherwise 0: a survivor may have stopped receiving writes at any time. */
   readonly atMillis: number;
 }
 
