@@ -144,3 +144,9 @@ test("a new password is typed twice, and auth disable asks first", async () => {
   const restored = await run(`snapshot restore ${file} --data-dir ${data}`);
   assert.deepEqual([restored.code, restored.stderr], [0, ""]);
 });
+
+test("status points to the doctor if no member serves", async () => {
+  const [port] = await freePorts(1);
+  const { stderr } = await atStore(() => `127.0.0.1:${port}`).run("status --command-timeout 1s");
+  assert.match(stderr, /^Cannot reach the store: [^]*"quoratectl doctor" says why/);
+});

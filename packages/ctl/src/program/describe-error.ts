@@ -37,7 +37,7 @@ export function describeError(error: unknown): ErrorReport {
     const advice =
       "isOutcomeUnknown" in error && error.isOutcomeUnknown === true
         ? "The request was sent, and may have taken effect."
-        : '"npm start" starts one on 127.0.0.1:2379; --endpoints names another.';
+        : '"npm start" starts one on 127.0.0.1:2379; --endpoints names another. If one runs there, "quoratectl doctor" says why it does not serve.';
     return {
       message: `Cannot reach the store: ${reason}\n${advice}`,
       exitCode: exitCodes.badConnection,
