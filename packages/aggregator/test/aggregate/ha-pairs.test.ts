@@ -15,6 +15,19 @@ test("a switch to a scraper whose clock is a minute ahead is no counter reset", 
   assert.equal(it.close(300)["x_total @300"], 230);
 });
 
+test("a counter that returns lower after its marker was reset, also if the other scraper reads it", () => {
+  const it = new Harness(rules(60));
+  const [a, b] = ['x_total{pod="1",r="a"}', 'x_total{pod="1",r="b"}'];
+  it.add([
+    [a, 5, 90],
+    [a, 15, 100],
+    [a, 25, "stale"],
+    [b, 35, 60],
+    [b, 45, 70],
+  ]);
+  assert.equal(it.close(60)["x_total @60"], 10 + 70);
+});
+
 test("a longer interval continues the series without a marker, which would put its 0 out of order", () => {
   const it = new Harness(rulesOf(rules(60), rulesOf(rules(20)), 60));
   for (let at = 5; at < 120; at += 10) it.add([['x_total{pod="1",r="a"}', at, at]]);

@@ -185,7 +185,7 @@ export class SeriesFeeder implements Feeder {
     endMillis: number,
     context: FeedContext,
   ): number | undefined {
-    const { quantity, rangeMillis, kind, isDelta } = this.#feed;
+    const { quantity, rangeMillis, kind, isDelta, sinceMillis } = this.#feed;
     const { consumes } = outputKinds[kind];
     const isCounter =
       consumes === "increase" || ["window-rate", "rate", "irate", "increase"].includes(quantity);
@@ -204,7 +204,10 @@ export class SeriesFeeder implements Feeder {
       // If its clock is ahead, it lags for several scrapes. A counter that was reset is nearer to 0.
       const lagsOn =
         (track.wasLagging || isOther) && 2 * value > track.baseline && context.version > 2;
-      track.wasLagging = isCounter && value < track.baseline && (isFromOther || lagsOn);
+      // No scraper lags across a staleness marker. A track from a former rule has ended without one.
+      const wasMarked = hadEnded && track.lastMillis >= sinceMillis;
+      track.wasLagging =
+        isCounter && value < track.baseline && (isFromOther || (lagsOn && !wasMarked));
       track.replica = replica;
       if (track.wasLagging) continue;
       if (fromMillis === -Infinity) fromMillis = atMillis;
