@@ -117,6 +117,20 @@ test("even complete windows wait for the backoff of vmagent and the collector, a
   }
 });
 
+test("a replica without a watermark is waited for when it dies, only if slow senders write to another replica", () => {
+  for (const [backoff, replica, seconds] of [
+    [backoffs.collector, "a", 32],
+    [backoffs.collector, "not the router", 0],
+    [undefined, "a", 0],
+  ] as const) {
+    const { run, seen, watermarks } = createLeader(0, backoff);
+    const waited = (): number => (run(1, sound), seen.early > 10 ? 1 + waited() : 0);
+    run(20, sound);
+    watermarks.lose("b", [replica]);
+    assert.equal(waited(), seconds);
+  }
+});
+
 test("a restart with a clock that is ahead does not make live entrances look silent", () => {
   const before = createLeader(-60, backoffs.collector);
   before.run(20, { a: () => -60 });

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { addInstances, PlacementStore } from "@quorate/placement";
 import { SeededRandom } from "@quorate/platform/sim";
 import type { Peers } from "../src/replication/peers.ts";
+import { batchOf } from "./aggregate/harness.ts";
 import { type Instance, Replicas } from "./replicas.ts";
 
 /** The leader `a` and its follower `b`, which have sent some windows of a total. */
@@ -42,6 +43,32 @@ test("a follower that is in sync takes over from a dead leader, and the total go
     totals.toSorted((one, other) => one - other),
   );
   assert.ok((totals.at(-1) ?? 0) >= 16, String(totals));
+});
+
+test("beside a collector, windows wait after the death of a replica that nobody wrote to, but not after its clean stop", async () => {
+  for (const [idleId, ending] of [
+    ["a", "dies"],
+    ["b", "dies"],
+    ["a", "stops"],
+    ["b", "stops"],
+  ] as const) {
+    const world = new Replicas();
+    await world.setRules("rules: [{ match: x_total, without: [pod], interval: 10s }]");
+    const [a, b] = [await world.start("a"), await world.start("b")];
+    const [idle, { replica, clock }] = idleId === "a" ? [a, b] : [b, a];
+    const reasons = new Set<string | undefined>();
+    for (let second = 0; second < 40; second++) {
+      if (second === 10 && ending === "dies") idle.kill();
+      if (second === 10 && ending === "stops") await world.settle(idle.replica.close());
+      const receivedMillis = clock.wallMillis();
+      const { bytes } = batchOf([["x_total", Math.floor(receivedMillis / 1_000), second]]);
+      const input = { source: "s", sender: "collector", format: "prometheus-1" } as const;
+      await world.settle(replica.write({ ...input, receivedMillis, bytes }).catch(() => undefined));
+      await world.wait(1);
+      reasons.add(replica.leadership?.waitsFor);
+    }
+    assert.equal(reasons.has(`${idleId} is silent`), ending === "dies", `${idleId} ${ending}`);
+  }
 });
 
 test("results do not pause after a clean stop of a replica that senders wrote to", async () => {

@@ -84,6 +84,20 @@ export class Watermarks implements HoldUps {
     this.#silentLooks = 0;
   }
 
+  /**
+   * Treats a replica that was lost without a watermark as a silent entrance, if slow senders write to the others.
+   * A load balancer may have just sent one of them there.
+   */
+  lose(id: string, otherIds: readonly string[], silentMillis = 0): void {
+    const all = [...this.#entrances.values()];
+    const isDirect = all.some((each) => each.backoff && otherIds.includes(nameOf(each.entrance)));
+    if (!isDirect || all.some((each) => nameOf(each.entrance) === id)) return;
+    const newestMillis = Math.max(...all.map((each) => each.heardMillis));
+    const heardMillis = Math.min(this.#clock.monotonicMillis() - silentMillis, newestMillis);
+    const entrance = `${id}/`;
+    this.#entrances.set(entrance, { entrance, sentMillis: 0, heldMillis: 0, heardMillis });
+  }
+
   /** Must be called at each tick at which the leader accepts samples. */
   view(): Pick<ClosingView, "entrances" | "outage"> {
     const nowMillis = this.#clock.monotonicMillis();

@@ -105,6 +105,8 @@ export class Leader implements Term {
     this.#members = new Set(set.members.filter((replica) => replica !== log.replica));
     for (const replica of new Set([...this.#members, previous ?? log.replica]))
       if (replica !== log.replica) this.#add(replica);
+    // A leader that resigns names its successor, so any other has died or is cut off.
+    if (previous !== undefined && previous !== log.replica) this.#lose(previous, 0);
     this.version = log.state.config?.version ?? firstLogVersion;
     this.version = this.#commonVersion();
     log.onProgress = () => this.#advance();
@@ -373,8 +375,14 @@ export class Leader implements Term {
     this.#changed.resolve();
   }
 
+  #lose(replica: string, silentTicks: number): void {
+    const { log, senders } = this.#dependencies;
+    const ids = [log.replica, ...this.#members].map(idOf);
+    senders.watermarks.lose(idOf(replica), ids, silentTicks * tickMillis);
+  }
+
   #tick(): void {
-    const { log, logger } = this.#dependencies;
+    const { log, logger, keys } = this.#dependencies;
     this.#agreeOnVersion();
     for (const follower of this.#followers) {
       const { replica, state, connection } = follower;
@@ -385,6 +393,9 @@ export class Leader implements Term {
       const problem = connection === undefined ? "it is not connected" : "it does not keep pace";
       if (state === "in sync")
         logger.warn("A follower is out of sync", { id: idOf(replica), problem });
+      // A replica that stops cleanly deletes its key.
+      const hasKey = keys?.candidates.some((each) => each.replica === replica) === true;
+      if (hasKey && follower.silentTicks >= paceTicks) this.#lose(replica, follower.silentTicks);
       follower.state = "catching up";
       this.#changed.resolve();
     }
