@@ -28,6 +28,22 @@ test("a counter that returns lower after its marker was reset, also if the other
   assert.equal(it.close(60)["x_total @60"], 10 + 70);
 });
 
+test("a scraper whose clock is ahead still lags after both have failed a scrape", () => {
+  const it = new Harness(rules(60));
+  const [a, b] = ['x_total{pod="1",r="a"}', 'x_total{pod="1",r="b"}'];
+  it.add([
+    [a, 5, 990],
+    [b, 10, 965],
+    [a, 15, 1_000],
+    [b, 20, "stale"],
+    [a, 25, "stale"],
+    [b, 30, 985],
+    [b, 40, 995],
+    [b, 50, 1_005],
+  ]);
+  assert.equal(it.close(60)["x_total @60"], 15);
+});
+
 test("a longer interval continues the series without a marker, which would put its 0 out of order", () => {
   const it = new Harness(rulesOf(rules(60), rulesOf(rules(20)), 60));
   for (let at = 5; at < 120; at += 10) it.add([['x_total{pod="1",r="a"}', at, at]]);

@@ -18,12 +18,16 @@ export interface Copy {
   readonly atMillis: number;
   readonly value: number;
   readonly isMarker: boolean;
+  /** Set by {@link mergeCopies} if the same scraper's previous value is unknown, or was higher. */
+  readonly mayBeReset?: boolean;
 }
 
 /** The deduplication state of one series. */
 export interface Replicas {
   /** The last timestamp from each scraper that has not marked the series stale. */
   readonly lastMillis: Map<string, number>;
+  /** The last value from each scraper. Those of a pair outlast their staleness markers. */
+  lastValues?: Map<string, number> | undefined;
   /** The scraper whose sample was used last, and that sample's timestamp. */
   followed: string;
   takenMillis: number;
@@ -52,6 +56,7 @@ export function mergeCopies(
   { endMillis, dedupMillis }: { readonly endMillis: number; readonly dedupMillis: number },
 ): readonly Copy[] {
   const { lastMillis } = replicas;
+  const lastValues = (replicas.lastValues ??= new Map<string, number>());
   const ingested: Copy[] = [];
   for (const copy of copies.toSorted(compareCopies)) {
     const { replica, atMillis } = copy;
@@ -69,6 +74,8 @@ export function mergeCopies(
     }
     replicas.endingMillis = undefined;
     lastMillis.set(replica, atMillis);
+    const mayBeReset = copy.value < (lastValues.get(replica) ?? Infinity);
+    lastValues.set(replica, copy.value);
     if (dedupMillis > 0) {
       const slotOf = (millis: number): number => Math.ceil(millis / dedupMillis);
       const last = ingested.findLastIndex(({ isMarker }) => !isMarker);
@@ -80,7 +87,7 @@ export function mergeCopies(
     }
     replicas.followed = replica;
     replicas.takenMillis = atMillis;
-    ingested.push(copy);
+    ingested.push(mayBeReset ? { ...copy, mayBeReset } : copy);
   }
   const { followed, endingMillis = Infinity } = replicas;
   if (endingMillis < endMillis) {
@@ -91,6 +98,8 @@ export function mergeCopies(
   }
   for (const [replica, millis] of lastMillis)
     if (millis < replicas.takenMillis - lookbackMillis) lastMillis.delete(replica);
+  for (const replica of lastValues.keys())
+    if (lastValues.size > 2 && !lastMillis.has(replica)) lastValues.delete(replica);
   return ingested;
 }
 

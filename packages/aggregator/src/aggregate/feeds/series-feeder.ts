@@ -47,6 +47,7 @@ const codec = map(
       "replicas",
       record<Replicas>({
         lastMillis: ["lastMillis", map(text, number)],
+        lastValues: ["lastValues", optional(map(text, number))],
         followed: ["followed", text],
         takenMillis: ["takenMillis", number],
         endingMillis: ["endingMillis", optional(number)],
@@ -192,7 +193,7 @@ export class SeriesFeeder implements Feeder {
     // Such samples give the window a result, even if their series ends and all others are silent.
     const countsAfterEnd = rangeMillis === 0 && (consumes !== "latest" || quantity !== "samples");
     let [fromMillis, increase, count] = [track.lastMillis, 0, 0];
-    for (const { replica, atMillis, value: given, isMarker } of samples) {
+    for (const { replica, atMillis, value: given, isMarker, mayBeReset = false } of samples) {
       const hadEnded = (track.flags & seriesFlags.hasEnded) !== 0;
       track.flags = (track.flags & ~seriesFlags.hasEnded) | (isMarker ? seriesFlags.hasEnded : 0);
       if (isMarker) continue;
@@ -204,10 +205,11 @@ export class SeriesFeeder implements Feeder {
       // If its clock is ahead, it lags for several scrapes. A counter that was reset is nearer to 0.
       const lagsOn =
         (track.wasLagging || isOther) && 2 * value > track.baseline && context.version > 2;
-      // No scraper lags across a staleness marker. A track from a former rule has ended without one.
-      const wasMarked = hadEnded && track.lastMillis >= sinceMillis;
+      // After a staleness marker, a scraper lags only if its own values go on rising. A track from a former rule has
+      // ended without a marker.
+      const hasRestarted = hadEnded && mayBeReset && track.lastMillis >= sinceMillis;
       track.wasLagging =
-        isCounter && value < track.baseline && (isFromOther || (lagsOn && !wasMarked));
+        isCounter && value < track.baseline && (isFromOther || (lagsOn && !hasRestarted));
       track.replica = replica;
       if (track.wasLagging) continue;
       if (fromMillis === -Infinity) fromMillis = atMillis;
