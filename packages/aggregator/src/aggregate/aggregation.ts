@@ -208,6 +208,11 @@ export class Aggregation {
           const { fromMillis = end - windowMillis, untilMillis = end } = lags.get(output) ?? {};
           const isHeavy = output.plan.kind.startsWith("histogram") || output.consumes === "series";
           for (let at = fromMillis + windowMillis; at <= untilMillis; at += windowMillis) {
+            // An output that catches up may resume after it has ended.
+            if (ended.at(-1)?.[0] === output && output.windowEnding(at) !== undefined) {
+              const own = ended.splice(ended.findLastIndex(([other]) => other !== output) + 1);
+              for (const each of own) this.#markStale(each, emit);
+            }
             output.close(at, results);
             left -= isHeavy ? 100 : 1;
           }
@@ -216,14 +221,8 @@ export class Aggregation {
       }
     }
     // Staleness markers come last: only now is it known whether another output continues the series.
-    for (const [output, key, end] of ended) {
-      // The output of a feeder does not exist before the feeder has closed its first window.
-      const isFed =
-        this.options.version > 2 &&
-        this.outputs.feeding(output).some((other) => isToCome(other, end));
-      const heirs = this.outputs.overlapping(output).filter((other) => continues(other, key, end));
-      if (!isFed && heirs.length === 0) emit(key, end, staleMarker, output.plan);
-      for (const heir of heirs) if (!heir.shows(key)) heir.inheritedMillis = end;
+    for (const each of ended) {
+      this.#markStale(each, emit);
       if (--left <= 0) left = (yield) ?? outputsPerSlice;
     }
   }
@@ -262,6 +261,17 @@ export class Aggregation {
     // window.
     const starts = this.outputs.groups.map((group) => group.closedMillis - group.windowMillis);
     this.tracker.historyMillis = starts.length === 0 ? -Infinity : Math.min(...starts);
+  }
+
+  /** Emits the staleness marker of a series, unless another output continues it. */
+  #markStale([output, key, end]: Ended, emit: Emit): void {
+    // The output of a feeder does not exist before the feeder has closed its first window.
+    const isFed =
+      this.options.version > 2 &&
+      this.outputs.feeding(output).some((other) => isToCome(other, end));
+    const heirs = this.outputs.overlapping(output).filter((other) => continues(other, key, end));
+    if (!isFed && heirs.length === 0) emit(key, end, staleMarker, output.plan);
+    for (const heir of heirs) if (!heir.shows(key)) heir.inheritedMillis = end;
   }
 
   #resultsOf(level: number, emit: Emit, end: Results["end"], hasCompanions: boolean): Results {

@@ -666,7 +666,8 @@ export class Output {
     results: Results,
   ): void {
     const [{ key, windowMillis }, fromMillis] = [this.plan, this.#resultMillis];
-    if (atMillis - fromMillis > lookbackMillis) return;
+    // The samples have resumed at some time in this window.
+    if (startMillis - fromMillis > lookbackMillis) return;
     if (!this.#takesCompanions || results.companionsOf(this) === undefined) return;
     const firstMillis = (Math.floor(fromMillis / windowMillis) + 1) * windowMillis;
     for (let at = firstMillis; at <= startMillis; at += windowMillis)

@@ -81,3 +81,24 @@ test("a rule that is faster than the scrapes of its counters is named", () => {
     assert.deepEqual(findFastRules(it.aggregation, 1e6), [], "series that are gone");
   }
 });
+
+test("an output that has ended and resumed within a backlog emits its marker in between", () => {
+  const it = new Harness(rules());
+  const gauge = (at: number, value: Given[2] = at): Given => ['g{job="a",pod="1"}', at, value];
+  it.add([5, 15, 25, 35].map((at) => gauge(at)));
+  it.close(120);
+  it.add([gauge(45, "stale"), ...[65, 75, 85, 95, 105, 115, 125, 135].map((at) => gauge(at))]);
+  const results = Object.entries(it.close(140)).map(
+    ([id, value]) => `${id.split("@")[1]} ${value}`,
+  );
+  assert.deepEqual(results.slice(0, 2), ["60 stale", "80 75"]);
+});
+
+test("a gap of just under five minutes leaves no hole in a total, though its results are further apart", () => {
+  const it = Object.assign(new Harness(rules()), { hasCompanions: true });
+  const counter = (at: number): Given => ['x_total{job="a",pod="1"}', at, at];
+  it.add([5, 15, 25, 35, 45].map(counter));
+  it.close(340);
+  it.add([341, 351, 361].map(counter));
+  assert.ok("x_total{job=a} @200" in it.close(360));
+});
