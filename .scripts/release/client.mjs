@@ -69,7 +69,7 @@ const standIns = {
         contents: `let loaded; function load() { ${load} } module.exports = { ${getters.join()} };`,
       };
     });
-    build.onLoad({ filter: /client.(?:src|dist).grpc-js-channel\.[jt]s$/ }, () => ({
+    build.onLoad({ filter: /client.(?:src|dist).endpoints.grpc-js-channel\.[jt]s$/ }, () => ({
       contents:
         'export { createHttp2Channel as createGrpcJsChannel } from "./http2/http2-channel.js";',
     }));

@@ -4,7 +4,7 @@ import { after, test } from "node:test";
 import { services } from "@quorate/api";
 import * as typedClient from "@quorate/client";
 import * as typedRecipes from "@quorate/recipes";
-import { toRequest } from "../../packages/client/src/request-fields.ts";
+import { toRequest } from "../../packages/client/src/calls/request-fields.ts";
 import { ClusterProcesses } from "../support/cluster-processes.ts";
 
 const { compare, connect, Mirror, op } = Object(typedClient);

@@ -3,15 +3,15 @@ import { NodeClock, NodeRandom, NodeTimers } from "@quorate/platform";
 import { inBackground } from "@quorate/platform/tracing";
 
 import { concatBytes, toBytes, type Bytes } from "./bytes.ts";
-import type { ClusterChoice } from "./cluster-choice.ts";
-import type { AuthOptions } from "./credentials.ts";
-import { createGrpcJsChannel } from "./grpc-js-channel.ts";
-import { keepEndpointsInSync, syncEndpoints } from "./endpoint-sync.ts";
+import type { ClusterChoice } from "./identity/cluster-choice.ts";
+import type { AuthOptions } from "./identity/credentials.ts";
+import { createGrpcJsChannel } from "./endpoints/grpc-js-channel.ts";
+import { keepEndpointsInSync, syncEndpoints } from "./endpoints/endpoint-sync.ts";
 import { ServerError } from "./errors.ts";
-import { toWireRange, type KeyRange } from "./key-range.ts";
-import type { KeyValue } from "./key-value.ts";
-import { LeaseClient } from "./lease.ts";
-import { LeaseKeeper } from "./lease-keeper.ts";
+import { toWireRange, type KeyRange } from "./calls/key-range.ts";
+import type { KeyValue } from "./calls/key-value.ts";
+import { LeaseClient } from "./leases/lease.ts";
+import { LeaseKeeper } from "./leases/lease-keeper.ts";
 import {
   deleteOptionNames,
   putOptionNames,
@@ -23,8 +23,8 @@ import {
   type DeleteResult,
   type PutOptions,
   type PutResult,
-} from "./operation.ts";
-import { type CallableMethod, safetyOf } from "./method-safety.ts";
+} from "./calls/operation.ts";
+import { type CallableMethod, safetyOf } from "./calls/method-safety.ts";
 import { checkOptions } from "./option-names.ts";
 import {
   callOptionNames,
@@ -33,15 +33,15 @@ import {
   type CallOptions,
   type ClientOptions,
 } from "./options.ts";
-import { readPages, type PageOptions, type RangePage } from "./pager.ts";
+import { readPages, type PageOptions, type RangePage } from "./calls/pager.ts";
 import {
   rangeOptionNames,
   toRangeRequest,
   toRangeResult,
   type RangeOptions,
   type RangeResult,
-} from "./range-request.ts";
-import { explainRefusal, needOf } from "./refusal.ts";
+} from "./calls/range-request.ts";
+import { explainRefusal, needOf } from "./identity/refusal.ts";
 import type { Runtime } from "./runtime.ts";
 import {
   serviceClients,
@@ -53,12 +53,12 @@ import {
   type MaintenanceClient,
   type MemberCallOptions,
   type ServiceClients,
-} from "./service-calls.ts";
-import { readSnapshot } from "./snapshot.ts";
-import { Transport, type TransportCallOptions } from "./transport.ts";
-import { Txn } from "./txn.ts";
-import { Watcher, type WatchOptions } from "./watcher.ts";
-import { WatchHub } from "./watch-hub.ts";
+} from "./calls/service-calls.ts";
+import { readSnapshot } from "./calls/snapshot.ts";
+import { Transport, type TransportCallOptions } from "./calls/transport.ts";
+import { Txn } from "./calls/txn.ts";
+import { Watcher, type WatchOptions } from "./watches/watcher.ts";
+import { WatchHub } from "./watches/watch-hub.ts";
 
 /** Options of {@link Client.compact}. */
 export interface CompactOptions extends CallOptions {

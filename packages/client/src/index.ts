@@ -1,6 +1,6 @@
 export { Client, connect, type CompactOptions, type KvClient } from "./client.ts";
 export { connectToStore, type StoreConnection } from "./store-connection.ts";
-export type { AuthOptions, TlsOptions } from "./credentials.ts";
+export type { AuthOptions, TlsOptions } from "./identity/credentials.ts";
 export type {
   CallOptions,
   ClientOptions,
@@ -8,10 +8,10 @@ export type {
   WatchBufferOptions,
 } from "./options.ts";
 export type { Bytes } from "./bytes.ts";
-export { prefixEnd, type KeyRange } from "./key-range.ts";
-export { KeyValue, type Header } from "./key-value.ts";
-export type { RangeOptions, RangeResult } from "./range-request.ts";
-export type { PageOptions, RangePage } from "./pager.ts";
+export { prefixEnd, type KeyRange } from "./calls/key-range.ts";
+export { KeyValue, type Header } from "./calls/key-value.ts";
+export type { RangeOptions, RangeResult } from "./calls/range-request.ts";
+export type { PageOptions, RangePage } from "./calls/pager.ts";
 export {
   op,
   type DeleteOptions,
@@ -19,7 +19,7 @@ export {
   type Operation,
   type PutOptions,
   type PutResult,
-} from "./operation.ts";
+} from "./calls/operation.ts";
 export {
   compare,
   Txn,
@@ -27,18 +27,18 @@ export {
   type Comparison,
   type ResultsOf,
   type TxnResult,
-} from "./txn.ts";
-export type { Watcher, WatchBatch, WatchEvent, WatchOptions } from "./watcher.ts";
+} from "./calls/txn.ts";
+export type { Watcher, WatchBatch, WatchEvent, WatchOptions } from "./watches/watcher.ts";
 export {
   Mirror,
   type MirrorChange,
   type MirrorListener,
   type MirrorOptions,
   type MirrorUpdate,
-} from "./mirror.ts";
-export type { HoldOptions, LeaseClient, LeaseGrant, LeaseTimeToLive } from "./lease.ts";
-export type { Lease } from "./lease-holder.ts";
-export type { LeaseReference } from "./lease-reference.ts";
+} from "./watches/mirror.ts";
+export type { HoldOptions, LeaseClient, LeaseGrant, LeaseTimeToLive } from "./leases/lease.ts";
+export type { Lease } from "./leases/lease-holder.ts";
+export type { LeaseReference } from "./leases/lease-reference.ts";
 export type {
   AuthClient,
   ClusterClient,
@@ -48,7 +48,7 @@ export type {
   MaintenanceClient,
   MemberCallOptions,
   ServiceCalls,
-} from "./service-calls.ts";
+} from "./calls/service-calls.ts";
 export {
   ClientClosedError,
   EtcdError,
@@ -74,7 +74,7 @@ export {
   onAbort,
 } from "@quorate/platform";
 export { createHttp2Channel } from "./http2/http2-channel.ts";
-export { WatchAge } from "./watch-age.ts";
+export { WatchAge } from "./watches/watch-age.ts";
 export {
   formatInstance,
   instanceProblems,

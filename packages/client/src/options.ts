@@ -1,8 +1,8 @@
 import type { Tracer } from "@opentelemetry/api";
 import { redactUrl, type Clock, type Logger, type Random, type Timers } from "@quorate/platform";
 
-import type { AuthOptions, TlsOptions } from "./credentials.ts";
-import { parseEndpoint } from "./endpoint-address.ts";
+import type { AuthOptions, TlsOptions } from "./identity/credentials.ts";
+import { parseEndpoint } from "./endpoints/endpoint-address.ts";
 import { InvalidArgumentError, InvalidOptionsError } from "./errors.ts";
 import { optionProblems, type OptionNames } from "./option-names.ts";
 import type { ResolvedOptions } from "./resolved-options.ts";

@@ -1,4 +1,4 @@
-import type { AuthOptions, TlsOptions } from "./credentials.ts";
+import type { AuthOptions, TlsOptions } from "./identity/credentials.ts";
 
 /** Options with every default filled in. @internal */
 export interface ResolvedOptions {

@@ -1,7 +1,7 @@
 import type { Clock, Logger, Random, Timers } from "@quorate/platform";
 import type { Tracer } from "@opentelemetry/api";
 
-import type { Channel } from "./channel.ts";
+import type { Channel } from "./endpoints/channel.ts";
 import type { ResolvedOptions } from "./resolved-options.ts";
 
 /** What the client needs from its environment. @internal */

@@ -3,7 +3,7 @@ import { createSecureContext } from "node:tls";
 import { isDeepStrictEqual } from "node:util";
 import { decodeSecret, FileSystemError } from "@quorate/platform";
 import { type Client, connect } from "./client.ts";
-import type { AuthOptions, TlsOptions } from "./credentials.ts";
+import type { AuthOptions, TlsOptions } from "./identity/credentials.ts";
 import type { ClientOptions } from "./options.ts";
 
 /** How a program reaches the store, as its settings say. */

@@ -14,8 +14,8 @@ import { ClientClosedError, connect, createHttp2Channel, type TlsOptions } from 
 import { deferred, NodeClock, NodeRandom, NodeTimers, sleep } from "@quorate/platform";
 
 import { TcpProxy } from "../../../test/support/tcp-proxy.ts";
-import { CallError, type Channel } from "../src/channel.ts";
-import { createGrpcJsChannel } from "../src/grpc-js-channel.ts";
+import { CallError, type Channel } from "../src/endpoints/channel.ts";
+import { createGrpcJsChannel } from "../src/endpoints/grpc-js-channel.ts";
 import { resolveOptions } from "../src/options.ts";
 import type { Runtime } from "../src/runtime.ts";
 import { connectTo, Refusal, ScriptedServer } from "./scripted-server.ts";

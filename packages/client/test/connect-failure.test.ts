@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { notConnected, tlsFailureOf } from "../src/connect-failure.ts";
+import { notConnected, tlsFailureOf } from "../src/endpoints/connect-failure.ts";
 
 test("a failure of TLS is known by its cause, whatever the endpoint is called", () => {
   for (const [connectFailure, expected] of [

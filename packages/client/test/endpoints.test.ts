@@ -8,11 +8,15 @@ import { CallError, type Channel } from "@quorate/client/sim";
 import { SimClock, SimScheduler, SimTimers } from "@quorate/platform/sim";
 import { Backoff } from "@quorate/platform";
 
-import { EndpointSet } from "../src/endpoint-set.ts";
+import { EndpointSet } from "../src/endpoints/endpoint-set.ts";
 import { ServerError, TransportError } from "../src/errors.ts";
-import { createGrpcJsChannel } from "../src/grpc-js-channel.ts";
+import { createGrpcJsChannel } from "../src/endpoints/grpc-js-channel.ts";
 import { resolveOptions } from "../src/options.ts";
-import { classifyError, type CallErrorClass, type FailedCall } from "../src/classify-error.ts";
+import {
+  classifyError,
+  type CallErrorClass,
+  type FailedCall,
+} from "../src/calls/classify-error.ts";
 
 /** Starts at the first endpoint and uses the shortest delays. */
 const random = { nextInt: () => 0, nextBigUint64: () => 0n };

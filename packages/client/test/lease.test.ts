@@ -7,8 +7,8 @@ import { connect, LeaseLostError, type Client, type Lease } from "@quorate/clien
 import { CallError, type Channel } from "@quorate/client/sim";
 import { SimClock, SimScheduler, SimTimers } from "@quorate/platform/sim";
 
-import { createGrpcJsChannel } from "../src/grpc-js-channel.ts";
-import { LeaseHolder } from "../src/lease-holder.ts";
+import { createGrpcJsChannel } from "../src/endpoints/grpc-js-channel.ts";
+import { LeaseHolder } from "../src/leases/lease-holder.ts";
 
 const { leaseGrant, leaseKeepAlive, leaseRevoke } = services.lease;
 const random = { nextInt: () => 0, nextBigUint64: () => 0n };

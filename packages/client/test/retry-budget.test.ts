@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom, SimClock, SimScheduler, SimTimers } from "@quorate/platform/sim";
-import { RetryBudget } from "../src/retry-budget.ts";
+import { RetryBudget } from "../src/calls/retry-budget.ts";
 
 function createBudget() {
   const scheduler = new SimScheduler();

@@ -18,14 +18,14 @@ import {
 
 import { damage, fuzzBytes, fuzzDamage } from "../../../test/support/fuzz.ts";
 import { toBytes } from "../src/bytes.ts";
-import { parseEndpoint } from "../src/endpoint-address.ts";
+import { parseEndpoint } from "../src/endpoints/endpoint-address.ts";
 import {
   keyAfter,
   prefixEnd,
   toWireRange,
   type KeyRange,
   type WireRange,
-} from "../src/key-range.ts";
+} from "../src/calls/key-range.ts";
 import { resolveOptions } from "../src/options.ts";
 
 const seed = 1;

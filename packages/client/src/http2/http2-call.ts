@@ -3,8 +3,8 @@ import { constants, type ClientHttp2Stream, type IncomingHttpHeaders } from "nod
 import { unescape } from "node:querystring";
 import type { Timer, Timers } from "@quorate/platform";
 
-import { CallError, type BidiListener } from "../channel.ts";
-import { statusCode } from "../status-code.ts";
+import { CallError, type BidiListener } from "../endpoints/channel.ts";
+import { statusCode } from "../calls/status-code.ts";
 
 /** What a call needs besides its stream. */
 export interface Http2CallOptions {

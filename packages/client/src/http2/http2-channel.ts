@@ -17,13 +17,13 @@ import {
   type Channel,
   type ChannelCall,
   type ServerStreamCall,
-} from "../channel.ts";
-import { restMillis } from "../connect-failure.ts";
-import { parseEndpoint, type EndpointAddress } from "../endpoint-address.ts";
-import { followingTls } from "../following-tls.ts";
+} from "../endpoints/channel.ts";
+import { restMillis } from "../endpoints/connect-failure.ts";
+import { parseEndpoint, type EndpointAddress } from "../endpoints/endpoint-address.ts";
+import { followingTls } from "../endpoints/following-tls.ts";
 import type { ResolvedOptions } from "../resolved-options.ts";
 import type { Runtime } from "../runtime.ts";
-import { statusCode } from "../status-code.ts";
+import { statusCode } from "../calls/status-code.ts";
 import { Http2Call } from "./http2-call.ts";
 import { Http2Connection } from "./http2-connection.ts";
 

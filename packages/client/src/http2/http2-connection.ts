@@ -2,8 +2,8 @@ import { connect, type ClientHttp2Session, type ClientHttp2Stream } from "node:h
 import type { Socket } from "node:net";
 import { deferred, type Timer } from "@quorate/platform";
 
-import type { CallSettings } from "../channel.ts";
-import { maxDialMillis } from "../endpoint.ts";
+import type { CallSettings } from "../endpoints/channel.ts";
+import { maxDialMillis } from "../endpoints/endpoint.ts";
 import type { ResolvedOptions } from "../resolved-options.ts";
 import type { Runtime } from "../runtime.ts";
 

@@ -20,9 +20,9 @@ import { LinkedSignal, onAbort, type Timer } from "@quorate/platform";
 import { inBackground } from "@quorate/platform/tracing";
 import { concatBytes, toBytes } from "../bytes.ts";
 import type { Client } from "../client.ts";
-import { KeyValue } from "../key-value.ts";
-import { keyOf } from "../mirror.ts";
-import { guardOf } from "../store-guard.ts";
+import { KeyValue } from "../calls/key-value.ts";
+import { keyOf } from "../watches/mirror.ts";
+import { guardOf } from "../identity/store-guard.ts";
 import { PartStream } from "./part-stream.ts";
 import type { PartTable } from "./part-table.ts";
 

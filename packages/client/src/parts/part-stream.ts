@@ -7,12 +7,12 @@
  */
 import { type FollowRequestInit, type FollowResponse, services } from "@quorate/api";
 import { deferred, LinkedSignal, type Timer } from "@quorate/platform";
-import { type BidiCall, CallError } from "../channel.ts";
-import { classifyError } from "../classify-error.ts";
-import type { Endpoint } from "../endpoint.ts";
+import { type BidiCall, CallError } from "../endpoints/channel.ts";
+import { classifyError } from "../calls/classify-error.ts";
+import type { Endpoint } from "../endpoints/endpoint.ts";
 import { EtcdError } from "../errors.ts";
-import { statusCode } from "../status-code.ts";
-import type { Transport } from "../transport.ts";
+import { statusCode } from "../calls/status-code.ts";
+import type { Transport } from "../calls/transport.ts";
 
 /** What a {@link PartStream} calls. */
 export interface PartStreamListener {

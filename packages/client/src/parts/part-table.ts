@@ -1,6 +1,6 @@
 import { crc32c } from "@quorate/encoding";
-import type { KeyValue } from "../key-value.ts";
-import type { MirrorChange, MirrorUpdate } from "../mirror.ts";
+import type { KeyValue } from "../calls/key-value.ts";
+import type { MirrorChange, MirrorUpdate } from "../watches/mirror.ts";
 
 /** A key that parts have. */
 interface Entry {

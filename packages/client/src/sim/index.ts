@@ -8,8 +8,8 @@ export {
   type Channel,
   type ChannelCall,
   type ServerStreamCall,
-} from "../channel.ts";
-export { parseEndpoint, type EndpointAddress } from "../endpoint-address.ts";
+} from "../endpoints/channel.ts";
+export { parseEndpoint, type EndpointAddress } from "../endpoints/endpoint-address.ts";
 export type { ResolvedOptions } from "../resolved-options.ts";
 export type { ChannelFactory, Runtime } from "../runtime.ts";
 // What a scripted server decodes and encodes.
