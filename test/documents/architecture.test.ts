@@ -23,6 +23,29 @@ function importsOf(name: string): readonly string[] {
   return [...new Set([...direct, ...direct.flatMap(importsOf)])];
 }
 
+/** The files of its own package that a source file imports, also for types or with `import()`. */
+function filesImportedBy(file: string): readonly string[] {
+  const paths = readFileSync(file, "utf8").match(/(?<=from "|import[ (]")\.[^"]+/g) ?? [];
+  return paths.map((path) => join(dirname(file), path));
+}
+
+// Oxlint's rule against circles does not follow `import()`.
+test("no files import each other in a circle", () => {
+  const checked = new Set<string>();
+  const check = (file: string, importers: readonly string[]): void => {
+    if (checked.has(file)) return;
+    const chain = [...importers, relative(root, file)];
+    assert.ok(!importers.includes(relative(root, file)), chain.join(" imports "));
+    for (const each of filesImportedBy(file)) check(each, chain);
+    checked.add(file);
+  };
+  for (const name of manifests.keys()) {
+    const source = join(root, "packages", name, "src");
+    for (const path of readdirSync(source, { recursive: true, encoding: "utf8" }))
+      if (/\.tsx?$/.test(path)) check(join(source, path), []);
+  }
+});
+
 test("no package imports a program", () => {
   for (const name of manifests.keys()) {
     const programs = importsOf(name).filter((each) => manifests.get(each)?.bin !== undefined);
@@ -50,9 +73,9 @@ test("a folder of the aggregator imports only from the folders before it", () =>
     .filter((name) => name.endsWith(".ts"))
     .flatMap((name) => {
       const file = join(source, name);
-      return [...readFileSync(file, "utf8").matchAll(/(?<=from "|import[ (]")\.[^"]+/g)]
-        .filter(([path]) => layerOf(join(dirname(file), path)) > layerOf(file))
-        .map(([path]) => `${name} imports ${path}`);
+      return filesImportedBy(file)
+        .filter((path) => layerOf(path) > layerOf(file))
+        .map((path) => `${name} imports ${relative(source, path)}`);
     });
   assert.deepEqual(upwards, []);
 });

@@ -1,2 +1,3 @@
 // For other packages and for tests. These names may change or go in any release.
-export { type OtlpTracing, startActiveTracing, startTracing } from "./tracing.ts";
+export type { OtlpTracing } from "./otlp.ts";
+export { startActiveTracing, startTracing } from "./tracing.ts";

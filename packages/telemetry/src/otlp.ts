@@ -10,8 +10,25 @@ import {
   TracerProvider,
 } from "@opentelemetry/sdk-trace";
 import { type Logger, NodeTimers, within } from "@quorate/platform";
-import type { TraceCaller } from "@quorate/platform/tracing";
-import type { OtlpOptions, OtlpTracing } from "./tracing.ts";
+import type { TraceCaller, Tracing } from "@quorate/platform/tracing";
+
+/** Where a program sends its spans, which, and under what name. */
+export interface OtlpOptions {
+  /** The URL of a collector that accepts OTLP over gRPC. */
+  readonly url: string;
+  /** The share of calls without a trace context that are traced, from 0 to 1. */
+  readonly samplingRatio: number;
+  readonly serviceName: string;
+  readonly version: string;
+  /** The id of this instance in traces; empty for none. */
+  readonly instanceId: string;
+}
+
+/** Tracing that sends its spans to a collector. */
+export interface OtlpTracing extends Tracing {
+  /** Sends the remaining spans. Never rejects. */
+  close(): Promise<void>;
+}
 
 /** Further spans are dropped while the collector is slow. */
 const maxQueueSize = 16_384;
