@@ -13,9 +13,10 @@ jobs:
       fail-fast: false
       matrix:
         node: ["20.20", "22", "24", "26"]
+        part: [tests, checks, integration, interop]
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7
         with:
           node-version: ${{ matrix.node }}
-      - run: sudo --preserve-env=PATH .ci/run
+      - run: sudo --preserve-env=PATH .ci/run ${{ matrix.part }}

@@ -34,6 +34,13 @@ test("every tier is run by .ci/run or by a workflow, and with all its cases at n
   assert.match(nightly, /QUORATE_CASES=all \.ci\/run$/m);
 });
 
+test("the hosted workflow runs every part of .ci/run, and no step is outside the parts", () => {
+  const ci = read(".ci/run");
+  const parts = ci.match(/(?<=^part_)\w+(?=\(\))/gm) ?? [];
+  assert.ok(read(".github/workflows/ci.yml").includes(`part: [${parts.join(", ")}]`));
+  assert.doesNotMatch(ci.replaceAll(/^part_\w+\(\) \{$.*?^\}$/gms, ""), /^ *step /m);
+});
+
 test("inTurn gives every case its turn", () => {
   const cases = [..."abcde"];
   const turns = ["0", "1", "2", "all"].map((choice) => inTurn(cases, 2, choice).join(""));
