@@ -55,7 +55,8 @@ export async function exchange(outgoing: Outgoing): Promise<Incoming> {
       used.add(socket);
     });
   } catch (error) {
-    // As in Go: a server or proxy may close a connection after any response, which is no failure.
+    // A server or proxy may close a connection after any response, which is no failure. Unlike in Go,
+    // this repeats a POST too.
     if (isReused && isReset(error)) return await exchange(outgoing);
     if (!isUnverified(error) || tls.length < 2) throw error;
     return await exchange({ ...outgoing, tls: tls.slice(1) });

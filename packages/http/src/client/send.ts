@@ -15,7 +15,10 @@ export interface HttpRequest extends Outgoing {
    * are meant for one server. Another origin does not get `tls`. @default false
    */
   readonly followsRedirects?: boolean | undefined;
-  /** Allows retries if the server is busy or briefly away, and is told of each. @default no retries */
+  /**
+   * Allows retries if the server is busy or briefly away, and is told of each.
+   * @default only after the reset of a reused connection
+   */
   readonly onRetry?: ((problem: string, waitMillis: number) => void) | undefined;
   /** Unix time in milliseconds. @default Date.now */
   readonly now?: (() => number) | undefined;
