@@ -31,6 +31,27 @@ export function damaged(what: string, cause?: unknown): BoltError {
   return new BoltError(`it is damaged: ${what}`, { cause });
 }
 
+/** The formats in which backups get packed, with the offset and the hex digits of their signatures. */
+const packings = [
+  ["gzip", 0, "1f8b"],
+  ["zstd", 0, "28b52ffd"],
+  ["xz", 0, "fd377a585a00"],
+  ["bzip2", 0, "425a68"],
+  ["lz4", 0, "04224d18"],
+  ["zip", 0, "504b0304"],
+  ["7z", 0, "377abcaf271c"],
+  ["tar", 257, "7573746172"],
+] as const;
+
+/** @throws {@link BoltError} if the file is an archive or compressed. */
+export function refusePacked(file: Pick<FileHandle, "readSync">): void {
+  const head = Buffer.alloc(512);
+  file.readSync(head, 0);
+  if (head.readUInt32LE(headerSize) === magic) return;
+  const [name] = packings.find(([, at, hex]) => head.toString("hex", at).startsWith(hex)) ?? [];
+  if (name !== undefined) throw new BoltError(`it is packed with ${name}: unpack it first`);
+}
+
 /** A row with its key; both are views into a page. */
 export type BoltRow = readonly [key: Buffer, value: Buffer];
 
@@ -47,6 +68,7 @@ export class BoltReader {
   /** @param file - Stays the caller's to close. */
   constructor(file: Pick<FileHandle, "readSync">, sizeBytes: number) {
     this.#file = file;
+    refusePacked(file);
     const head = this.#read(0, Math.min(sizeBytes, headerSize + metaSize));
     if (head.length < headerSize + metaSize || head.readUInt32LE(headerSize) !== magic)
       throw new BoltError("it is no database of etcd");

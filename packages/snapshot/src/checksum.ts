@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import type { FileHandle } from "@quorate/platform";
-import { BoltError, damaged } from "./bolt-reader.ts";
+import { BoltError, damaged, refusePacked } from "./bolt-reader.ts";
 import { chunksOf } from "./etcd-database.ts";
 
 const checksumBytes = 32;
@@ -18,6 +18,7 @@ export async function checkSum(
   size: number,
   signal?: AbortSignal,
 ): Promise<void> {
+  refusePacked(file);
   if (lacksChecksum(size))
     throw new BoltError(
       "it has no checksum; if it is a copy of member/snap/db, add --skip-hash-check",

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import {
   chown,
   lstat,
@@ -13,10 +14,11 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
+import { gzipSync } from "node:zlib";
 import { forceNewCluster } from "@quorate/member";
 import { NodeTimers } from "@quorate/platform";
 import { loadOptions } from "@quorate/server";
-import { newMemberOf, restoreSnapshot } from "@quorate/snapshot";
+import { inspectSnapshot, newMemberOf, restoreSnapshot } from "@quorate/snapshot";
 import { importEtcdDatabase } from "../src/etcd-import.ts";
 import {
   databaseOf,
@@ -135,6 +137,30 @@ async function restoreFile(scratch: string, file: Buffer, flags: readonly string
   assert.equal(loaded.kind, "run");
   await restoreSnapshot({ snapshotPath, server: loaded.options, isChecksumSkipped: true });
 }
+
+test("a packed backup is refused with the name of its format", async (context) => {
+  const scratch = await scratchOf(context);
+  const snapshotPath = join(scratch, "backup.db");
+  await writeFile(snapshotPath, databaseOf());
+  // The size of a tar file is that of a database without a checksum.
+  const files = {
+    gzip: gzipSync(databaseOf()),
+    tar: execFileSync("tar", ["-cf", "-", "-C", scratch, "backup.db"]),
+    zstd: Buffer.from("28b52ffd0458010000", "hex"),
+    zip: text("PK\x03\x04"),
+  };
+  const loaded = await loadOptions([`--data-dir=${join(scratch, "data")}`], {});
+  assert.equal(loaded.kind, "run");
+  for (const [name, file] of Object.entries(files)) {
+    const message = new RegExp(`it is packed with ${name}: unpack it first`);
+    await writeFile(snapshotPath, file);
+    await assert.rejects(inspectSnapshot(snapshotPath), message);
+    for (const isChecksumSkipped of [false, true]) {
+      const restored = restoreSnapshot({ snapshotPath, server: loaded.options, isChecksumSkipped });
+      await assert.rejects(restored, message);
+    }
+  }
+});
 
 test("a link to a new volume stays, with the volume's mode and owner", async (context) => {
   const scratch = await scratchOf(context);
