@@ -146,7 +146,7 @@ jobs:
       - run: apt-get update && apt-get install --yes buildah conntrack containerd containernetworking-plugins iproute2 iptables runc
       - run: |
           /usr/share/miniconda/bin/conda create --yes --prefix /opt/kubernetes --override-channels --channel conda-forge \
-            kubernetes-server=1.34.3 kubernetes-node=1.34.3 kubernetes-client=1.34.3 kubernetes-helm=4.2.0 etcd=3.4.16 coredns=1.8.4
+            kubernetes-server=1.34.3 kubernetes-node=1.34.3 kubernetes-client=1.34.3 kubernetes-helm=4.2.0 etcd=3.4.16 coredns=1.8.4 rclone=1.73.3 seaweedfs=4.18
       - run: npm run test:kubelet
       - name: Keep the logs of the node and of all pods
         if: failure()

@@ -28,8 +28,10 @@ async function apply(kind, name, fields) {
   process.stdout.write(`Wrote the ${kind} ${name}.\n`);
 }
 
-if (passwords.length > 0 && !(await call("api/v1", `secrets/${release}-passwords`))) {
-  const entries = passwords.map((key) => [key, btoa(randomBytes(20).toString("hex"))]);
+const stored = passwords.length > 0 && (await call("api/v1", `secrets/${release}-passwords`))?.data;
+if (passwords.some((key) => !stored?.[key])) {
+  const make = () => btoa(randomBytes(20).toString("hex"));
+  const entries = passwords.map((key) => [key, stored?.[key] ?? make()]);
   await apply("Secret", `${release}-passwords`, { data: Object.fromEntries(entries) });
 }
 

@@ -1,4 +1,14 @@
 # See deploy/manual/kubernetes.md.
+
+# For a parent chart that has "condition: NAME.enabled".
+enabled: true
+# All names begin with the release's name. As a dependency, the chart adds its own name or alias.
+# These replace that addition, or the whole. Changing them starts another, empty cluster.
+nameOverride: ""
+fullnameOverride: ""
+# The chart reads imageRegistry, imagePullSecrets, storageClass and defaultStorageClass.
+global: {}
+
 image:
   # Where you have pushed the image.
   repository: quorate
@@ -19,6 +29,10 @@ clients: {}
 security:
   # TLS and users. Without them, every pod may read and write everything. It is fixed at installation.
   enabled: true
+  # With "password", the store's Service serves plain HTTP, and its clients sign in with a password.
+  clientAuth: certificate
+  # By default the chart makes one. It is fixed at installation.
+  rootPassword: ""
   # With false, you provide the secrets.
   createSecrets: true
   # cert-manager issues and renews the certificates. Choose this for Argo CD.
@@ -68,6 +82,9 @@ member:
   storage: 8Gi
   # The seven backups that are kept and the one being written, each up to the quota.
   backupStorage: 20Gi
+  # A container that copies each backup elsewhere. It takes image, imagePullPolicy, env, envFrom,
+  # volumeMounts, resources, and a command for its /bin/sh, in which "$1" is the backup.
+  backupSidecar: {}
   resources:
     requests: { cpu: 500m, memory: 1Gi }
 

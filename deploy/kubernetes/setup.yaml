@@ -1,4 +1,4 @@
-# The output of deploy/helm (151ad68fc6b9); test/README.md says how to renew it.
+# The output of deploy/helm (0ca9ef0ab97c); test/README.md says how to renew it.
 ---
 # Source: quorate/templates/setup.yaml
 apiVersion: v1
@@ -43,8 +43,10 @@ data:
       process.stdout.write(`Wrote the ${kind} ${name}.\n`);
     }
 
-    if (passwords.length > 0 && !(await call("api/v1", `secrets/${release}-passwords`))) {
-      const entries = passwords.map((key) => [key, btoa(randomBytes(20).toString("hex"))]);
+    const stored = passwords.length > 0 && (await call("api/v1", `secrets/${release}-passwords`))?.data;
+    if (passwords.some((key) => !stored?.[key])) {
+      const make = () => btoa(randomBytes(20).toString("hex"));
+      const entries = passwords.map((key) => [key, stored?.[key] ?? make()]);
       await apply("Secret", `${release}-passwords`, { data: Object.fromEntries(entries) });
     }
 
@@ -77,7 +79,7 @@ subjects:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: quorate-setup-66f00120
+  name: quorate-setup-eda7230c
 spec:
   # Each attempt waits two minutes for the members.
   backoffLimit: 30

@@ -6,6 +6,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { Receiver, rules, scrapeAt } from "../compatibility/scrapes.ts";
 import { chartDirectory } from "../support/manifests.ts";
 import { stepsOf } from "../support/steps.ts";
+import { embed } from "./dependency.ts";
 import { eventually, nodeAddress, run, startNode } from "./node.ts";
 import { Operator, type Way } from "./operator.ts";
 import * as clients from "./witnesses.ts";
@@ -284,4 +285,5 @@ describe("on a kubelet", { concurrency: true }, () => {
   test("a new release waits for recover when it has lost all volumes", async (t) => {
     for (const way of ["helm", "rendered"] as const) await t.test(way, () => installAnew(way));
   });
+  test("a parent chart embeds the store, whose backups go to S3 and back", embed);
 });

@@ -15,8 +15,8 @@ const { KUBERNETES_BINARIES = "", QUORATE_IMAGE } = process.env;
 const binaries = resolve(KUBERNETES_BINARIES);
 
 const lacks = [
-  ...["kube-apiserver", "kubelet", "kubectl", "helm", "etcd", "coredns"].map((name) =>
-    join(binaries, name),
+  ...["kube-apiserver", "kubelet", "kubectl", "helm", "etcd", "coredns", "rclone", "weed"].map(
+    (name) => join(binaries, name),
   ),
   ...["bin/containerd", "sbin/runc", "lib/cni/bridge", "sbin/iptables"].map((at) => `/usr/${at}`),
 ].filter((path) => !existsSync(path));

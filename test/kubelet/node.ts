@@ -9,13 +9,14 @@ import { ChildProgram } from "../support/child-program.ts";
 
 /** The address of the API server, the cluster's DNS and the receivers of samples. */
 export const nodeAddress = "10.9.0.1";
+/** Has etcdctl and rclone. By default it only sleeps, as each pod's first container must. */
+export const toolsImage = "localhost/tools:1";
 
 const home = "/run/node";
 const kubeconfig = `${home}/.kube/config`;
 const podNetwork = "10.244.0.0/24";
-const pauseImage = "localhost/pause:1";
 /** Volumes are never reused, so that a lost one stays lost. */
-const volumeCount = 120;
+const volumeCount = 140;
 
 /** Runs a command that must succeed, and returns its output. */
 export async function run(command: readonly string[], input = ""): Promise<string> {
@@ -128,7 +129,7 @@ async function startRuntime(images: readonly string[]): Promise<void> {
   const config = `version = 2
 disabled_plugins = ["io.containerd.internal.v1.opt"]
 [plugins."io.containerd.grpc.v1.cri"]
-sandbox_image = "${pauseImage}"
+sandbox_image = "${toolsImage}"
 disable_cgroup = true
 disable_apparmor = true
 restrict_oom_score_adj = true
@@ -136,20 +137,29 @@ cni = { bin_dir = "/usr/lib/cni", conf_dir = "${home}/cni" }
 `;
   start("containerd", { config: write("containerd.toml", config) });
   await eventually(60, "containerd", () => run(["ctr", "version"]));
-  for (const image of [...images, await makePauseImage(images[0] ?? "")])
+  for (const image of [...images, await makeToolsImage(images[0] ?? "")])
     await run(["ctr", "--namespace=k8s.io", "images", "import", image]);
 }
 
-/** Each pod needs a container that only sleeps. No registry can be reached, so it is made of another image. */
-async function makePauseImage(image: string): Promise<string> {
-  const folder = "/var/lib/pause";
-  fs.mkdirSync(folder);
+/** No registry can be reached, so {@link toolsImage} is made of another image. */
+async function makeToolsImage(image: string): Promise<string> {
+  const folder = "/var/lib/tools";
+  fs.mkdirSync(`${folder}/usr/bin`, { recursive: true });
   await run(["tar", "-xf", image, "-C", folder]);
+  await run(["sh", "-c", `cp -L "$(which etcdctl)" "$(which rclone)" ${folder}/usr/bin`]);
+  await run(["tar", "-cf", `${folder}/tools.tar`, "-C", folder, "usr"]);
   const read = (name: string) => JSON.parse(fs.readFileSync(`${folder}/${name}`, "utf8"));
   const [{ Config, Layers }] = read("manifest.json");
-  const config = { ...read(Config), config: { Entrypoint: ["/bin/sleep", "infinity"] } };
-  const manifest = [{ Config: "pause.json", RepoTags: [pauseImage], Layers }];
-  fs.writeFileSync(`${folder}/pause.json`, JSON.stringify(config));
+  const { history: _, rootfs, ...rest } = read(Config);
+  const [digest] = (await run(["sha256sum", `${folder}/tools.tar`])).split(" ");
+  const config = {
+    ...rest,
+    rootfs: { ...rootfs, diff_ids: [...rootfs.diff_ids, `sha256:${digest}`] },
+    config: { Entrypoint: ["/bin/sleep", "infinity"], Env: ["PATH=/usr/bin:/bin"] },
+  };
+  const layers = [...Layers, "tools.tar"];
+  const manifest = [{ Config: "tools.json", RepoTags: [toolsImage], Layers: layers }];
+  fs.writeFileSync(`${folder}/tools.json`, JSON.stringify(config));
   fs.writeFileSync(`${folder}/manifest.json`, JSON.stringify(manifest));
   await run([
     "tar",
@@ -158,8 +168,8 @@ async function makePauseImage(image: string): Promise<string> {
     "-C",
     folder,
     "manifest.json",
-    "pause.json",
-    ...Layers,
+    "tools.json",
+    ...layers,
   ]);
   return `${folder}.tar`;
 }
@@ -199,11 +209,16 @@ function filesBelow(folder: string): readonly string[] {
   }
 }
 
-function start(program: string, flags: Readonly<Record<string, string | number | boolean>>): void {
+/** Starts a program that ends with the node. @param command - The words before its flags. */
+export function start(
+  program: string,
+  flags: Readonly<Record<string, string | number | boolean>>,
+  command: readonly string[] = [],
+): void {
   const log = fs.openSync(`/var/log/${program}.log`, "w");
   const words = Object.entries(flags).map(([name, value]) => `--${name}=${value}`);
   const env = { PATH: process.env["PATH"], HOME: home };
-  spawn(program, words, { env, cwd: home, stdio: ["ignore", log, log] }).unref();
+  spawn(program, [...command, ...words], { env, cwd: home, stdio: ["ignore", log, log] }).unref();
 }
 
 /** Writes a file that ends with the node, and returns its path. */

@@ -25,9 +25,12 @@ export class Operator {
   readonly namespace: string;
   readonly #way: Way;
   /** The pod in which quoratectl acts as root. */
-  readonly admin = "deploy/quorate-admin";
+  readonly admin: string;
+  readonly #members: string;
 
-  constructor(way: Way, namespace: string = way) {
+  /** @param members - The name of the members, if they are those of a dependency. */
+  constructor(way: Way, namespace: string = way, members = "quorate") {
+    [this.#members, this.admin] = [members, `deploy/${members}-admin`];
     this.#way = way;
     this.namespace = namespace;
   }
@@ -101,13 +104,15 @@ export class Operator {
 
   /** Deletes the pods and volumes of these members at once, and waits until they run again. */
   async lose(volumes: readonly string[], numbers: readonly number[]): Promise<void> {
-    const names = numbers.map((number) => `quorate-${number}`);
-    const pods = (await this.pods("quorate")).filter((pod) => names.includes(pod.metadata.name));
+    const names = numbers.map((number) => `${this.#members}-${number}`);
+    const pods = (await this.pods(this.#members)).filter((pod) =>
+      names.includes(pod.metadata.name),
+    );
     const claims = volumes.flatMap((volume) => names.map((name) => `${volume}-${name}`));
     await this.kubectl(`delete pvc ${claims.join(" ")} --wait=false`);
     // kubectl 1.34 can mistake a successor for the deleted pod, and wait for ever (kubernetes#135562).
     await this.kubectl(`delete pod ${names.join(" ")} --grace-period=1 --wait=false`);
-    await this.#awaitSuccessors("quorate", pods);
+    await this.#awaitSuccessors(this.#members, pods);
   }
 
   async removeMember(name: string): Promise<void> {
@@ -119,7 +124,7 @@ export class Operator {
   /** Waits until the doctor finds no problem but the expected ones. */
   async awaitHealth(): Promise<void> {
     await eventually(90, "the doctor to find no problem", async () => {
-      const { findings } = JSON.parse(await this.#doctor("--output=json")) as Diagnosis;
+      const { findings } = JSON.parse(await this.doctor("--output=json")) as Diagnosis;
       const problems = findings.filter(({ severity, code }) => {
         return severity !== "notice" && !expectedFindings.has(code);
       });
@@ -136,7 +141,7 @@ export class Operator {
   async recover(backup: string | undefined, read: (plan: string) => void): Promise<void> {
     const pattern = backup === undefined ? /quoratectl recover$/ : /FILE|recover --backup/;
     const commands = await eventually(60, `the doctor to advise ${pattern}`, async () => {
-      const printed = (await this.#doctor()).match(/(?<=^ *\$ ).*/gm) ?? [];
+      const printed = (await this.doctor()).match(/(?<=^ *\$ ).*/gm) ?? [];
       const chosen = new Set(printed.filter((command) => pattern.test(command)));
       assert.ok(chosen.size > 0, `it advises ${printed.join("; ")}`);
       return chosen;
@@ -163,7 +168,7 @@ export class Operator {
     return path;
   }
 
-  async #doctor(...flags: readonly string[]): Promise<string> {
+  async doctor(...flags: readonly string[]): Promise<string> {
     const words = [
       "-n",
       this.namespace,
@@ -181,7 +186,7 @@ export class Operator {
 
   async #awaitSuccessors(workload: string, gone: readonly Pod[]): Promise<void> {
     const uids = new Set(gone.map(({ metadata }) => metadata.uid));
-    const wanted = workload === "quorate" ? 3 : gone.length;
+    const wanted = workload === this.#members ? 3 : gone.length;
     await eventually(120, `new pods of ${workload}`, async () => {
       const running = (await this.pods(workload)).filter(({ metadata, status }) => {
         return !uids.has(metadata.uid) && status.phase === "Running";

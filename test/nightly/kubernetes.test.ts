@@ -1,7 +1,8 @@
 /** Helm and a real API server, with a member as its etcd, judge deploy/helm and deploy/kubernetes. */
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
-import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { connect } from "@quorate/client";
@@ -54,6 +55,11 @@ function render(...words: readonly string[]): Promise<string> {
     ...words,
   );
 }
+
+let parent: string | undefined;
+const parentChart = (): string =>
+  (parent ??= manifests.writeParentChart(mkdtempSync(join(tmpdir(), "quorate-chart-"))));
+after(() => parent && rmSync(parent, { recursive: true }));
 
 function resourcesIn(text: string, kind: string): readonly manifests.Resource[] {
   const all = parseAllDocuments(text).map((each) => each.toJS() as manifests.Resource | null);
@@ -171,6 +177,24 @@ describe("the chart", { skip }, () => {
     assert.doesNotMatch(text, /runAsUser|runAsGroup|fsGroup:|^kind: Secret/m);
   });
 
+  test("as a dependency, has names of its own, and obeys enabled and global", async () => {
+    const values = `etcd.${everything.replaceAll(",", ",etcd.")}`;
+    const embed = (more: string) =>
+      output("helm", "template", "cart", parentChart(), `--set=${values},${more}`);
+    const global =
+      "imageRegistry=mirror:5000,global.imagePullSecrets={key},global.storageClass=fast";
+    const text = await embed(`etcd.image.repository=other.example/team/quorate,global.${global}`);
+    assert.doesNotMatch(text, /cart(?!-etcd)/);
+    for (const line of ['image: "mirror:5000/team/quorate:', '- name: "key"', 'ClassName: "fast"'])
+      assert.ok(text.includes(line), line);
+    for (const [more, name] of [
+      ["etcd.nameOverride=kv", "cart-kv"],
+      ["etcd.fullnameOverride=kv", "kv"],
+    ] as const)
+      assert.equal(await embed(more), await embed(`etcd.fullnameOverride=${name}`));
+    assert.doesNotMatch(await embed("etcd.enabled=false"), /etcd/);
+  });
+
   test("rejects values that would not work", async () => {
     for (const [values, complaint] of [
       ["member.replica=5", /additional propert.*replica/i],
@@ -181,6 +205,11 @@ describe("the chart", { skip }, () => {
       ["clients.shop.write={shop/*}", /no wildcard/],
       ["clients.root.read={a}", /are taken/],
       ["monitoring.alerts=deploy/alerts.yaml", /found no groups/],
+      ["enabled=false", /condition: quorate.enabled/],
+      ["fullnameOverride=Shop_Store", /becomes the name of services/],
+      ["security.enabled=false,security.rootPassword=a", /no passwords without/],
+      ["security.clientAuth=password,clients.shop.read={a}", /they get certificates/],
+      ["member.backupSidecar.image=a", /command/],
       ["security.createSecrets=true", /would replace them each time/],
       ["member.podAnnotations.scrape=true", /podAnnotations/],
     ] as const) {
@@ -254,10 +283,36 @@ describe("an API server", { skip }, () => {
     for (const [change, complaint] of [
       ["member.replicas=1", /1 of 3 members are no majority/],
       ["security.enabled=false", /could no longer reach each other/],
+      ["security.rootPassword=other", /root has another password/],
     ] as const) {
       const words = ["upgrade", "quorate", chart, `--set=${change}`];
       assert.match((await run("helm", ...words)).stderr, complaint);
     }
+  });
+
+  test("keeps the names of a dependency of 0.4.0, and takes over no other chart's pods", async () => {
+    const embed = (verb: string, release: string, more: string) =>
+      run("helm", verb, release, parentChart(), `--set=etcd.agent.enabled=false,${more}`);
+    const names = () =>
+      output(
+        "kubectl",
+        "get",
+        "statefulsets,services,secrets",
+        "--selector=owner!=helm",
+        "--output=name",
+      );
+    // That release named everything as this override does.
+    assert.equal((await embed("install", "shop", "etcd.fullnameOverride=shop")).code, 0);
+    const before = await names();
+    assert.equal((await embed("upgrade", "shop", "etcd.enabled=true")).code, 0);
+    assert.equal(await names(), before);
+    const patch =
+      '[{"op":"replace","path":"/spec/template/spec/containers/0/name","value":"etcd"}]';
+    await output("kubectl", "patch", "statefulset/shop", "--type=json", `--patch=${patch}`);
+    const { stderr } = await embed("upgrade", "shop", "etcd.fullnameOverride=shop");
+    assert.match(stderr, /belongs to another chart/);
+    await output("helm", "uninstall", "shop");
+    await output("kubectl", "delete", "secrets", "shop-ca", "shop-peer-ca", "shop-passwords");
   });
 
   test("records the cluster once a member is ready, for good", checkRecord);
@@ -481,6 +536,17 @@ async function checkRendered(): Promise<void> {
     assert.deepEqual([code, stdout.includes("Secret")], [0, isFirst], stderr);
   }
   assert.match(atob(await field("secret/quorate-passwords", ".data.root-password")), /^\w{40}$/);
+
+  // It adds the token for senders to a password from the values.
+  await output("kubectl", "delete", "secret/quorate-passwords");
+  const given =
+    "--set=security.createSecrets=true,security.certManager=true,security.rootPassword=mine";
+  writeFileSync(file, await render(given, "--show-only=templates/secrets.yaml"));
+  await output("kubectl", ...apply);
+  await using setup = await startSetup(resourcesIn(text, "Job"));
+  await setup.end();
+  const data = JSON.parse(await field("secret/quorate-passwords", ".data"));
+  assert.deepEqual([atob(data["root-password"]), atob(data["sender-token"]).length], ["mine", 40]);
 }
 
 async function checkSecrets(): Promise<void> {

@@ -1,6 +1,6 @@
 /** The Helm chart, and the plain manifests that are its output. */
 import { createHash } from "node:crypto";
-import { readdirSync, readFileSync, statSync } from "node:fs";
+import { cpSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse, parseAllDocuments } from "yaml";
 
@@ -103,4 +103,13 @@ export function renderedHeading(): string {
     if (statSync(path).isFile()) hash.update(readFileSync(path));
   }
   return `# The output of deploy/helm (${hash.digest("hex").slice(0, 12)}); test/README.md says how to renew it.\n`;
+}
+
+/** Makes a folder a chart without templates, which has ours as its dependency `etcd`. Returns the folder. */
+export function writeParentChart(folder: string): string {
+  cpSync(chartDirectory, join(folder, "charts/quorate"), { recursive: true });
+  const dependency = { name: "quorate", alias: "etcd", version: "*", condition: "etcd.enabled" };
+  const chart = { apiVersion: "v2", name: "shop", version: "1.0.0", dependencies: [dependency] };
+  writeFileSync(join(folder, "Chart.yaml"), JSON.stringify(chart));
+  return folder;
 }

@@ -1,3 +1,42 @@
+{{/*
+The name of the members' Service, with which all other names begin. A dependency adds its name or alias to the release's.
+Releases up to 0.4.0 did not, so members that already have the release's name keep it.
+*/}}
+{{- define "quorate.fullname" -}}
+{{- /* The context keeps the name, so that the API server is asked only once. */}}
+{{- if not (hasKey . "quorateName") }}
+{{- $name := printf "%s-%s" .Release.Name (.Values.nameOverride | default .Chart.Name) }}
+{{- if not .Values.nameOverride }}
+{{- if or .Chart.IsRoot (include "quorate.hasMembers" (lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name)) }}
+{{- $name = .Release.Name }}
+{{- end }}
+{{- end }}
+{{- $_ := set . "quorateName" (.Values.fullnameOverride | default $name) }}
+{{- end }}
+{{- .quorateName }}
+{{- end }}
+
+{{/* Not empty if a stateful set is this chart's, for members. */}}
+{{- define "quorate.hasMembers" -}}
+{{- range dig "spec" "template" "spec" "containers" list . }}
+{{- if and (eq .name "member") (has "quorate" .command) }}true{{ end }}
+{{- end }}
+{{- end }}
+
+{{/* The image of all programs. The global registry replaces the repository's own. */}}
+{{- define "quorate.image" -}}
+{{- $repository := .Values.image.repository }}
+{{- with (.Values.global).imageRegistry }}
+{{- $repository = printf "%s/%s" (trimSuffix "/" .) (regexReplaceAll "^(localhost|[^/]*[.:][^/]*)/" $repository "") }}
+{{- end }}
+{{- $repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+{{- end }}
+
+{{/* Not empty if the members' Service serves plain HTTP to clients with a password. */}}
+{{- define "quorate.takesPasswords" -}}
+{{ if eq (.Values.security.clientAuth | default "") "password" }}true{{ end }}
+{{- end }}
+
 {{/* "https", or "http" without security. */}}
 {{- define "quorate.scheme" -}}
 {{ ternary "https" "http" .Values.security.enabled }}
@@ -6,7 +45,7 @@
 {{/* The client URLs of all members, separated by commas. */}}
 {{- define "quorate.endpoints" -}}
 {{- range $index := until (int .Values.member.replicas) -}}
-{{ if $index }},{{ end }}{{ include "quorate.scheme" $ }}://{{ $.Release.Name }}-{{ $index }}.{{ $.Release.Name }}-members.{{ $.Release.Namespace }}.svc:2379
+{{ if $index }},{{ end }}{{ include "quorate.scheme" $ }}://{{ include "quorate.fullname" $ }}-{{ $index }}.{{ include "quorate.fullname" $ }}-members.{{ $.Release.Namespace }}.svc:2379
 {{- end }}
 {{- end }}
 
@@ -16,7 +55,7 @@ Without security, the URL has the short name that clusters made from the manifes
 */}}
 {{- define "quorate.peerUrl" -}}
 {{- $ := first . -}}
-{{ include "quorate.scheme" $ }}://{{ last . }}.{{ $.Release.Name }}-members{{ if $.Values.security.enabled }}.{{ $.Release.Namespace }}.svc{{ end }}:2380
+{{ include "quorate.scheme" $ }}://{{ last . }}.{{ include "quorate.fullname" $ }}-members{{ if $.Values.security.enabled }}.{{ $.Release.Namespace }}.svc{{ end }}:2380
 {{- end }}
 
 {{/* The settings, in YAML, with which agents, aggregators and routers reach the store and serve HTTPS. */}}
@@ -38,7 +77,7 @@ tls-key-file: /etc/quorate/tls/tls.key
 
 {{/* In YAML, each certificate's common name and hosts, by the end of its secret's name. */}}
 {{- define "quorate.certificates" -}}
-{{- $name := .Release.Name }}
+{{- $name := include "quorate.fullname" . }}
 {{- $namespace := .Release.Namespace }}
 {{- $members := printf "*.%s-members" $name }}
 {{- $subjects := dict

@@ -42,10 +42,10 @@ spec:
     {{- end }}
     fsGroupChangePolicy: OnRootMismatch
     seccompProfile: { type: RuntimeDefault }
-  {{- with $.Values.image.pullSecrets }}
+  {{- with concat (($.Values.global).imagePullSecrets | default list) ($.Values.image.pullSecrets | default list) }}
   imagePullSecrets:
     {{- range . }}
-    - name: {{ quote . }}
+    - name: {{ if kindIs "map" . }}{{ quote .name }}{{ else }}{{ quote . }}{{ end }}
     {{- end }}
   {{- end }}
   {{- with pick .values "nodeSelector" "tolerations" "affinity" "topologySpreadConstraints" "priorityClassName" "runtimeClassName" "schedulerName" "hostAliases" "dnsPolicy" "dnsConfig" "initContainers" }}
@@ -71,7 +71,7 @@ spec:
   {{- end }}
   containers:
     - name: {{ .role }}
-      image: {{ printf "%s:%s" $.Values.image.repository ($.Values.image.tag | default $.Chart.AppVersion) | quote }}
+      image: {{ include "quorate.image" $ | quote }}
       {{- with $.Values.image.pullPolicy }}
       imagePullPolicy: {{ . }}
       {{- end }}
@@ -86,7 +86,7 @@ spec:
         - { name: QUORATE_INITIAL_CLUSTER_STATE, valueFrom: { configMapKeyRef: { name: {{ .name }}-state, key: cluster, optional: true } } }
         {{- else if eq .role "users" }}
         # This pod waits for the record of the cluster, so no client can write before there is one.
-        - { name: CLUSTER_STATE, valueFrom: { configMapKeyRef: { name: {{ $.Release.Name }}-state, key: cluster } } }
+        - { name: CLUSTER_STATE, valueFrom: { configMapKeyRef: { name: {{ include "quorate.fullname" $ }}-state, key: cluster } } }
         {{- else if eq .role "setup" }}
         - { name: NODE_EXTRA_CA_CERTS, value: /etc/quorate/setup/ca.crt }
         {{- end }}
@@ -140,6 +140,9 @@ spec:
         {{- with .values.volumeMounts }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
+    {{- with .values.backupSidecar }}
+    {{- include "quorate.backupSidecar" . | nindent 4 }}
+    {{- end }}
     {{- /* A job ends only when all of its containers do. */}}
     {{- if and .values.extraContainers (not .isJob) }}
     {{- toYaml .values.extraContainers | nindent 4 }}
@@ -185,7 +188,7 @@ spec:
 {{/* The sources of a folder in /etc/quorate. Takes a list of the root context, the pod's role and the folder's name. */}}
 {{- define "quorate.folder" -}}
 {{- $ := first . }}
-{{- $name := $.Release.Name }}
+{{- $name := include "quorate.fullname" $ }}
 {{- $folder := last . }}
 {{- if eq $folder "tls" }}
 - secret: { name: {{ $name }}-{{ index . 1 }} }
@@ -258,8 +261,8 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: {{ get $stored $claim | default (get $.sizes $claim) }} } }
-        {{- with $.root.Values.storageClass }}
-        storageClassName: {{ quote . }}
+        {{- with coalesce ($.root.Values.global).storageClass $.root.Values.storageClass ($.root.Values.global).defaultStorageClass }}
+        storageClassName: {{ if eq . "-" }}""{{ else }}{{ quote . }}{{ end }}
         {{- end }}
     {{- end }}
   {{- end }}

@@ -11,7 +11,7 @@ acl-default-policy: deny
 {{- end -}}
 
 {{- if .Values.agent.enabled -}}
-{{- $name := printf "%s-agent" .Release.Name -}}
+{{- $name := printf "%s-agent" (include "quorate.fullname" .) -}}
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,12 +1,12 @@
 {{- define "quorate.aggregatorSettings" -}}
-{{ include "quorate.inputSettings" (list . (printf "%s-aggregator" .Release.Name)) }}
+{{ include "quorate.inputSettings" (list . (printf "%s-aggregator" (include "quorate.fullname" .))) }}
 data-dir: /var/lib/quorate/data
 remote-write-url: {{ quote .Values.receiver }}
 originals: send
 {{- end -}}
 
 {{- if .Values.receiver -}}
-{{- $name := printf "%s-aggregator" .Release.Name -}}
+{{- $name := printf "%s-aggregator" (include "quorate.fullname" .) -}}
 {{- /* The pause lets senders and routers come back to a replica, before the other one stops. */ -}}
 {{ include "quorate.statefulSet" (dict
   "root" .

@@ -1,5 +1,5 @@
 {{- if and .Values.security.enabled .Values.security.certManager -}}
-{{- $name := .Release.Name -}}
+{{- $name := include "quorate.fullname" . -}}
 apiVersion: cert-manager.io/v1
 kind: Issuer
 metadata:

@@ -1,9 +1,29 @@
 {{- /* Rejects values that the schema admits, but that would not work or would stop the store. */ -}}
-{{- if not (regexMatch "^[a-z]([a-z0-9-]{0,38}[a-z0-9])?$" .Release.Name) }}
-{{- fail "The release's name becomes that of services: expected at most 40 small letters, digits and hyphens, beginning with a letter" }}
+{{- $store := include "quorate.fullname" . -}}
+{{- if not (regexMatch "^[a-z]([a-z0-9-]{0,38}[a-z0-9])?$" $store) }}
+{{- fail (printf "%q becomes the name of services: expected at most 40 small letters, digits and hyphens, beginning with a letter. Set fullnameOverride" $store) }}
 {{- end }}
-{{- if not (kindIs "string" (printf "name: %s" .Release.Name | fromYaml).name) }}
-{{- fail (printf "YAML does not read the release's name %q as text: expected another name" .Release.Name) }}
+{{- if not (kindIs "string" (printf "name: %s" $store | fromYaml).name) }}
+{{- fail (printf "YAML does not read the release's name %q as text: expected another name" $store) }}
+{{- end }}
+{{- if eq (toString .Values.enabled) "false" }}
+{{- fail (printf "enabled: Helm leaves a chart out only if its parent's Chart.yaml says so; add \"condition: %s.enabled\" to the dependency" .Chart.Name) }}
+{{- end }}
+{{- if and (not .Values.security.enabled) (or .Values.security.rootPassword (include "quorate.takesPasswords" .)) }}
+{{- fail "security: there are no passwords without security.enabled; remove clientAuth and rootPassword" }}
+{{- end }}
+{{- if and .Values.clients (include "quorate.takesPasswords" .) }}
+{{- fail "clients: they get certificates, which security.clientAuth=password does not take; add users with quoratectl user add" }}
+{{- end }}
+{{- with .Values.security.rootPassword }}
+{{- if ne (b64enc .) (lookup "v1" "Secret" $.Release.Namespace (printf "%s-passwords" $store) | dig "data" "root-password" (b64enc .)) }}
+{{- fail (printf "security.rootPassword: root has another password. First run quoratectl user passwd root, and write the new one to the secret %s-passwords" $store) }}
+{{- end }}
+{{- end }}
+{{- range $flag := list "backup-command" "backup-dir" }}
+{{- if and $.Values.member.backupSidecar (hasKey ($.Values.member.settings | default dict) $flag) }}
+{{- fail (printf "member.settings.%s: member.backupSidecar needs the chart's own setting; remove one of them" $flag) }}
+{{- end }}
 {{- end }}
 {{- if and .Values.router.replicas (not .Values.receiver) }}
 {{- fail "router.replicas: routers only forward to aggregators; set receiver, too" }}
@@ -24,13 +44,17 @@
 {{- end }}
 {{- end }}
 {{- if not .Values.security.createSecrets }}
-{{- $annotations := lookup "v1" "Secret" .Release.Namespace (printf "%s-member" .Release.Name) | dig "metadata" "annotations" dict }}
+{{- $annotations := lookup "v1" "Secret" .Release.Namespace (printf "%s-member" $store) | dig "metadata" "annotations" dict }}
 {{- if and (eq (dig "meta.helm.sh/release-name" "" $annotations) .Release.Name) (not (hasKey $annotations "helm.sh/resource-policy")) }}
-{{- fail (printf "security.createSecrets: Helm would delete the certificates that it has made. To keep them, first run: kubectl -n %s annotate secret %s-{%s} helm.sh/resource-policy=keep" .Release.Namespace .Release.Name (include "quorate.certificates" . | fromYaml | keys | sortAlpha | join ",")) }}
+{{- fail (printf "security.createSecrets: Helm would delete the certificates that it has made. To keep them, first run: kubectl -n %s annotate secret %s-{%s} helm.sh/resource-policy=keep" .Release.Namespace $store (include "quorate.certificates" . | fromYaml | keys | sortAlpha | join ",")) }}
 {{- end }}
+{{- end }}
+{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $store }}
+{{- if and $running (not (include "quorate.hasMembers" $running)) }}
+{{- fail (printf "The stateful set %s belongs to another chart. Set fullnameOverride to another name; to replace etcd, see deploy/manual/migrating.md" $store) }}
 {{- end }}
 {{- /* policy.yaml has the same two checks, for a chart that is only rendered, and for rollbacks. */}}
-{{- with (lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name).spec }}
+{{- with $running.spec }}
 {{- $isSecured := contains "--listen-peer-urls=https:" (toJson .template.spec.containers) }}
 {{- if ne $isSecured $.Values.security.enabled }}
 {{- fail (printf "security.enabled: the members could no longer reach each other at their stored URLs. Keep it %t, or install another release and copy the data" $isSecured) }}

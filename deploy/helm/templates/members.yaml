@@ -3,16 +3,20 @@
 name: $(POD_NAME)
 data-dir: /var/lib/quorate/data
 backup-dir: /var/backups/quorate
+{{- if .Values.member.backupSidecar }}
+backup-command: {{ include "quorate.askSidecar" . | quote }}
+{{- end }}
 auto-compaction-retention: 1h
-listen-client-urls: {{ $scheme }}://{{ .Values.listenAddress }}:2379
-advertise-client-urls: {{ $scheme }}://$(POD_NAME).{{ .Release.Name }}-members.{{ .Release.Namespace }}.svc:2379
+{{- /* The chart's own pods always use certificates, so the store is never open, even before it has users. */}}
+listen-client-urls: {{ $scheme }}://{{ .Values.listenAddress }}:2379{{ if include "quorate.takesPasswords" . }},http://{{ .Values.listenAddress }}:2378{{ end }}
+advertise-client-urls: {{ $scheme }}://$(POD_NAME).{{ include "quorate.fullname" . }}-members.{{ .Release.Namespace }}.svc:2379
 listen-peer-urls: {{ $scheme }}://{{ .Values.listenAddress }}:2380
 initial-advertise-peer-urls: {{ include "quorate.peerUrl" (list . "$(POD_NAME)") }}
 # The kubelet's probes have no client certificate.
 listen-metrics-urls: http://{{ .Values.listenAddress }}:2381
 join:
   {{- range until (int .Values.member.replicas) }}
-  - {{ include "quorate.peerUrl" (list $ (printf "%s-%d" $.Release.Name .)) }}
+  - {{ include "quorate.peerUrl" (list $ (printf "%s-%d" (include "quorate.fullname" $) .)) }}
   {{- end }}
 {{- if .Values.security.enabled }}
 cert-file: /etc/quorate/tls/tls.crt
@@ -31,27 +35,34 @@ join-token-file: /etc/quorate/join/token
 {{- end }}
 {{- end -}}
 
+{{- $store := include "quorate.fullname" . -}}
+{{- $ports := list
+  (dict "name" "client" "containerPort" 2379)
+  (dict "name" "peer" "containerPort" 2380)
+  (dict "name" "metrics" "containerPort" 2381) -}}
+{{- $target := "client" -}}
+{{- if include "quorate.takesPasswords" . -}}
+{{- $target = "plain" -}}
+{{- $ports = append $ports (dict "name" "plain" "containerPort" 2378) -}}
+{{- end -}}
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ $store }}
 spec:
-  selector: { app.kubernetes.io/name: {{ .Release.Name }} }
+  selector: { app.kubernetes.io/name: {{ $store }} }
   ports:
-    - { name: client, port: 2379, targetPort: client }
+    - { name: client, port: 2379, targetPort: {{ $target }} }
 ---
 {{ include "quorate.statefulSet" (dict
   "root" .
-  "name" .Release.Name
-  "service" (printf "%s-members" .Release.Name)
+  "name" $store
+  "service" (printf "%s-members" $store)
   "role" "member"
   "values" .Values.member
   "command" (list "quorate")
   "settings" (include "quorate.memberSettings" .)
-  "ports" (list
-    (dict "name" "client" "containerPort" 2379)
-    (dict "name" "peer" "containerPort" 2380)
-    (dict "name" "metrics" "containerPort" 2381))
+  "ports" $ports
   "probe" (dict "port" "metrics" "scheme" "http")
   "claims" (dict "data" "/var/lib/quorate" "backups" "/var/backups/quorate")
   "sizes" (dict "data" .Values.member.storage "backups" .Values.member.backupStorage)

@@ -1,4 +1,4 @@
-{{- $name := .Release.Name -}}
+{{- $name := include "quorate.fullname" . -}}
 {{- $monitoring := .Values.monitoring | default dict -}}
 {{- if $monitoring.podMonitor }}
 {{- /* The end of each workload's name, and a host that its certificate is valid for. */}}

@@ -1,11 +1,12 @@
+{{- $store := include "quorate.fullname" . -}}
 {{- if (.Values.networkPolicy).enabled -}}
-{{- $names := list .Release.Name -}}
-{{- range list "agent" "aggregator" "router" "admin" "users" "setup" }}{{ $names = append $names (printf "%s-%s" $.Release.Name .) }}{{ end -}}
+{{- $names := list $store -}}
+{{- range list "agent" "aggregator" "router" "admin" "users" "setup" }}{{ $names = append $names (printf "%s-%s" $store .) }}{{ end -}}
 {{- $pods := dict "matchExpressions" (list (dict "key" "app.kubernetes.io/name" "operator" "In" "values" $names)) -}}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ $store }}
 spec:
   podSelector: {{ toJson $pods }}
   policyTypes: [Ingress]
@@ -13,7 +14,7 @@ spec:
     - ports: [{ port: 2380 }]
       from:
         - podSelector:
-            matchLabels: { app.kubernetes.io/name: {{ .Release.Name }} }
-    - ports: [{ port: 2379 }, { port: 2381 }, { port: 7206 }, { port: 8500 }, { port: 8600 }, { port: 8600, protocol: UDP }]
+            matchLabels: { app.kubernetes.io/name: {{ $store }} }
+    - ports: [{ port: 2378 }, { port: 2379 }, { port: 2381 }, { port: 7206 }, { port: 8500 }, { port: 8600 }, { port: 8600, protocol: UDP }]
       from: {{ prepend (.Values.networkPolicy.from | default list) (dict "podSelector" $pods) | toJson }}
 {{- end }}

@@ -1,7 +1,8 @@
 {{- /* The two checks of checks.yaml that compare with what runs. Where Helm cannot make them, the API server does. */ -}}
+{{- $store := include "quorate.fullname" . -}}
 {{- $choice := toString .Values.admissionPolicy -}}
 {{- if or (eq $choice "always") (and (ne $choice "false") (not (include "quorate.seesCluster" .))) -}}
-{{- $name := printf "%s.%s.quorate" .Release.Name .Release.Namespace -}}
+{{- $name := printf "%s.%s.quorate" $store .Release.Namespace -}}
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -11,7 +12,7 @@ spec:
     namespaceSelector:
       matchLabels: { kubernetes.io/metadata.name: {{ quote .Release.Namespace }} }
     resourceRules:
-      - { apiGroups: [apps], apiVersions: [v1], resources: [statefulsets], resourceNames: [{{ .Release.Name }}], operations: [UPDATE] }
+      - { apiGroups: [apps], apiVersions: [v1], resources: [statefulsets], resourceNames: [{{ $store }}], operations: [UPDATE] }
   validations:
     - expression: 2 * object.spec.replicas > oldObject.spec.replicas || object.spec.replicas == oldObject.spec.replicas
       message: "member.replicas: the remaining members are no majority. First remove the others with quoratectl member remove, and their pods with kubectl scale"

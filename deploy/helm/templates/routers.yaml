@@ -1,6 +1,6 @@
 {{- if .Values.router.replicas -}}
-{{- $name := printf "%s-router" .Release.Name -}}
-{{- $service := printf "%s-routers" .Release.Name -}}
+{{- $name := printf "%s-router" (include "quorate.fullname" .) -}}
+{{- $service := printf "%s-routers" (include "quorate.fullname" .) -}}
 apiVersion: v1
 kind: Service
 metadata:

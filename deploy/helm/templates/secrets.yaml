@@ -18,14 +18,24 @@ data:
   ca.crt: {{ b64enc (index . 3).Cert }}
 {{- end -}}
 
-{{- if and .Values.security.createSecrets (not .Values.security.certManager) -}}
+{{- if and .Values.security.createSecrets .Values.security.certManager .Values.security.rootPassword -}}
+{{- /* The setup job adds the token for senders. */ -}}
+apiVersion: v1
+kind: Secret
+metadata:
+  name: {{ include "quorate.fullname" . }}-passwords
+  annotations: { helm.sh/resource-policy: keep }
+data:
+  root-password: {{ b64enc .Values.security.rootPassword }}
+{{- else if and .Values.security.createSecrets (not .Values.security.certManager) -}}
 {{- if not (include "quorate.seesCluster" .) }}
 {{- fail "security.createSecrets: the chart is only rendered, so it cannot read its secrets back and would replace them each time. Set security.certManager=true, or security.createSecrets=false (see Argo CD in deploy/manual/kubernetes.md), or render with --dry-run=server" }}
 {{- end }}
-{{- $name := .Release.Name -}}
+{{- $name := include "quorate.fullname" . -}}
 {{- $namespace := .Release.Namespace -}}
 {{- $keep := dict "helm.sh/resource-policy" "keep" -}}
 {{- $passwords := (lookup "v1" "Secret" $namespace (printf "%s-passwords" $name)).data | default dict -}}
+{{- with .Values.security.rootPassword }}{{ $_ := set $passwords "root-password" (b64enc .) }}{{ end -}}
 apiVersion: v1
 kind: Secret
 metadata:

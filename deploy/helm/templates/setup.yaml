@@ -1,4 +1,5 @@
-{{- $name := printf "%s-setup" .Release.Name -}}
+{{- $store := include "quorate.fullname" . -}}
+{{- $name := printf "%s-setup" $store -}}
 {{- $passwords := list -}}
 {{- if and .Values.security.createSecrets .Values.security.certManager -}}
 {{- $passwords = ternary (list "root-password" "sender-token") (list "join-token") .Values.security.enabled -}}
@@ -13,10 +14,10 @@ kind: Role
 metadata:
   name: {{ $name }}
 rules:
-  - { apiGroups: [apps], resources: [statefulsets], resourceNames: [{{ .Release.Name }}], verbs: [get] }
-  - { apiGroups: [""], resources: [configmaps], resourceNames: [{{ .Release.Name }}-state], verbs: [create, patch] }
+  - { apiGroups: [apps], resources: [statefulsets], resourceNames: [{{ $store }}], verbs: [get] }
+  - { apiGroups: [""], resources: [configmaps], resourceNames: [{{ $store }}-state], verbs: [create, patch] }
   {{- if $passwords }}
-  - { apiGroups: [""], resources: [secrets], resourceNames: [{{ .Release.Name }}-passwords], verbs: [get, create, patch] }
+  - { apiGroups: [""], resources: [secrets], resourceNames: [{{ $store }}-passwords], verbs: [get, create, patch] }
   {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -38,7 +39,7 @@ data:
   "root" .
   "name" $name
   "role" "setup"
-  "command" (concat (list "node" "/etc/quorate/setup/setup.mjs" .Release.Namespace .Release.Name) $passwords)
+  "command" (concat (list "node" "/etc/quorate/setup/setup.mjs" .Release.Namespace $store) $passwords)
   "folders" (list "setup")
   "input" (.Files.Get "setup.mjs")
 ) }}

@@ -1,3 +1,4 @@
+{{- $store := include "quorate.fullname" . -}}
 {{- if .Values.security.enabled -}}
 {{- $roles := list "member" -}}
 {{- if .Values.agent.enabled }}{{ $roles = append $roles "agent" }}{{ end -}}
@@ -7,7 +8,7 @@
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ .Release.Name }}-admin
+  name: {{ $store }}-admin
 data:
   profile.yaml: |
     endpoints: {{ include "quorate.endpoints" . }}
@@ -24,7 +25,7 @@ data:
 ---
 {{ include "quorate.job" (dict
   "root" .
-  "name" (printf "%s-users" .Release.Name)
+  "name" (printf "%s-users" $store)
   "role" "users"
   "command" (list "quoratectl" "init" "/etc/quorate/admin/cluster.yaml" "--users")
   "settings" "out: /etc/quorate"
@@ -36,13 +37,13 @@ data:
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  name: {{ .Release.Name }}-admin
+  name: {{ $store }}-admin
 spec:
   selector:
-    matchLabels: { app.kubernetes.io/name: {{ .Release.Name }}-admin }
+    matchLabels: { app.kubernetes.io/name: {{ $store }}-admin }
   template: {{- include "quorate.pod" (dict
     "root" .
-    "name" (printf "%s-admin" .Release.Name)
+    "name" (printf "%s-admin" $store)
     "role" "admin"
     "values" (include "quorate.adminValues" . | fromYaml)
     "command" (list "sleep" "infinity")

@@ -344,7 +344,7 @@ test("the commands for a cluster of the chart run where kubectl does, with the f
     "snapshot save backup.db": [`${exec} snapshot save /tmp/backup.db`, "kubectl -n ns exec deploy/q-admin -- cat /tmp/backup.db >backup.db"],
     "restore a/ --backup FILE": ["kubectl -n ns exec -i deploy/q-admin -- sh -c 'cat >/tmp/backup.db' <FILE", `${exec} restore a/ --backup /tmp/backup.db`],
     "init FILE --users": [`${exec} init /etc/quorate/admin/cluster.yaml --users --out /etc/quorate`],
-    "init FILE --renew": ["helm upgrade q deploy/helm -n ns --reuse-values    # if Helm makes the secrets"],
+    "init FILE --renew": ["helm upgrade q deploy/helm -n ns --reuse-values    # if Helm makes the secrets; for a dependency, upgrade its parent"],
     "export a/ --rev 8 -f deleted-9.jsonl": [`${exec} export a/ --rev 8 -f /tmp/deleted-9.jsonl`],
     "del deleted.jsonl": [`${exec} del deleted.jsonl`],
   };

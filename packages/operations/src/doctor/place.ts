@@ -62,7 +62,7 @@ function kubernetesCommands(
       return [inPod("quoratectl init /etc/quorate/admin/cluster.yaml --users --out /etc/quorate")];
     case "quoratectl init FILE --renew":
       return [
-        `helm upgrade ${release} deploy/helm -n ${namespace} --reuse-values    # if Helm makes the secrets`,
+        `helm upgrade ${release} deploy/helm -n ${namespace} --reuse-values    # if Helm makes the secrets; for a dependency, upgrade its parent`,
       ];
   }
   if (command.startsWith("quoratectl "))
