@@ -57,3 +57,22 @@ export function dateText(millis: number): string {
 export function timeText(millis: number): string {
   return dateText(millis).replace(/.* (.*):.*/, "$1Z");
 }
+
+/** The longest usual time between two scrapes or windows. A shorter look can miss a burst, or see nothing else. */
+const burstGapMillis = 60_000;
+
+/** Formats the increase per second of a counter's readings; a dash until they are enough to tell it. */
+export function rateText(all: readonly (readonly [millis: number, value: number])[]): string {
+  // Between the first and the last increase lie whole bursts, so the rate does not swing with them.
+  const rises = all.filter(([, value], at) => value > (all[at - 1]?.[1] ?? Infinity));
+  const [firstRise, lastRise] = [rises[0]?.[0] ?? 0, rises.at(-1)?.[0] ?? 0];
+  const [beganMillis, atMillis] = [all[0]?.[0] ?? 0, all.at(-1)?.[0] ?? 0];
+  const isSteady =
+    rises.length > 1 && atMillis - lastRise <= (2 * (lastRise - firstRise)) / (rises.length - 1);
+  if (!isSteady && atMillis - beganMillis < burstGapMillis) return "–";
+  const [first, ...rest] = isSteady ? rises : all;
+  const last = rest.at(-1);
+  if (first === undefined || last === undefined) return "–";
+  const rate = (1_000 * (last[1] - first[1])) / (last[0] - first[0]);
+  return numberText(Number(rate.toPrecision(2)));
+}
