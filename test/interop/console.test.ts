@@ -51,6 +51,16 @@ async function seeOnPhone(text: string): Promise<void> {
   );
 }
 
+/** Checks that all of a text shows on the screen of a laptop. */
+async function seeWhole(text: string): Promise<void> {
+  await page.setViewportSize({ width: 1_280, height: 800 });
+  const found = page.getByText(text).filter({ visible: true }).first();
+  const hidden = await found.evaluate(
+    (node) => node.scrollWidth - node.clientWidth + node.scrollHeight - node.clientHeight,
+  );
+  assert.equal(hidden, 0, page.url());
+}
+
 async function tellAgent(path: string, body?: object): Promise<void> {
   const response = await fetch(`${agent.url}/v1/agent/${path}`, {
     method: "PUT",
@@ -144,8 +154,10 @@ describe("the console", () => {
       /no problems/,
     );
     await follow("Services");
-    await tellAgent(`check/fail/beat?note=${encodeURIComponent(`disk full ${markup}`)}`);
+    const cause = `disk full ${markup}: cannot write "/var/lib/web/sessions/${"0f".repeat(32)}": no space left on device`;
+    await tellAgent(`check/fail/beat?note=${encodeURIComponent(cause)}`);
     await see(`disk full ${markup}`, row("web"));
+    await seeWhole(cause);
     await seeOnPhone("disk full");
     await checkAccessible();
     for (const name of ["Overview", "Nodes", "host-1"]) {
@@ -158,6 +170,7 @@ describe("the console", () => {
         assert.match(await memory.locator("time").innerText(), /^\d\d:\d\dZ$/);
       }
       if (name === "Nodes") await see(/^node1$/);
+      await seeWhole(cause);
       await seeOnPhone("disk full");
       await checkAccessible();
     }

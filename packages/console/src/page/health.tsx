@@ -34,14 +34,18 @@ export function Passing({ counts }: { counts: HealthCounts }): VNode {
   );
 }
 
-/** A failing check in one line. Without one, everything passes. */
+/** A check's output may be a whole web page. A list shows this many characters of it. */
+const causeLength = 300;
+
+/** A failing check with its cause. Without one, everything passes. */
 export function Problem({ check }: { check: CheckView | undefined }): VNode {
   if (check === undefined) return <HealthBadge health="passing" />;
+  const cause = briefOf(check.output) || check.name;
   return (
-    <span class="brief">
+    <span class="brief wraps">
       <HealthBadge health={check.health} />
-      <span class="cut" title={check.output}>
-        {briefOf(check.output) || check.name}
+      <span class="cause" title={check.output}>
+        {cause.length > causeLength ? `${cause.slice(0, causeLength)}…` : cause}
       </span>
       {check.sinceMillis > 0 && (
         <span class="quiet end">
