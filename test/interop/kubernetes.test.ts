@@ -74,8 +74,8 @@ test("each program has the settings that quoratectl init gives it, apart from na
   for (const role of host.roles) {
     const { args = [] } = containers.find(({ name }) => name === role) ?? assert.fail(role);
     for (const [flag, value] of Object.entries(settingsOf(cluster, host, role))) {
-      // An agent in a pod keeps nothing on a disk.
-      if (role === "agent" && flag.endsWith("-dir")) continue;
+      // An agent in a pod keeps nothing on a disk, and Prometheus reaches the port of its API.
+      if (role === "agent" && (flag.endsWith("-dir") || flag === "metrics-address")) continue;
       const start = `--${flag}=${String(value).replace(/^h$|\/.*/, "")}`;
       assert.ok(
         args.some((each) => each.startsWith(start)),

@@ -29,6 +29,7 @@ const shortened = {
   },
   agent: {
     "http-address": "127.0.0.1:0",
+    "metrics-address": "127.0.0.1:0",
     "dns-address": "127.0.0.1:0",
     "remove-dead-nodes-after": "1m",
   },

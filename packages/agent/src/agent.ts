@@ -67,6 +67,7 @@ export class Agent {
   readonly #files: FileRegistrations | undefined;
   readonly #api: ConsulApi;
   readonly #http: HttpListener;
+  readonly #metricsHttp: HttpListener;
   readonly #dns: DnsServer;
   readonly #examination: SelfExamination;
   readonly #reporter: Reporter;
@@ -146,6 +147,7 @@ export class Agent {
     this.routes = router.routes;
     this.#http = new HttpListener(router, logger, options.listenTls);
     this.#limitConnections();
+    this.#metricsHttp = this.#createMetricsListener();
     this.#dns = this.#createDns();
     collectProcessMetrics(this.#metrics);
     this.#metrics.onCollect(() => this.#collect());
@@ -169,10 +171,11 @@ export class Agent {
   }
 
   async #start(): Promise<Ports> {
-    const { httpAddress, dnsAddress } = this.#options;
+    const { httpAddress, dnsAddress, metricsAddress } = this.#options;
     await this.#files?.read();
     const { port: httpPort } = await this.#http.listen(httpAddress.host, httpAddress.port);
     const { port: dnsPort } = await this.#dns.listen(dnsAddress.host, dnsAddress.port);
+    if (metricsAddress) await this.#metricsHttp.listen(metricsAddress.host, metricsAddress.port);
     this.#ports = { httpPort, dnsPort };
     const { isOwner } = this.#local;
     if (isOwner) void this.#files?.follow(this.#closed.signal);
@@ -210,6 +213,7 @@ export class Agent {
     await this.#guard.close();
     await Promise.all([
       this.#http.close(),
+      this.#metricsHttp.close(),
       this.#dns.close(),
       this.#local.close(),
       this.#history.close(),
@@ -253,6 +257,17 @@ export class Agent {
     this.#metrics.onCollect(() =>
       this.#instruments.quorate_agent_http_connections.set(connections.count),
     );
+  }
+
+  #createMetricsListener(): HttpListener {
+    const routes = this.#ownRoutes().filter(({ path }) => path.startsWith("/metrics"));
+    const listenHost = this.#options.metricsAddress?.host ?? "";
+    const guard = guardOf({ ...this.#options, listenHost });
+    const logger = this.#logger;
+    const listener = new HttpListener(createRouter([{ routes }], { guard, logger }), logger);
+    // Its clients must not use up the descriptors that checks need.
+    listener.limitConnections({ total: 32, perClient: 8, onDropped: () => undefined });
+    return listener;
   }
 
   #createDns(): DnsServer {

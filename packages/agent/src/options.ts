@@ -40,6 +40,7 @@ export interface AgentOptions extends StoreConnection, GuardSettings, TracingVal
   readonly httpAddress: Address;
   readonly httpMaxConnections?: number | undefined;
   readonly httpMaxConnectionsPerClient?: number | undefined;
+  readonly metricsAddress?: Address | undefined;
   readonly listenTls?: ListenTls;
   readonly defaultTokenFile: string | undefined;
   readonly aclDefaultPolicy?: "allow" | "deny" | undefined;
@@ -118,6 +119,9 @@ export const commandLine: ServiceCommandLine<AgentOptions> = defineService({
     }),
     httpMaxConnectionsPerClient: count({
       help: "the same for one IP address (default: three quarters of all)",
+    }),
+    metricsAddress: address({
+      help: "where /metrics and /metrics/instances are also served, without TLS and without the API",
     }),
     defaultTokenFile: text({
       placeholder: "FILE",

@@ -19,6 +19,8 @@ import { parse } from "yaml";
 import { issue, save } from "../../../test/support/certificates.ts";
 import { freePorts } from "../../../test/support/free-port.ts";
 import { startMemberInProcess } from "../../../test/support/member-in-process.ts";
+import { roles } from "../src/init/cluster-file.ts";
+import { unitOf } from "../src/init/systemd.ts";
 import { needsRestart } from "../src/install/change.ts";
 import { readGlobals } from "../src/program/global-flags.ts";
 import { quoratectl } from "./host.ts";
@@ -73,7 +75,7 @@ test("a later run changes only what the list changes, and replaces damaged or ex
   await init(one);
   assert.deepEqual(await init(one), []);
   const two = `${one}  h1: { address: 10.0.0.4, roles: [agent] }\n`;
-  assert.deepEqual(await init(two), ["hosts/h1"]);
+  assert.deepEqual(await init(two), ["prometheus", "hosts/h1"]);
   writeFileSync(path("hosts/h1/agent/tls.key"), read("admin/tls.key"));
   assert.deepEqual(await init(two), ["hosts/h1"]);
   const moved = two.replace("10.0.0.1", "fd00::1");
@@ -103,6 +105,29 @@ hosts:
   assert.deepEqual(read("hosts/one/member/unit.conf").match(/^ReadWritePaths=.*/gm), [
     "ReadWritePaths=/mnt/backups",
   ]);
+});
+
+test("Prometheus scrapes every role, by the names of the jobs that the alerts use", async () => {
+  const { init, read } = workplace();
+  await init(`
+receiver: http://10.0.0.9/write
+hosts:
+  one: { address: 10.0.0.1, roles: [${roles.join()}] }
+  off: { address: 10.0.0.2, roles: [agent], settings: { agent: { metrics-address: null } } }
+  named: { address: named.example, roles: [agent] }
+  six: { address: "fd00::1", roles: [agent], settings: { agent: { metrics-address: "[::]:9000" } } }`);
+  const jobs: { job_name: string; static_configs: [{ targets: string[] }] }[] = parse(
+    read("prometheus/prometheus.yaml"),
+  ).scrape_configs;
+  const targetsOf = (name: string): readonly string[] =>
+    jobs.find(({ job_name }) => job_name === name)?.static_configs[0].targets ?? [];
+  const alerts = readFileSync(join(import.meta.dirname, "../../../deploy/alerts.yaml"), "utf8");
+  for (const job of [...roles.map(unitOf), ...(alerts.match(/(?<=\bjob=")[\w-]+/g) ?? [])])
+    assert.match(targetsOf(job).join(), /^10\.0\.0\.1:/, job);
+  const agents = ["10.0.0.1:8505", "named.example:8505", "[fd00::1]:9000"];
+  assert.deepEqual(targetsOf("quorate-agent"), agents);
+  assert.deepEqual(targetsOf("quorate-instances"), agents.slice(0, 2));
+  assert.equal(parse(read("hosts/named/agent/settings.yaml"))["metrics-address"], "0.0.0.0:8505");
 });
 
 test("a member on a loopback address may call itself from 127.0.0.1", async () => {

@@ -115,12 +115,16 @@ export class Hosts implements AsyncDisposable {
   }
 
   async #create(name: string): Promise<Listed> {
-    const [client, peer, aggregator, router, dns, http] = await freePorts(6);
+    const [client, peer, aggregator, router, dns, http, metrics] = await freePorts(7);
     mkdirSync(join(this.directory, name, "etc/systemd/system"), { recursive: true });
     writeFileSync(join(this.directory, name, "dns-port"), String(dns));
     writeFileSync(join(this.directory, name, "http-port"), String(http));
     // `freePorts` holds the UDP port on 127.0.0.1.
-    const agent = { "http-address": `127.0.0.1:${http}`, "dns-address": `127.0.0.2:${dns}` };
+    const agent = {
+      "http-address": `127.0.0.1:${http}`,
+      "dns-address": `127.0.0.2:${dns}`,
+      "metrics-address": `127.0.0.1:${metrics}`,
+    };
     const listed = { ports: { client, peer, aggregator, router }, settings: { agent } };
     this.#listed.set(name, listed);
     return listed;

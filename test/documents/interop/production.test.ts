@@ -9,10 +9,16 @@ import { buffer } from "node:stream/consumers";
 import { after, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 import { connect } from "@quorate/client";
+import { memberCatalogue } from "@quorate/telemetry";
 import { uncompressSync } from "snappy";
+import { parse } from "yaml";
+import { agentCatalogue, instanceCatalogue } from "../../../packages/agent/src/agent-catalogue.ts";
+import { aggregatorCatalogue } from "../../../packages/aggregator/src/aggregator-metrics.ts";
+import { routerCatalogue } from "../../../packages/aggregator/src/router-metrics.ts";
 import { until } from "../../support/deadline.ts";
 import { freePorts } from "../../support/free-port.ts";
 import { inTurn } from "../../support/in-turn.ts";
+import { Prometheus } from "../../support/prometheus.ts";
 import { decodeSamples } from "../../support/traffic/write-request.ts";
 import { root } from "../documents.ts";
 import { Hosts, waitMillis } from "./hosts.ts";
@@ -126,6 +132,40 @@ test("a rule is in force, for senders with the token", async () => {
     (statuses) => statuses === "200 ".repeat(4) && received.has(7),
   );
   assert.equal(await succeed(post("a1", "c", 5, "guessed")), "401 ");
+});
+
+test("Prometheus scrapes all programs, and has a job for each metric that an alert reads", async () => {
+  const folder = join(hosts.directory, "cluster/prometheus");
+  const written = readFileSync(join(folder, "prometheus.yaml"), "utf8");
+  const { scrape_configs } = parse(written.replaceAll("_file: ", `_file: ${folder}/`));
+  await using prometheus = await Prometheus.start({
+    global: { scrape_interval: "3s" },
+    scrape_configs,
+  });
+  const ask = `curl -s ${prometheus.url}/api/v1`;
+  // Two of the eight programs are also scraped for the instances.
+  await eventually(`${ask}/targets`, (all) => all.match(/"health":"up"/g)?.length === 10);
+  await eventually(`${ask}/query?query=quorate_instance_state`, (all) => all.includes('"web"'));
+  // Many series appear only in trouble, so the catalogues say what a job can give.
+  const catalogues: Readonly<Record<string, object>> = {
+    quorate: memberCatalogue,
+    "quorate-aggregator": aggregatorCatalogue,
+    "quorate-router": routerCatalogue,
+    "quorate-agent": agentCatalogue,
+    "quorate-instances": instanceCatalogue,
+  };
+  const known = scrape_configs.flatMap(({ job_name }: { job_name: string }) =>
+    Object.keys(catalogues[job_name] ?? {}),
+  );
+  const alerts = readFileSync(join(root, "deploy/alerts.yaml"), "utf8");
+  const { groups } = parse(alerts) as { groups: { rules: { expr: string }[] }[] };
+  const missing = groups
+    .flatMap(({ rules }) => rules.flatMap(({ expr }) => expr.match(/\b(quorate|etcd)_\w+/g) ?? []))
+    .filter((name) => !known.includes(name.replace(/_bucket$/, "")));
+  assert.deepEqual(missing, []);
+  const agent = scrape_configs.at(-1).static_configs[0].targets[0];
+  for (const path of ["v1/agent/self", "v1/catalog/services", "sd"])
+    assert.equal(await succeed(`curl -s -o /dev/null -w '%{http_code}' ${agent}/${path}`), "404");
 });
 
 test("each user may do what its program needs, and no more", async () => {

@@ -20,9 +20,16 @@ export const stateDirectories = {
   aggregator: "/var/lib/quorate-aggregator",
 } as const;
 
+/** The port of an agent's metrics. Its API stays on the loopback interface. */
+const agentMetricsPort = 8505;
+
+function hostPortOf(address: string, port: number | string): string {
+  return `${isIPv6(address) ? `[${address}]` : address}:${port}`;
+}
+
 /** The URL at which others reach a port of a host. */
 function urlOf({ address, ports }: Host, port: keyof Host["ports"]): string {
-  return `https://${isIPv6(address) ? `[${address}]` : address}:${ports[port]}`;
+  return `https://${hostPortOf(address, ports[port])}`;
 }
 
 /** A port of each host that has it. */
@@ -91,6 +98,7 @@ function defaultsOf(cluster: Cluster, host: Host, role: Role): ProgramSettings {
       "advertise-address": isNamed ? undefined : host.address,
       "data-dir": stateDirectories.agent,
       "config-dir": `${settingsDirectory}/services`,
+      "metrics-address": hostPortOf(isNamed ? "0.0.0.0" : host.address, agentMetricsPort),
       // The agent then checks tokens even before the store has users.
       "acl-default-policy": "deny",
       ...store,
@@ -132,17 +140,35 @@ export function prometheusSettingsOf(cluster: Cluster): ProgramSettings {
   const receivers = routers[0]
     ? [urlOf({ ...routers[0], address: balancerOf(cluster) ?? routers[0].address }, "router")]
     : urlsOf("aggregator");
+  const agents = hostsWith(cluster, "agent").flatMap((host) => {
+    const listened = settingsOf(cluster, host, "agent")["metrics-address"];
+    if (typeof listened !== "string") return [];
+    return listened.replace(/^(?:0\.0\.0\.0|\[::\])?:(\d+)$/, (_, port: string) =>
+      hostPortOf(host.address, port),
+    );
+  });
   return {
     remote_write: receivers.map((url) => ({
       url: `${url}/api/v1/write`,
       authorization: { credentials_file: "token" },
       tls_config,
     })),
-    scrape_configs: (["member", "aggregator", "router"] as const).map((role) => ({
-      job_name: role === "member" ? "quorate" : `quorate-${role}`,
-      scheme: "https",
-      tls_config,
-      static_configs: [{ targets: urlsOf(role).map((url) => new URL(url).host) }],
-    })),
+    scrape_configs: [
+      ...(["member", "aggregator", "router"] as const).map((role) => ({
+        job_name: role === "member" ? "quorate" : `quorate-${role}`,
+        scheme: "https",
+        tls_config,
+        static_configs: [{ targets: urlsOf(role).map((url) => new URL(url).host) }],
+      })),
+      { job_name: "quorate-agent", static_configs: [{ targets: agents }] },
+      {
+        job_name: "quorate-instances",
+        metrics_path: "/metrics/instances",
+        honor_labels: true,
+        // Every agent serves all instances, so a second one is only a reserve.
+        static_configs: [{ targets: agents.slice(0, 2) }],
+        relabel_configs: [{ source_labels: ["__address__"], target_label: "agent" }],
+      },
+    ],
   };
 }
