@@ -1,5 +1,6 @@
 name: release
-# Builds and tests what people install. For a tag, the files go into a draft, which the owner publishes.
+# Builds and tests what people install. For a tag, the files go into a draft, which the owner publishes,
+# and to the registries that the owner has set: see "Publishing" in CONTRIBUTING.md.
 on:
   push:
     tags: ["v*"]
@@ -30,9 +31,16 @@ jobs:
           grep -Fx "## $version" .github/CHANGELOG.md
       - if: runner.os == 'Linux'
         run: sudo apt-get update && sudo apt-get install --yes buildah debian-archive-keyring debootstrap lintian systemd-container
+      - if: runner.os == 'Linux'
+        run: sudo apt-get install --yes --no-install-recommends docker-registry prometheus
+      - name: Install Helm, for the test of publishing
+        if: matrix.os == 'ubuntu-24.04'
+        run: |
+          "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/helm" --override-channels --channel conda-forge kubernetes-helm=4.2.0
+          echo "KUBERNETES_BINARIES=$RUNNER_TEMP/helm/bin" >> "$GITHUB_ENV"
       - run: npm run release
       - if: runner.os == 'Linux'
-        run: sudo --preserve-env=PATH sh -c 'git config --global --add safe.directory "*" && PATH=$0 npm run test:release' "$PATH"
+        run: sudo --preserve-env=PATH,KUBERNETES_BINARIES sh -c 'git config --global --add safe.directory "*" && PATH=$0 npm run test:release' "$PATH"
       - if: runner.os == 'macOS'
         run: npm run test:release
       - uses: actions/upload-artifact@v7
@@ -65,3 +73,32 @@ jobs:
           changelog="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/.github/CHANGELOG.md"
           gh release create "$GITHUB_REF_NAME" .cache/release/* --draft --verify-tag \
             --title "Quorate ${GITHUB_REF_NAME#v}" --notes "Read the [changelog]($changelog) before you upgrade."
+  publish:
+    if: github.ref_type == 'tag' && (vars.NPM_REGISTRY || vars.IMAGE_REPOSITORY || vars.CHART_REGISTRY)
+    needs: draft
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
+        with:
+          node-version: "24"
+      - uses: actions/download-artifact@v8
+        with:
+          path: .cache/built
+      - if: vars.IMAGE_REPOSITORY
+        run: sudo apt-get update && sudo apt-get install --yes buildah
+      - if: vars.CHART_REGISTRY
+        run: |
+          "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/helm" --override-channels --channel conda-forge kubernetes-helm=4.2.0
+          echo "$RUNNER_TEMP/helm/bin" >> "$GITHUB_PATH"
+      - run: node .scripts/release/publish.mjs .cache/built/ubuntu-24.04/*.tgz .cache/built/*/*.image.tar
+        env:
+          NPM_REGISTRY: ${{ vars.NPM_REGISTRY }}
+          NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
+          IMAGE_REPOSITORY: ${{ vars.IMAGE_REPOSITORY }}
+          IMAGE_USER: ${{ secrets.IMAGE_USER }}
+          IMAGE_PASSWORD: ${{ secrets.IMAGE_PASSWORD }}
+          CHART_REGISTRY: ${{ vars.CHART_REGISTRY }}
+          CHART_USER: ${{ secrets.CHART_USER }}
+          CHART_PASSWORD: ${{ secrets.CHART_PASSWORD }}
