@@ -54,8 +54,6 @@ export function listOf(day: Day): object {
     ),
     settings: {
       member: { "quota-backend-bytes": quotaBytes, ...backups },
-      // Ordinary days give these settings to agents of 0.4.0, which lack this one.
-      agent: { "metrics-address": null },
       aggregator: explosions,
       router: explosions,
     },
