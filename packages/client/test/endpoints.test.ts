@@ -214,6 +214,40 @@ test("A busy server that has accepted a connection is not dialed again and again
   assert.ok(dials[0] === 2 && dials[1] === 3 && (dials[2] ?? 0) > 3, dials.join());
 });
 
+test("An attempt to connect that hangs is replaced, although retries use up the budget", async () => {
+  const scheduler = new SimScheduler();
+  const [clock, timers] = [new SimClock(scheduler), new SimTimers(scheduler)];
+  const outageMillis = 30_000;
+  let dials = 0;
+  // Like grpc-js behind a Service whose pods are deleted: it neither gives up, nor tells how far it got.
+  const createChannel = (): Channel => {
+    dials += 1;
+    const isUp = clock.monotonicMillis() >= outageMillis;
+    return {
+      connect: (millis) =>
+        new Promise((end) => timers.setTimer(isUp ? 0 : millis, () => end(isUp))),
+      unary: (_path, _request, _settings, onOutcome) => {
+        queueMicrotask(() => onOutcome(new Uint8Array()));
+        return { cancel: () => undefined };
+      },
+      serverStream: () => assert.fail("no such call"),
+      bidiStream: () => assert.fail("no such call"),
+      close: () => undefined,
+    };
+  };
+  const runtime = { clock, timers, random, createChannel };
+  await using client = connect({ endpoints: "a:1", runtime, defaultDeadlineMillis: 3_000 });
+  let served = 0;
+  while (clock.monotonicMillis() < outageMillis + 22_000) {
+    client.get("a").then(
+      () => (served += 1),
+      () => undefined,
+    );
+    await scheduler.advanceAndDrain(1_000);
+  }
+  assert.ok(served > 0 && dials <= 5, `${served} calls were served, after ${dials} attempts`);
+});
+
 test("An idle connection is tested before a write, once for all waiting writes", async () => {
   const { client, scheduler, sent, forget } = forgetful();
   await client.put("a", "1");

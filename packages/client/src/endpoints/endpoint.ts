@@ -260,7 +260,7 @@ export class Endpoint {
   /**
    * Starts a new connection attempt and keeps the oldest one. The oldest attempt is the first to reach a
    * distant server. The new one is the first to succeed after an outage, since TCP backs off between
-   * handshake retries. The attempt is charged to the retry budget, unless the last one is known to have
+   * handshake retries. The attempt is charged to the retry budget, unless the last one is overdue or is known to have
    * reached no server, or a lease is about to expire. A server that has accepted a connection is up but busy,
    * and more handshakes would slow it further. A sole endpoint still gets one spare, since it may be a load
    * balancer with a frozen member behind it.
@@ -271,10 +271,12 @@ export class Endpoint {
     const nowMillis = this.#now();
     if (nowMillis - (this.#spare?.dialedMillis ?? -Infinity) < redialMillis) return;
     const isUnaccepted = (this.#spare?.channel ?? this.#channel).isShakingHands === false;
-    const isFree = isUnaccepted || this.#budget.maxPauseMillis() < redialMillis;
+    const isOverdue = (dialedMillis = nowMillis): boolean =>
+      nowMillis - dialedMillis > maxDialMillis;
+    const isLost = isUnaccepted || isOverdue(this.#spare?.dialedMillis ?? this.#dialedMillis);
+    const isFree = isLost || this.#budget.maxPauseMillis() < redialMillis;
     if (!isFree && !this.#budget.spendOnConnection()) return;
-    const isStale = nowMillis - (this.#dialedMillis ?? nowMillis) > maxDialMillis;
-    if (this.#doubt !== undefined || isStale) this.#promoteSpare();
+    if (this.#doubt !== undefined || isOverdue(this.#dialedMillis)) this.#promoteSpare();
     else this.#dropSpare();
     this.#isEstablished = false;
     this.#dialSpare();
