@@ -71,7 +71,7 @@ const standIns = {
     });
     build.onLoad({ filter: /client.(?:src|dist).endpoints.grpc-js-channel\.[jt]s$/ }, () => ({
       contents:
-        'export { createHttp2Channel as createGrpcJsChannel } from "./http2/http2-channel.js";',
+        'export { createHttp2Channel as createGrpcJsChannel } from "../http2/http2-channel.js";',
     }));
   },
 };
