@@ -68,7 +68,7 @@ export async function play(day: Day, prometheusUrl: string): Promise<number> {
           newest.set(key, atMillis);
           builder.add(withLabel(key, "side", "aggregated"), atMillis, value);
         },
-        deliveries.hasSlowSenders(now),
+        deliveries.slowReachedMillis(now),
         day.gaps !== "spread",
       );
       for (const _ of steps);

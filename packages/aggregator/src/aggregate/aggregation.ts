@@ -172,14 +172,14 @@ export class Aggregation {
    * Aggregation.nextEnd}, and emits their results. From the first step on, further samples for these
    * windows are late.
    *
-   * @param hasSlowSenders - Whether some sender is late, or about to be.
+   * @param slowReachedMillis - The newest timestamp from senders that are late, or about to be.
    * @param hasCompanions - Whether all receivers can use the series of `companions.ts`.
    */
   *close(
     windowMillis: number,
     endMillis: number,
     emit: Emit,
-    hasSlowSenders: boolean = false,
+    slowReachedMillis?: number,
     hasCompanions: boolean = false,
   ): Generator<undefined> {
     this.bindings.pending.settleAll();
@@ -188,8 +188,8 @@ export class Aggregation {
     this.isScanning = true;
     for (const group of schedule.groups)
       for (const end of endsOf(group, schedule.closedMillis, endMillis)) {
-        const waits = hasSlowSenders && this.options.version > 1;
-        const lags = yield* findLags(this, group, end, waits);
+        const slowMillis = this.options.version > 1 ? slowReachedMillis : undefined;
+        const lags = yield* findLags(this, group, end, slowMillis);
         yield* this.tracker.carryInto(group, end, lags, this.options.ownership.routedSince(end));
         for (const [output, { lag }] of lags) output.lag = lag;
         group.closedMillis = end;

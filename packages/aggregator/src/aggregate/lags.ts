@@ -9,8 +9,8 @@
  * the output closes     12:01    -           -        12:09    12:19    12:33
  * ```
  *
- * The same applies to a sender that is only slow. While any sender is slow, an output that lacks a sample
- * also waits if none of its inputs is on time. It then stays one lateness behind its newest input.
+ * The same applies to a sender that is only slow. While a slow sender may be its own, an output that lacks a
+ * sample also waits if none of its inputs is on time. It then stays one lateness behind its newest input.
  *
  * The output stays one round behind the backlog, because a sender delivers its series in parallel at
  * different speeds. A sample that is on time ends the lag at once. So does a cut-over after which the series
@@ -55,10 +55,10 @@ export function* findLags(
   aggregation: Aggregation,
   group: WindowGroup,
   endMillis: number,
-  hasSlowSenders: boolean,
+  slowReachedMillis: number | undefined,
 ): Generator<undefined, ReadonlyMap<Output, CatchUp>> {
   const { silent, lacking, idle } = yield* countSilent(aggregation, group, endMillis);
-  const slow = yield* findSlow(aggregation, hasSlowSenders ? lacking : new Set(), endMillis);
+  const slow = yield* findSlow(aggregation, lacking, endMillis, slowReachedMillis);
   const found = new Map<Output, CatchUp>();
   for (const output of group.levels[0] ?? []) {
     const [{ lag }, count] = [output, silent.get(output) ?? 0];
@@ -154,7 +154,9 @@ function* findSlow(
   { table: { index, states }, bindings, options: { latenessMillis } }: Aggregation,
   outputs: ReadonlySet<Output>,
   endMillis: number,
+  slowReachedMillis: number | undefined,
 ): Generator<undefined, ReadonlyMap<Output, number>> {
+  if (slowReachedMillis === undefined) return new Map();
   const inputs = new Map<Output, { newest: number; readonly due: number[] }>();
   for (const output of outputs) inputs.set(output, { newest: 0, due: [] });
   const state = new SeriesState();
@@ -170,6 +172,8 @@ function* findSlow(
   }
   const slow = new Map<Output, number>();
   for (const [output, { newest, due }] of inputs) {
+    // A sender that is far behind the output's newest sample has not delivered it.
+    if (slowReachedMillis < newest - latenessMillis) continue;
     // The sender has not got past the first sample that is due after its newest one.
     const next = due.reduce((min, each) => (each > newest && each < min ? each : min), Infinity);
     const reachedMillis = next === Infinity ? newest : next;

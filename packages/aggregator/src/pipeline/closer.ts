@@ -84,10 +84,11 @@ export class Closer {
     const { log, senders, tracer, receivers } = this.#dependencies;
     for (let next; (next = log.state.aggregation.nextEnd(windowMillis, endMillis)) !== undefined;) {
       const window = { windowMillis, endMillis: next };
-      const hasSlowSenders = log.state.deliveries.hasSlowSenders(senders.now) || undefined;
+      const slowReachedMillis = log.state.deliveries.slowReachedMillis(senders.now);
+      const hasSlowSenders = slowReachedMillis !== undefined || undefined;
       const hasCompanions = receivers.every((each) => each.takesCompanions) || undefined;
       const close = (): Promise<void> =>
-        this.#run({ kind: "close", ...window, hasSlowSenders, hasCompanions });
+        this.#run({ kind: "close", ...window, hasSlowSenders, slowReachedMillis, hasCompanions });
       await inSpan(tracer, "close windows", window, close);
     }
   }

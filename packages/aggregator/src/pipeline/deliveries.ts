@@ -68,9 +68,10 @@ export class Deliveries {
     return Number.isFinite(millis) ? millis / 1_000 : undefined;
   }
 
-  /** Whether some sender is late, or about to be. */
-  hasSlowSenders(now: Moment): boolean {
-    return now.logMillis - this.known.slowMillis <= goneMillis;
+  /** The newest timestamp from senders that are late, or about to be; undefined if none is. */
+  slowReachedMillis(now: Moment): number | undefined {
+    const { slowMillis, slowReachedMillis } = this.known;
+    return now.logMillis - slowMillis <= goneMillis ? slowReachedMillis : undefined;
   }
 
   /** Whether a sender that reorders its requests, such as vmagent, has been seen lately. */
@@ -166,7 +167,10 @@ export class Deliveries {
       known.bestLagMillis = Math.min(lagMillis, known.bestLagMillis + driftMillis);
       [known.newestMillis, known.arrivedMillis] = [reachedMillis, logMillis];
     }
-    if (lagMillis > latenessMillis / 2) known.slowMillis = logMillis;
+    if (lagMillis > latenessMillis / 2) {
+      known.slowMillis = logMillis;
+      known.slowReachedMillis = Math.max(known.slowReachedMillis ?? -Infinity, newestMillis);
+    }
     if (oldestMillis < Infinity)
       known.delays = withValue(known.delays, wallMillis - oldestMillis, logMillis, periodMillis);
     if (source !== undefined) this.#noteSender(source, newestMillis, oldestMillis);

@@ -368,13 +368,15 @@ export class StateMachine {
   *#close(
     window: { readonly windowMillis: number; endMillis: number },
     results: Result[],
-    { hasSlowSenders, hasCompanions }: Extract<Entry, { kind: "close" }>,
+    { hasSlowSenders, slowReachedMillis, hasCompanions }: Extract<Entry, { kind: "close" }>,
   ): Generator<undefined> {
     const aggregation = this.#aggregation;
     const { windowMillis, endMillis } = window;
     yield* aggregation.prepareClose(windowMillis, endMillis);
     // Samples for an earlier window may have arrived during the preparation.
     window.endMillis = aggregation.nextEnd(windowMillis, endMillis) ?? endMillis;
+    // A replica of 0.4.0 knows only whether some sender is slow.
+    const reachedMillis = aggregation.options.version > 2 ? slowReachedMillis : undefined;
     yield* aggregation.close(
       windowMillis,
       window.endMillis,
@@ -382,7 +384,7 @@ export class StateMachine {
         const isMarker = typeof value === "number" && isStaleMarker(value);
         results.push([key, atMillis, isMarker ? undefined : value, plan, start ?? 0]);
       },
-      hasSlowSenders,
+      hasSlowSenders === true ? (reachedMillis ?? Infinity) : undefined,
       hasCompanions,
     );
   }

@@ -138,6 +138,7 @@ export type Entry =
   | ({
       readonly kind: "close";
       readonly hasSlowSenders?: boolean | undefined;
+      readonly slowReachedMillis?: number | undefined;
       readonly hasCompanions?: boolean | undefined;
     } & FlushWindow)
   /** Series with a staleness marker before `endedMillis` are removed too. */
@@ -276,6 +277,7 @@ export const recordCodec: Codec<LogRecord> = record<LogRecord>({
         kind: ["kind", oneOf("close")],
         ...window,
         hasSlowSenders: ["hasSlowSenders", optional(boolean)],
+        slowReachedMillis: ["slowReachedMillis", optional(number)],
         hasCompanions: ["hasCompanions", optional(boolean)],
       }),
       forget: record({

@@ -30,6 +30,8 @@ export interface SavedDeliveries {
   /** The times of the last samples, and of the last ones that had used up half the lateness. */
   lastMillis: number;
   slowMillis: number;
+  /** The newest timestamp of the samples that had used up half the lateness. */
+  slowReachedMillis?: number | undefined;
   /** When a sender that reorders its requests was last seen, and StatsD lines that other replicas may have got too. */
   disorderMillis: number;
   linesMillis: number;
@@ -141,6 +143,7 @@ export const deliveriesCodec: Codec<SavedDeliveries> = record<SavedDeliveries>({
   bestLagMillis: ["bestLagMillis", number],
   lastMillis: ["lastMillis", number],
   slowMillis: ["slowMillis", number],
+  slowReachedMillis: ["slowReachedMillis", optional(number)],
   disorderMillis: ["disorderMillis", number],
   linesMillis: ["linesMillis", number],
   pauses: ["pauses", recentMax],

@@ -207,13 +207,21 @@ test("a slow sender with two queues delays only its own outputs, and they lose n
         timely.add(far(pod, now - 5, now));
         assert.deepEqual(slow.add(far(pod, reach(now - 5, trail), reach(now, trail))), {});
       }
-      const [all, some] = [timely.close(now - 15), slow.close(now - 15, true)];
+      const [all, some] = [timely.close(now - 15), slow.close(now - 15, true, reach(now, 10))];
       for (const key of Object.keys(all)) assert.ok(key.includes("far") || key in some, key);
       Object.assign(expected, all);
       Object.assign(found, some);
     }
     assert.deepEqual(found, expected);
   }
+});
+
+test("a sender that is far behind does not hold back the last window of a pod that has vanished", () => {
+  const [alone, beside] = [begun("a"), begun("a")];
+  for (const it of [alone, beside]) it.add(scrapes("a", 45, 65));
+  const expected = alone.close(120);
+  assert.equal(Object.values(expected).at(-1), 60);
+  assert.deepEqual(beside.close(120, true, 10), expected);
 });
 
 test("a backlog of a single scrape counts in the next window", () => {

@@ -112,7 +112,11 @@ export class Harness {
   }
 
   /** Closes all windows that end by `seconds`, and returns their results. */
-  close(seconds: number, hasSlowSenders = false): Record<string, Value> {
+  close(
+    seconds: number,
+    hasSlowSenders = false,
+    slowReachedSeconds = Infinity,
+  ): Record<string, Value> {
     const results: Record<string, Value> = {};
     for (let due; (due = this.aggregation.nextDue(() => seconds * 1_000));) {
       const { windowMillis, endMillis } = due;
@@ -125,7 +129,7 @@ export class Harness {
             to.tenant,
             ...to.storagePolicies.filter((each) => each !== "originals"),
           ]),
-        hasSlowSenders,
+        hasSlowSenders ? 1_000 * slowReachedSeconds : undefined,
         this.hasCompanions,
       );
       for (const _ of steps);

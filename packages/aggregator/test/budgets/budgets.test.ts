@@ -62,7 +62,7 @@ function instance(
     const { aggregation } = harness;
     for (let due; (due = aggregation.nextDue(() => 1_000 * seconds));) {
       Array.from(aggregation.prepareClose(due.windowMillis, due.endMillis));
-      Array.from(aggregation.close(due.windowMillis, due.endMillis, emit, false, true));
+      Array.from(aggregation.close(due.windowMillis, due.endMillis, emit, undefined, true));
     }
     return results;
   };
