@@ -342,3 +342,23 @@ test("neither a backlog in order nor a sender's restart delays pass-through samp
     assert.deepEqual(sent(), times);
   }
 });
+
+test("a sender whose clock is behind delays nothing when it skips a scrape", async () => {
+  const { send, sent, pass } = await afterSteadySamples();
+  await pass(480_000);
+  send(40);
+  await pass(20_000);
+  send(60);
+  await pass(1_000);
+  assert.deepEqual(sent(), [40, 60]);
+});
+
+test("a hole in the middle of a backlog is waited for", async () => {
+  const { send, sent, pass } = await afterSteadySamples();
+  await pass(60_000);
+  send(40, 60, 70);
+  await pass(30_000);
+  send(50);
+  await pass(60_000);
+  assert.deepEqual(sent(), [40, 50, 60, 70]);
+});

@@ -190,7 +190,7 @@ export class SeriesOrder {
         const checksum = (value ^ (value >>> 16)) & 0xffff;
         const millis = atMillis - (times[(at + word.newest) >> 1] ?? 0);
         if (millis > 0) {
-          this.#extendRun(at, millis, checksum, found);
+          this.#extendRun(at, millis, checksum, time, found);
           times[(at + word.newest) >> 1] = atMillis;
           words[at + word.second] = second;
           isSent = true;
@@ -210,13 +210,18 @@ export class SeriesOrder {
   }
 
   /** Adds a step of `millis` to a series' run, or begins another run with it. */
-  #extendRun(at: number, millis: number, checksum: number, found: Position): void {
+  #extendRun(at: number, millis: number, checksum: number, time: Time, found: Position): void {
     const words = this.#words;
     const signed = words[at + word.span] ?? 0;
     const span = Math.abs(signed);
     const steps = (words[at + word.steps] ?? 0) >>> 16;
     const fits = 4 * Math.abs(millis * steps - span) < span && steps < 0xffff;
-    if (!fits && steps > 1 && millis * steps > 1.5 * span) {
+    if (
+      !fits &&
+      steps > 1 &&
+      millis * steps > 1.5 * span &&
+      !this.#isSteadilyLate(at, millis, time)
+    ) {
       found.holes += 1;
       found.holeMillis = Math.min(found.holeMillis, this.#times[(at + word.newest) >> 1] ?? 0);
     }
@@ -225,6 +230,13 @@ export class SeriesOrder {
     const isUneven = fits && (signed < 0 || 50 * Math.abs(millis * steps - span) >= span);
     words[at + word.span] = isKept ? (isUneven ? -next : next) : 0;
     words[at + word.steps] = ((isKept ? (fits ? steps + 1 : 1) : 0) << 16) | checksum;
+  }
+
+  /** Whether a late series is as late after a step of `millis`: its clock is behind, and it has no backlog. */
+  #isSteadilyLate(at: number, millis: number, { nowMillis, heldMillis }: Time): boolean {
+    const waitedMillis = 1_000 * ((secondOf(nowMillis) - (this.#words[at + word.second] ?? 0)) | 0);
+    const lagMillis = nowMillis - waitedMillis - (this.#times[(at + word.newest) >> 1] ?? 0);
+    return lagMillis > heldMillis && Math.abs(waitedMillis - millis) < Math.max(millis / 2, 1_000);
   }
 
   /** The verdict on a sample that is `millis` older than the newest one of its series. */
