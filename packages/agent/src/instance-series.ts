@@ -1,6 +1,6 @@
 /**
- * Each instance's health and metadata as series. They are apart from `/metrics`, since every agent has
- * the whole catalog: Prometheus scrapes all agents for their own metrics, but one or two for these.
+ * Each instance's health and metadata as series. They are apart from `/metrics`, since they are the same
+ * on every agent: Prometheus scrapes all agents for their own metrics, but one or two for these.
  */
 import type { Caller } from "@quorate/consul-api";
 import { finds } from "@quorate/consul-api/internal";

@@ -174,7 +174,7 @@ export class Caller implements Disposable {
       } catch (error) {
         const { name, message, cause }: Partial<Error> = Object(error);
         const isNetwork = message === "fetch failed";
-        // ky and axios end a request that takes too long as they end one that is no longer wanted.
+        // ky and axios abort a request that takes too long, without a TimeoutError as the reason.
         const isOverdue = clock.monotonicMillis() - sentMillis > 2 * pool.responseMillis;
         const hasHung = name === "TimeoutError" || (init.signal?.aborted === true && isOverdue);
         if (!isNetwork && !hasHung) throw error;

@@ -12,7 +12,7 @@ export interface WaitingHandshake {
 }
 
 /**
- * Begins TLS handshakes, for a limited time in each turn of the event loop. Each takes two to four
+ * Begins TLS handshakes, for a limited time in each turn of the event loop. Each takes several
  * milliseconds, and after an outage hundreds of clients connect at once: in one turn, their
  * handshakes would cost a leader its leadership. Hosts take turns, so that one that opens thousands of
  * connections delays only its own.
