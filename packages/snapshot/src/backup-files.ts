@@ -18,7 +18,10 @@ export interface BackupFile {
 export type Saved = Pick<
   BackupReport,
   "clusterId" | "revision" | "appliedIndex" | "urls" | "memberId" | "history"
->;
+> & {
+  /** Whether a command was set to run on it. */
+  readonly hasCommand?: boolean;
+};
 
 const namePattern = /^(\d{4}-\d\d-\d\d)T(\d\d-\d\d-\d\d)Z\.db(\.part|\.pending)?$/;
 const timeLength = "-2026-12-20T03-00-00Z.db".length;
@@ -79,7 +82,7 @@ async function findNewestOf(
   const files = await listBackupFiles(fileSystem, directory, name);
   const newest = files.findLast(({ suffix }) => suffix === "");
   if (newest === undefined) return undefined;
-  const saved = await readLast(fileSystem, directory, name);
+  const { hasCommand: _, ...saved } = (await readLast(fileSystem, directory, name)) ?? {};
   const { file, atMillis } = newest;
   return { file, atMillis, clusterId: "", revision: 0, appliedIndex: 0, ...saved };
 }
@@ -117,6 +120,7 @@ export async function readLast(
     revision: Number(revision) || 0,
     appliedIndex: Number(index) || 0,
     urls,
+    ...(pairs.includes("command") && { hasCommand: true }),
     ...(memberId && { memberId, history: Buffer.from(history, "base64url").toString() }),
   };
 }
@@ -126,12 +130,13 @@ export function writeLast(
   fileSystem: FileSystem,
   directory: string,
   name: string,
-  { clusterId, revision, appliedIndex, urls = [], memberId, history = "" }: Saved,
+  { clusterId, revision, appliedIndex, urls = [], memberId, history = "", hasCommand }: Saved,
 ): Promise<void> {
   const member = memberId
     ? [`member=${memberId}:${Buffer.from(history).toString("base64url")}`]
     : [];
   const pairs = urls.map((pair) => pair.join());
-  const text = [clusterId, revision, appliedIndex, ...pairs, ...member].join(" ");
+  const command = hasCommand === true ? ["command"] : [];
+  const text = [clusterId, revision, appliedIndex, ...pairs, ...member, ...command].join(" ");
   return replaceFile(fileSystem, join(directory, `.${name}.last`), text);
 }

@@ -206,23 +206,27 @@ export class ScheduledBackups {
       });
     }
     const urls = urlPairsOf(this.#member.state.members.members);
-    await writeLast(fileSystem, directory, this.#name, { ...saved, urls });
+    const hasCommand = this.#command !== undefined;
+    await writeLast(fileSystem, directory, this.#name, { ...saved, urls, hasCommand });
     return isOther;
   }
 
   /** Deletes what a failure has left, and resumes the command. @returns The backups, oldest first. */
   async #tidy(): Promise<readonly BackupFile[]> {
-    const files = await listBackupFiles(
-      this.#runtime.fileSystem,
-      this.#options.directory,
-      this.#name,
-    );
+    const [{ fileSystem }, { directory }] = [this.#runtime, this.#options];
+    const files = await listBackupFiles(fileSystem, directory, this.#name);
     const backups = files.filter(({ suffix }) => suffix === "");
     const markers = new Map(backups.map(({ path }) => [path + pendingSuffix, path]));
     for (const { path, suffix } of files) {
-      if (suffix !== "" && !markers.has(path)) await this.#runtime.fileSystem.remove(path);
+      if (suffix !== "" && !markers.has(path)) await fileSystem.remove(path);
     }
-    if (this.#isFirstLook) this.#command?.add(files.flatMap(({ path }) => markers.get(path) ?? []));
+    if (this.#isFirstLook && this.#command !== undefined) {
+      const pending = files.flatMap(({ path }) => markers.get(path) ?? []);
+      // A new command runs on the newest backup, so that a mistake in it does not stay hidden until the next.
+      const isNew = (await readLast(fileSystem, directory, this.#name))?.hasCommand !== true;
+      const newest = isNew ? backups.slice(-1) : [];
+      this.#command.add([...pending, ...newest.map(({ path }) => path)]);
+    }
     this.#isFirstLook = false;
     return backups;
   }

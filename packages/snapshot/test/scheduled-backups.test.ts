@@ -68,6 +68,13 @@ async function startBackups(names: readonly string[], command?: string) {
     member,
     seen,
     runs,
+    restart: (text: string) =>
+      new ScheduledBackups(
+        { ...options, command: { text, timeoutMillis: hour } },
+        "one",
+        member,
+        runtime,
+      ),
     pass: (ms: number) => scheduler.advanceAndDrain(ms),
   };
 }
@@ -184,6 +191,23 @@ test("a failed command is logged with its output, counted, and run again", async
   await pass(61_000);
   await eventually("the success", () => listed(fileSystem).length === 1);
   assert.deepEqual([runs.failures, runs.failing], [1, 0]);
+});
+
+test("a new command runs on the newest backup at once, and a known one does not run again", async () => {
+  for (const [before, hours] of [
+    [undefined, 0],
+    ["true", 1],
+  ] as const) {
+    const { backups, fileSystem, runs, restart, pass } = await startBackups([], before);
+    await pass(1);
+    await eventually("the backup", () => listed(fileSystem).join() === nameAt(0));
+    await backups.close();
+    const restarted = restart("false");
+    await pass(hours * hour + 1);
+    await eventually("the failure", () => runs.failures > 0);
+    await restarted.close();
+    assert.equal(Object(runs.errors[0]).path, `/backups/${nameAt(hours)}`);
+  }
 });
 
 test("a command goes on after a restart, holds up no backup, and keeps its file", async (context) => {
