@@ -64,7 +64,9 @@ export function describeWrites({ members }: Side, { revision, atMillis }: Fork):
   );
   if (names.length > shownPrefixes) names[shownPrefixes] = "and others";
   const where = names.length === 0 ? "" : `, most recently under ${names.join(", ")}`;
-  return writes === 0 ? `none to keys ${since}` : `up to ${count(writes)} ${since}${where}`;
+  return writes === 0
+    ? `none that changed a key ${since}`
+    : `up to ${count(writes)} ${since}${where}`;
 }
 
 /** Formats a number with thousands separators. */
