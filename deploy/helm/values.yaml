@@ -2,7 +2,7 @@
 
 # For a parent chart that has "condition: NAME.enabled".
 enabled: true
-# All names begin with the release's name. As a dependency, the chart adds its own name or alias.
+# All names begin with the release's name. As a dependency, the chart adds its own name or alias, if that lacks it.
 # These replace that addition, or the whole. Changing them starts another, empty cluster.
 nameOverride: ""
 fullnameOverride: ""
@@ -31,7 +31,7 @@ security:
   enabled: true
   # With "password", the store's Service serves plain HTTP, and its clients sign in with a password.
   clientAuth: certificate
-  # By default the chart makes one. It is fixed at installation.
+  # By default the chart makes one. Quote a number. To change it, see "Secrets" in the manual.
   rootPassword: ""
   # With false, you provide the secrets.
   createSecrets: true

@@ -47,24 +47,76 @@ function writeChart(): string {
   return writeParentChart(dirname(templates));
 }
 
-function startS3(): void {
-  const identities = [{ name: "shop", credentials: [credentials], actions: ["Admin"] }];
+/** The shop's credentials are limited to its bucket. */
+async function startS3(): Promise<void> {
+  const actions = ["Read:backups", "Write:backups", "List:backups"];
+  const identities = [
+    { name: "shop", credentials: [credentials], actions },
+    { name: "owner", credentials: [{ accessKey: "owner", secretKey: "all" }], actions: ["Admin"] },
+  ];
   const config = write("s3/identities.json", { identities });
   const flags = { dir: dirname(config), ip: nodeAddress, s3: true, "s3.config": config };
   start("weed", { ...flags, "master.volumeSizeLimitMB": 16, "volume.max": 50 }, ["server"]);
+  const owner = "--s3-provider=SeaweedFS --s3-access-key-id=owner --s3-secret-access-key=all";
+  const mkdir = `rclone mkdir ${owner} --s3-endpoint=http://${nodeAddress}:8333 :s3:backups`;
+  await eventually(90, "the bucket", () => run(mkdir.split(" ")));
+}
+
+/** The parent as it was: with a real etcd that has the names and the data directory of Bitnami's chart. */
+function writeFormerChart(chart: string): string {
+  const [metadata, labels] = [{ name: "shop-etcd" }, { "app.kubernetes.io/name": "etcd" }];
+  const urls = ["listen", "advertise"].map((flag) => `--${flag}-client-urls=http://0.0.0.0:2379`);
+  const etcd = {
+    name: "etcd",
+    image: toolsImage,
+    command: ["etcd", "--data-dir=/bitnami/etcd/data", ...urls],
+    volumeMounts: [{ name: "data", mountPath: "/bitnami/etcd" }],
+  };
+  const securityContext = { runAsUser: 1001, fsGroup: 1001 };
+  const claim = { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "8Gi" } } };
+  const set = {
+    selector: { matchLabels: labels },
+    template: { metadata: { labels }, spec: { securityContext, containers: [etcd] } },
+    volumeClaimTemplates: [{ metadata: { name: "data" }, spec: claim }],
+  };
+  const service = { selector: labels, ports: [{ name: "client", port: 2379 }] };
+  write("former/templates/set.yaml", {
+    apiVersion: "apps/v1",
+    kind: "StatefulSet",
+    metadata,
+    spec: set,
+  });
+  write("former/templates/service.yaml", {
+    apiVersion: "v1",
+    kind: "Service",
+    metadata,
+    spec: service,
+  });
+  write("former/templates/shop.yaml", readFileSync(join(chart, "templates/shop.yaml"), "utf8"));
+  return dirname(write("former/Chart.yaml", { apiVersion: "v2", name: "shop", version: "0.9.0" }));
 }
 
 export async function embed(t: TestContext): Promise<void> {
   const [step, chart] = [stepsOf(t), writeChart()];
+  const flags = ["-n", operator.namespace, "--create-namespace", "--values=-"];
+  const submit = (verb: string, values: object, folder = chart) =>
+    run(["helm", verb, "shop", folder, ...flags], JSON.stringify(values));
   const helm = async (verb: string, values: object): Promise<void> => {
-    const flags = ["-n", operator.namespace, "--create-namespace", "--values=-"];
-    await run(["helm", verb, "shop", chart, ...flags], JSON.stringify(values));
+    await submit(verb, values);
     await operator.awaitPods("statefulsets,deployments");
   };
   const etcdctl = (line: string) => operator.kubectl(`exec shop -- etcdctl ${line}`);
   const read = () => eventually(60, "the key", () => etcdctl("get kept --print-value-only"));
   const rclone = `exec shop-etcd-0 -c backup -- rclone`;
   const copies = async () => (await operator.kubectl(`${rclone} lsf :s3:backups`)).split("\n");
+  /** @param source - The words with which kubectl prints the backup. */
+  const restore = async (source: string): Promise<void> => {
+    const kubectl = `kubectl -n ${operator.namespace}`;
+    const upload = `${kubectl} exec -i ${operator.admin} -- sh -c 'cat >/tmp/backup.db'`;
+    await run(["sh", "-c", `${kubectl} ${source} | ${upload}`]);
+    await operator.quoratectl("recover --backup /tmp/backup.db --yes");
+    assert.equal(await read(), "yes\n");
+  };
   const { etcd } = valuesWith("clientAuth");
   // All releases must fit on two cores.
   etcd.member = { resources: { requests: { cpu: "20m", memory: "64Mi" } } };
@@ -98,7 +150,7 @@ export async function embed(t: TestContext): Promise<void> {
       assert.match(await operator.doctor("--output=json"), /backup-command-failing/),
     );
     assert.match(await operator.kubectl("logs shop-etcd-2 -c member"), /connection refused/);
-    startS3();
+    await startS3();
     await eventually(90, "a copy", async () => assert.ok((await copies()).length > 1));
     await operator.awaitHealth();
   });
@@ -107,11 +159,24 @@ export async function embed(t: TestContext): Promise<void> {
     await operator.kubectl(`delete namespace ${operator.namespace}`);
     await helm("install", { etcd });
     assert.equal(await read(), "");
-    const kubectl = `kubectl -n ${operator.namespace}`;
-    const upload = `${kubectl} exec -i ${operator.admin} -- sh -c 'cat >/tmp/backup.db'`;
-    await run(["sh", "-c", `${kubectl} ${rclone} cat :s3:backups/${file} | ${upload}`]);
-    await operator.quoratectl("recover --backup /tmp/backup.db --yes");
-    assert.equal(await read(), "yes\n");
+    await restore(`${rclone} cat :s3:backups/${file}`);
     await operator.awaitHealth();
+  });
+  await step("it replaces a running etcd by the manual, with its keys and password", async () => {
+    await operator.kubectl(`delete namespace ${operator.namespace}`);
+    etcd.member.replicas = 1;
+    await submit("install", { etcd }, writeFormerChart(chart));
+    await eventually(90, "a write", () => etcdctl("put kept yes"));
+    await etcdctl(`user add root:${etcd.security.rootPassword}`);
+    await etcdctl("auth enable");
+    await assert.rejects(submit("upgrade", { etcd }), /first save a snapshot/);
+    await etcdctl("snapshot save /tmp/backup.db");
+    await operator.kubectl("delete statefulset shop-etcd --cascade=foreground");
+    await submit("upgrade", { etcd });
+    await eventually(90, "the member to wait", async () =>
+      assert.match(await operator.doctor(), /recover --backup/),
+    );
+    await restore("exec shop -- cat /tmp/backup.db");
+    await operator.awaitPods("statefulsets");
   });
 }

@@ -9,7 +9,7 @@ import { ChildProgram } from "../support/child-program.ts";
 
 /** The address of the API server, the cluster's DNS and the receivers of samples. */
 export const nodeAddress = "10.9.0.1";
-/** Has etcdctl and rclone. By default it only sleeps, as each pod's first container must. */
+/** Has etcd, etcdctl and rclone. By default it only sleeps, as each pod's first container must. */
 export const toolsImage = "localhost/tools:1";
 
 const home = "/run/node";
@@ -146,7 +146,7 @@ async function makeToolsImage(image: string): Promise<string> {
   const folder = "/var/lib/tools";
   fs.mkdirSync(`${folder}/usr/bin`, { recursive: true });
   await run(["tar", "-xf", image, "-C", folder]);
-  await run(["sh", "-c", `cp -L "$(which etcdctl)" "$(which rclone)" ${folder}/usr/bin`]);
+  await run(["sh", "-c", `cp -L $(which etcd etcdctl rclone) ${folder}/usr/bin`]);
   await run(["tar", "-cf", `${folder}/tools.tar`, "-C", folder, "usr"]);
   const read = (name: string) => JSON.parse(fs.readFileSync(`${folder}/${name}`, "utf8"));
   const [{ Config, Layers }] = read("manifest.json");

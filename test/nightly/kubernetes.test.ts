@@ -189,9 +189,12 @@ describe("the chart", { skip }, () => {
       assert.ok(text.includes(line), line);
     for (const [more, name] of [
       ["etcd.nameOverride=kv", "cart-kv"],
+      ["etcd.nameOverride=art", "cart"],
       ["etcd.fullnameOverride=kv", "kv"],
     ] as const)
       assert.equal(await embed(more), await embed(`etcd.fullnameOverride=${name}`));
+    const sidecar = "etcd.member.backupSidecar.image=a/b:1,etcd.member.backupSidecar.command=copy";
+    assert.match(await embed(`${sidecar},global.${global}`), /image: "mirror:5000\/a\/b:1"/);
     assert.doesNotMatch(await embed("etcd.enabled=false"), /etcd/);
   });
 
@@ -310,7 +313,7 @@ describe("an API server", { skip }, () => {
       '[{"op":"replace","path":"/spec/template/spec/containers/0/name","value":"etcd"}]';
     await output("kubectl", "patch", "statefulset/shop", "--type=json", `--patch=${patch}`);
     const { stderr } = await embed("upgrade", "shop", "etcd.fullnameOverride=shop");
-    assert.match(stderr, /belongs to another chart/);
+    assert.match(stderr, /belongs to another chart.*first save a snapshot/);
     await output("helm", "uninstall", "shop");
     await output("kubectl", "delete", "secrets", "shop-ca", "shop-peer-ca", "shop-passwords");
   });

@@ -1,11 +1,12 @@
 {{/*
-The name of the members' Service, with which all other names begin. A dependency adds its name or alias to the release's.
-Releases up to 0.4.0 did not, so members that already have the release's name keep it.
+The name of the members' Service, with which all other names begin. A dependency adds its name or alias to the release's,
+unless that contains it. Releases up to 0.4.0 added nothing, so members that already have the release's name keep it.
 */}}
 {{- define "quorate.fullname" -}}
 {{- /* The context keeps the name, so that the API server is asked only once. */}}
 {{- if not (hasKey . "quorateName") }}
-{{- $name := printf "%s-%s" .Release.Name (.Values.nameOverride | default .Chart.Name) }}
+{{- $own := .Values.nameOverride | default .Chart.Name }}
+{{- $name := ternary .Release.Name (printf "%s-%s" .Release.Name $own) (contains $own .Release.Name) }}
 {{- if not .Values.nameOverride }}
 {{- if or .Chart.IsRoot (include "quorate.hasMembers" (lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name)) }}
 {{- $name = .Release.Name }}
@@ -23,13 +24,13 @@ Releases up to 0.4.0 did not, so members that already have the release's name ke
 {{- end }}
 {{- end }}
 
-{{/* The image of all programs. The global registry replaces the repository's own. */}}
-{{- define "quorate.image" -}}
-{{- $repository := .Values.image.repository }}
-{{- with (.Values.global).imageRegistry }}
+{{/* Takes a list of the root context and an image, whose registry the global one replaces. */}}
+{{- define "quorate.inRegistry" -}}
+{{- $repository := last . }}
+{{- with ((first .).Values.global).imageRegistry }}
 {{- $repository = printf "%s/%s" (trimSuffix "/" .) (regexReplaceAll "^(localhost|[^/]*[.:][^/]*)/" $repository "") }}
 {{- end }}
-{{- $repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+{{- $repository }}
 {{- end }}
 
 {{/* Not empty if the members' Service serves plain HTTP to clients with a password. */}}

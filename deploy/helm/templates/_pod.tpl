@@ -71,7 +71,7 @@ spec:
   {{- end }}
   containers:
     - name: {{ .role }}
-      image: {{ include "quorate.image" $ | quote }}
+      image: {{ printf "%s:%v" (include "quorate.inRegistry" (list $ $.Values.image.repository)) ($.Values.image.tag | default $.Chart.AppVersion) | quote }}
       {{- with $.Values.image.pullPolicy }}
       imagePullPolicy: {{ . }}
       {{- end }}
@@ -141,7 +141,7 @@ spec:
         {{- toYaml . | nindent 8 }}
         {{- end }}
     {{- with .values.backupSidecar }}
-    {{- include "quorate.backupSidecar" . | nindent 4 }}
+    {{- include "quorate.backupSidecar" (list $ .) | nindent 4 }}
     {{- end }}
     {{- /* A job ends only when all of its containers do. */}}
     {{- if and .values.extraContainers (not .isJob) }}

@@ -17,7 +17,7 @@
 {{- end }}
 {{- with .Values.security.rootPassword }}
 {{- if ne (b64enc .) (lookup "v1" "Secret" $.Release.Namespace (printf "%s-passwords" $store) | dig "data" "root-password" (b64enc .)) }}
-{{- fail (printf "security.rootPassword: root has another password. First run quoratectl user passwd root, and write the new one to the secret %s-passwords" $store) }}
+{{- fail (printf "security.rootPassword: root has another password; expected the one in the secret %s-passwords. To change it, first run quoratectl user passwd root, and write the new one there" $store) }}
 {{- end }}
 {{- end }}
 {{- range $flag := list "backup-command" "backup-dir" }}
@@ -51,7 +51,7 @@
 {{- end }}
 {{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $store }}
 {{- if and $running (not (include "quorate.hasMembers" $running)) }}
-{{- fail (printf "The stateful set %s belongs to another chart. Set fullnameOverride to another name; to replace etcd, see deploy/manual/migrating.md" $store) }}
+{{- fail (printf "The stateful set %s belongs to another chart. To replace that etcd, first save a snapshot of it: see \"Replacing Bitnami's etcd\" in deploy/manual/kubernetes.md. Only if that chart stays installed, set fullnameOverride to run beside it" $store) }}
 {{- end }}
 {{- /* policy.yaml has the same two checks, for a chart that is only rendered, and for rollbacks. */}}
 {{- with $running.spec }}
