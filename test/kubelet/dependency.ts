@@ -154,8 +154,9 @@ export async function embed(t: TestContext): Promise<void> {
     await eventually(90, "a copy", async () => assert.ok((await copies()).length > 1));
     await operator.awaitHealth();
   });
-  await step("a copy restores a new, empty installation", async () => {
-    const [file] = await copies();
+  await step("the newest copy restores a new, empty installation", async () => {
+    const timeOf = (name: string) => name.slice("shop-etcd-0".length);
+    const [file] = (await copies()).toSorted((a, b) => timeOf(b).localeCompare(timeOf(a)));
     await operator.kubectl(`delete namespace ${operator.namespace}`);
     await helm("install", { etcd });
     assert.equal(await read(), "");
