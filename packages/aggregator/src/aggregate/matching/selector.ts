@@ -180,15 +180,21 @@ export class Selector {
 
   /** Writes the class of each label into `key`, computed from its bytes. @returns The number of labels. */
   #classify({ bytes, begin, end }: SeriesRef, labelIds: Int32Array | undefined): number {
-    let place = 0;
-    for (let at = begin; at < end; place++) {
-      const next = fieldEnd(bytes, at);
-      const number = (key[2 + place] = this.#classOf(bytes, at, next, place));
-      at = next;
-      const id = labelIds?.[place];
-      if (id !== undefined) (this.#classesById = withRoom(this.#classesById, id + 1))[id] = number;
+    let count = 0;
+    if (isMetricName(bytes, begin)) {
+      key[2 + count++] = nameClass;
+      begin = fieldEnd(bytes, begin);
     }
-    return place;
+    for (let at = begin; at < end; count++) {
+      const next = fieldEnd(bytes, at);
+      key[2 + count] = this.#classOf(bytes, at, next, count);
+      at = next;
+    }
+    for (let place = 0; labelIds !== undefined && place < count; place++) {
+      const id = labelIds[place] ?? 0;
+      (this.#classesById = withRoom(this.#classesById, id + 1))[id] = key[2 + place] ?? 0;
+    }
+    return count;
   }
 
   #metricOf(series: SeriesRef): MetricRules {
@@ -294,6 +300,8 @@ export function typeNumber(type: SeriesType | undefined): number {
   return type === undefined ? 0 : 1 + seriesTypes.indexOf(type);
 }
 
+/** The metric's name needs no lookup, since a key begins with a scope of that name. No other label has this class. */
+const nameClass = 2 ** 29;
 const key = new Int32Array(maxLabelBytes / 8 + 2);
 const keyBytes = viewOf(key);
 
