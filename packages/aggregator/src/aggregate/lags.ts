@@ -112,7 +112,7 @@ function* countSilent(
   endMillis: number,
 ): Generator<undefined, Silence> {
   const [silent, lacking] = [new Map<Output, number>(), new Set<Output>()];
-  const idle = new Set<Output>();
+  const [idle, notDue] = [new Set<Output>(), new Map<Output, number>()];
   if (options.ownership.routedSince(endMillis + 1) === endMillis) return { silent, lacking, idle };
   const routedMillis = options.ownership.routedSince(endMillis);
   // The margin lets the last results be sent before their series are forgotten or receivers reject them as
@@ -137,7 +137,10 @@ function* countSilent(
     for (const output of binding.outputs) {
       const counts =
         output.lag !== undefined || ((isLacking || isDelta) && ageMillis <= lookbackMillis);
-      if (output.group !== group || !counts) continue;
+      if (output.group !== group) continue;
+      if (!counts && !isLacking && state.isRegular && options.version > 2)
+        notDue.set(output, (notDue.get(output) ?? 0) + 1);
+      if (!counts) continue;
       // The rule that has changed may be one for other series of the metric.
       if (!isUnchanged && ![endMillis - 1, endMillis].every((at) => tracker.feeds(row, output, at)))
         continue;
@@ -146,6 +149,8 @@ function* countSilent(
       if (isOld) silent.set(output, (silent.get(output) ?? 0) + 1);
     }
   }
+  // Under a rule that is faster than its scrapes, an outage shows before all series are due.
+  for (const [output, count] of silent) silent.set(output, count + (notDue.get(output) ?? 0));
   return { silent, lacking, idle };
 }
 

@@ -339,3 +339,17 @@ test("a sample far out of order changes no total, though another output wants si
   assert.equal(it.close(220)["sum @220"], 210);
   assert.deepEqual([...it.aggregation.leftOut], []);
 });
+
+test("under a rule that is faster than its scrapes, the first window of an outage waits for the backlog", () => {
+  const [timely, late] = [new Harness(rules), new Harness(rules)];
+  // Each pod is scraped in every second window.
+  const at = (...times: number[]): Given[] =>
+    times.map((time) => [`x_total{pod="${time % 40}"}`, time, time]);
+  for (const it of [timely, late]) {
+    it.add(at(5, 25, 45, 65, 85, 105, 125, 145));
+    it.close(160);
+  }
+  assert.deepEqual(late.close(220), {});
+  for (const it of [timely, late]) it.add(at(165, 185, 205, 225, 245));
+  assert.deepEqual(late.close(240), timely.close(240));
+});
