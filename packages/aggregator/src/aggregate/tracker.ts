@@ -14,7 +14,13 @@ import type { Binding, BindingTable } from "./matching/binding.ts";
 import type { Binder } from "./matching/binder.ts";
 import type { SeriesType } from "./matching/series-type.ts";
 import { absent } from "../series/interner.ts";
-import { isOverdue, noteInterval, seriesFlags, SeriesState } from "../series/series-state.ts";
+import {
+  isOverdue,
+  leastShareOfInterval,
+  noteInterval,
+  seriesFlags,
+  SeriesState,
+} from "../series/series-state.ts";
 import type { SeriesTable } from "../series/series-table.ts";
 import {
   advanceCounter,
@@ -221,7 +227,7 @@ export class Tracker {
       const isOnTime =
         isLive &&
         (state.flags & mayHaveEnded) === 0 &&
-        !isOverdue(state, lastMillis, endMillis) &&
+        !this.#hasMissed(state, endMillis, group.windowMillis) &&
         (routedMillis === undefined ||
           !wasSilentAt(state, Math.max(routedMillis, endMillis), group));
       const tally = tallies[owner] ?? 0;
@@ -505,7 +511,7 @@ export class Tracker {
     for (let start = firstStart; start + windowMillis <= untilMillis; start += windowMillis) {
       const window = output.windowAt(start);
       window.liveSeries += weight;
-      if (isOverdue(state, lastMillis, start + windowMillis)) {
+      if (this.#hasMissed(state, start + windowMillis, windowMillis)) {
         if (lastMillis < start) window.silentSeries += weight;
         const dueMillis = lastMillis + state.intervalMillis;
         if (dueMillis >= start && output.consumes === "increase")
@@ -517,6 +523,19 @@ export class Tracker {
       if (histogram !== undefined)
         window.accumulator.addHistogram?.(histogram, this.#identityOf(row));
     }
+  }
+
+  /** Whether a sample was due before `endMillis`. Stored intervals are rounded up, while real ones mostly divide the window. */
+  #hasMissed(state: SeriesState, endMillis: number, windowMillis: number): boolean {
+    const { lastMillis, intervalMillis } = state;
+    const ageMillis = endMillis - lastMillis;
+    if (ageMillis < leastShareOfInterval * intervalMillis) return false;
+    if (isOverdue(state, lastMillis, endMillis)) return true;
+    const stepMillis = windowMillis / Math.round(windowMillis / intervalMillis);
+    const isReal = state.isRegular && stepMillis >= leastShareOfInterval * intervalMillis;
+    return (
+      isReal && stepMillis < ageMillis && ageMillis <= windowMillis && this.#options.version > 2
+    );
   }
 
   /**

@@ -150,3 +150,10 @@ test("a total whose samples break off keeps its rate up to its last result", () 
   it.add([...scrapes("a", 1, 61), ...scrapes("b", 2, 62)]);
   assert.deepEqual(bySeries(it.close(80)), { x_total: { 0: 0, 20: 20, 40: 60, 60: 100, 70: 120 } });
 });
+
+test("a lost scrape leaves no dip, also if it was due just before a window's end", () => {
+  const it = harness();
+  it.add([...scrapes("a", 9.875, 70), ...scrapes("a", 89.875, 120)]);
+  for (const [at, total] of Object.entries(bySeries(it.close(120))["x_total"] ?? {}).slice(1))
+    assert.equal(total, Number(at) - 10, `at ${at} s`);
+});
