@@ -28,27 +28,35 @@ export function memoryLimitBytes(read: (path: string) => string = readOrNothing)
 export const nodeMemory: Memory = {
   room(wanted, form) {
     const room = measureRoom(form, 1);
-    if (room >= wanted && !mustReuseBuffers()) return room;
-    collectGarbage();
-    liveBufferBytes = process.memoryUsage().arrayBuffers;
+    if (room >= wanted && !mustReuseGarbage()) return room;
+    collectGarbage(isNear(memoryLimitBytes()) ? "last-resort" : "regular");
+    liveBytes = managedBytes();
     // With the same reserves, a read near the limit would collect garbage at every step.
     return measureRoom(form, 1.4);
   },
 };
 
-/** The size of all buffers after the last collection here, or their least since. */
-let liveBufferBytes = 0;
+/** {@link managedBytes} after the last collection here, or their least since. */
+let liveBytes = 0;
 
 /**
- * Whether the process is near its limit, and buffers have piled up. The allocator keeps the memory that their
+ * Whether the process is near its limit, and garbage may have piled up. The allocator keeps the memory that
  * garbage has once taken, so collecting it only at the limit would free nothing.
  */
-function mustReuseBuffers(): boolean {
-  const { arrayBuffers } = process.memoryUsage();
-  const limit = memoryLimitBytes();
-  liveBufferBytes = Math.min(liveBufferBytes, arrayBuffers);
-  const grownBytes = arrayBuffers - liveBufferBytes;
-  return grownBytes > reserveOf(limit) / 2 && anonymousBytes() > limit - 1.5 * reserveOf(limit);
+function mustReuseGarbage(): boolean {
+  const [bytes, limit] = [managedBytes(), memoryLimitBytes()];
+  liveBytes = Math.min(liveBytes, bytes);
+  const grownBytes = bytes - liveBytes;
+  return isNear(limit) && grownBytes > (limit - anonymousBytes()) / 3;
+}
+
+function isNear(limit: number): boolean {
+  return anonymousBytes() > limit - 1.5 * reserveOf(limit);
+}
+
+/** V8's heap and all buffers. */
+function managedBytes(): number {
+  return getHeapStatistics().total_physical_size + process.memoryUsage().arrayBuffers;
 }
 
 function reserveOf(limit: number): number {
@@ -64,7 +72,7 @@ function measureRoom(form: MemoryForm, caution: number): number {
   const heap = getHeapStatistics();
   const limit = memoryLimitBytes();
   const reserve = caution * reserveOf(limit);
-  const used = nativeBytes + heap.total_physical_size + process.memoryUsage().arrayBuffers;
+  const used = nativeBytes + managedBytes();
   const whole = limit - reserve / 4 - Math.max(used, anonymousBytes());
   // The allocator seldom gives pieces back, so they must leave the heap room to grow.
   const pieces = limit - reserve - used;

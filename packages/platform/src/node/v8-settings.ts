@@ -129,11 +129,17 @@ function shrinkIfIdle(before: NodeJS.CpuUsage): void {
   runInNewContext('globalThis.gc?.({ type: "major", execution: "sync", flavor: "last-resort" })');
 }
 
-/** Collects all garbage now. The second, minor collection waits until the first has freed its buffers. */
-export function collectGarbage(): void {
+/**
+ * Collects all garbage now. The second, minor collection waits until the first has freed its buffers.
+ *
+ * @param flavor - `last-resort` takes twice as long. Without it, Node 24 keeps the heap's empty pages.
+ */
+export function collectGarbage(flavor: "regular" | "last-resort"): void {
   if (!canUseInternals) return;
   setFlagsFromString("--expose-gc");
-  runInNewContext('globalThis.gc?.(); globalThis.gc?.({ type: "minor" })');
+  // With any options, Node 20 collects only new objects.
+  const major = nodeMajor < 22 ? [] : [{ type: "major", execution: "sync", flavor }];
+  runInNewContext('globalThis.gc?.(...major); globalThis.gc?.({ type: "minor" })', { major });
   setFlagsFromString("--no-expose-gc");
 }
 
