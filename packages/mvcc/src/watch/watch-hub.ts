@@ -286,14 +286,19 @@ export class WatchHub implements StreamHost {
     const addMatching = (group: WatcherGroup): void => {
       if (group.replayed !== undefined) matching.push(group);
     };
+    let isShort = false;
+    // Once memory is short, one event of each revision tells a group's watchers. The others are not even copied.
+    const wants = (group: WatcherGroup, main: number): boolean => {
+      const last = isShort ? group.replayed?.at(-1) : undefined;
+      return main >= group.replayedFrom && !(last?.refused === "revision" && last.main === main);
+    };
     const isWanted = (key: Key, main: number): boolean => {
       matching.length = 0;
       this.#groups.match(key, addMatching);
-      return matching.some((group) => main >= group.replayedFrom);
+      return matching.some((group) => wants(group, main));
     };
     const previousOf = this.#source.previousLookup();
     let count = 0;
-    let isShort = false;
     return readEvents(this.#source, begin, this.#limits, isWanted, (event) => {
       if (!isShort && !hasRoomForEvents(this.#source.memory, ++count)) {
         isShort = true;
@@ -301,10 +306,7 @@ export class WatchHub implements StreamHost {
       }
       if (isShort) event.refused = "revision";
       for (const group of matching) {
-        if (event.main < group.replayedFrom) continue;
-        // One event of each revision tells the group's watchers.
-        const last = isShort ? group.replayed?.at(-1) : undefined;
-        if (last?.refused === "revision" && last.main === event.main) continue;
+        if (!wants(group, event.main)) continue;
         if (!isShort && group.previousCount > 0) event.findPrevious(previousOf);
         group.replayed?.push(event);
       }
