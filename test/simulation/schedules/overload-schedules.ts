@@ -112,6 +112,27 @@ export const overloadSchedules: readonly Schedule[] = [
     },
   })),
   {
+    name: "a slow leader is paused just as it learns its successor's term",
+    rows: ["V1"],
+    plan,
+    script: async (stage) => {
+      const { leader, helper, away } = await stage.cast();
+      const deposed = stage.memberOf(leader);
+      const { term } = deposed;
+      leader.process?.pause();
+      await stage.newLeader([helper, away]);
+      leader.process?.slowDown(20);
+      leader.process?.goOn();
+      await stage.until("the new term", () => deposed.term > term);
+      leader.process?.pause();
+      stage.expect(deposed.isLeader, "schedule: the pause comes too late");
+      for (const machine of [helper, away]) stage.kill(machine);
+      stage.expect(stage.world.leader() === undefined, "V1: a deposed member counts as the leader");
+      stage.up(helper, away);
+      leader.process?.slowDown(undefined);
+    },
+  },
+  {
     name: "the leader's disk hangs while a renewal waits there",
     rows: ["L8"],
     plan,

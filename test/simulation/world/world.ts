@@ -206,7 +206,10 @@ export class World {
 
   /** The leader of the highest term among running members. */
   leader(): Machine | undefined {
-    const leading = this.present.filter(({ running }) => running?.member?.isLeader === true);
+    // A deposed member has its successor's term at once, but `isLeader` follows in a later callback.
+    const leading = this.present.filter(
+      ({ running }) => running?.member?.isLeader === true && running.status().role === "leader",
+    );
     const term = ({ running }: Machine): number => running?.member?.term ?? 0;
     return leading.sort((one, other) => term(other) - term(one))[0];
   }
