@@ -144,6 +144,7 @@ function canLoseMembers({ plan }: World): boolean {
 
 /** Loses its power, stands still, or is cut off: for good. */
 function lose(world: World, machine: Machine, how: number): void {
+  world.trace(`leaves ${machine.name} ${["off", "paused and cut off", "cut off"][how]} for good`);
   if (how === 0) {
     machine.hold();
     machine.crash("power");
