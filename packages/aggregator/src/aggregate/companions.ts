@@ -25,7 +25,7 @@ import { contentOf, fieldEnd, type SeriesRef } from "../series/series-ref.ts";
 import { type Gap, GapTable } from "./gap-table.ts";
 import { divide, type GapContext, mergeGaps, shareOf } from "./gaps.ts";
 import { maxBuckets, sumOfActive } from "./histogram-total.ts";
-import type { Window } from "./kinds/accumulator.ts";
+import type { Period, Window } from "./kinds/accumulator.ts";
 
 /** What {@link writeCompanion} needs to know about a window's output. */
 export interface CompanionContext extends GapContext {
@@ -34,6 +34,8 @@ export interface CompanionContext extends GapContext {
   readonly earliestMillis: number;
   /** The timestamp of the last sample of each companion. */
   readonly ends: readonly number[];
+  /** The last time between two results of the total in which it has none. */
+  readonly hole: Period | undefined;
   /** The labels of the input series in a row, if it still exists. */
   keyOf(row: number): SeriesKey | undefined;
   emit(key: SeriesKey, atMillis: number, value: number | NativeHistogram): void;
@@ -99,8 +101,10 @@ export function writeCompanion(
   if (firstMillis < context.earliestMillis || firstMillis >= lastMillis || place >= maxCompanions)
     return undefined;
   const own = withLabel(key, label, `${prefix}${place + 1}`);
+  // Late increases may have real samples in the total's hole.
+  const hole = window.late === undefined ? context.hole : undefined;
   context.emit(own, firstMillis, sumAt(parts, 0));
-  for (let at = firstMillis + stepMillis; at < lastMillis; at += stepMillis)
+  for (const at of timesBetween(firstMillis, lastMillis, stepMillis, hole))
     context.emit(own, at, sumAt(parts, at));
   context.emit(own, lastMillis, sumAt(parts, lastMillis));
   // Prometheus appends a request's floats before its histograms, which would then be out of order.
@@ -119,6 +123,22 @@ export function writeCompanion(
   }
   window.gaps = undefined;
   return ends.toSpliced(place, 1, lastMillis + 1);
+}
+
+/**
+ * The times of a companion's inner samples. In its total's hole, they would show a part of the traffic as all of it.
+ * They move to the hole's start and are not left out, since `rate()` extends a series by its average interval.
+ */
+function* timesBetween(
+  firstMillis: number,
+  lastMillis: number,
+  stepMillis: number,
+  hole: Period | undefined,
+): Generator<number> {
+  for (let at = firstMillis, due = at + stepMillis; due < lastMillis; due += stepMillis) {
+    at = hole !== undefined && at >= hole.startMillis && due < hole.endMillis ? at + 1 : due;
+    yield at;
+  }
 }
 
 /** A sender that is always late delivers one window's samples in each window, and so needs no companion. */

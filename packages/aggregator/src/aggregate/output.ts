@@ -112,6 +112,7 @@ export interface SavedOutput extends OutputTotals {
   readonly isRenamed: boolean;
   readonly debts?: readonly Debt[] | undefined;
   readonly companionEnds?: readonly number[] | undefined;
+  readonly hole?: Period | undefined;
   readonly inheritedMillis?: number | undefined;
   readonly feeder?: unknown;
 }
@@ -186,6 +187,8 @@ export class Output {
   #debts: readonly Debt[] | undefined;
   /** The timestamp of the last sample of each of its companions. */
   #companionEnds: readonly number[] | undefined;
+  /** The last time between two of its results in which it has none, if it takes companions. */
+  #hole: Period | undefined;
   #windows: Window[] = [];
   /** The window that was used last, which the next sample most likely needs too. */
   #current = noWindow;
@@ -364,6 +367,7 @@ export class Output {
     this.#histogramTotal = goesOn ? other.#histogramTotal : undefined;
     this.#activeMillis = other.#activeMillis;
     this.#companionEnds = other.#companionEnds;
+    this.#hole = other.#hole;
     this.totalStartMillis = goesOn ? other.totalStartMillis : 0;
     this.#resultMillis = goesOn ? other.#resultMillis : -Infinity;
     const isSeamless = goesOn && other.#activeMillis === endMillis - this.plan.windowMillis;
@@ -419,6 +423,7 @@ export class Output {
     this.isRenamed = saved.isRenamed;
     this.#debts = saved.debts;
     this.#companionEnds = saved.companionEnds;
+    this.#hole = saved.hole;
     this.inheritedMillis = saved.inheritedMillis;
     this.feeder = feederOf(this.plan, saved.feeder);
   }
@@ -450,6 +455,7 @@ export class Output {
       isRenamed: this.isRenamed,
       debts: this.#debts,
       companionEnds: this.#companionEnds,
+      hole: this.#hole,
       inheritedMillis: this.inheritedMillis,
       feeder: this.feeder?.save(),
     };
@@ -605,7 +611,7 @@ export class Output {
     const context = { atMillis, sinceResultMillis };
     const companions = resumes && hadGaps && this.#takesCompanions && results.companionsOf(this);
     if (companions) {
-      const own = { key: this.plan.key, ends: this.#companionEnds ?? [] };
+      const own = { key: this.plan.key, ends: this.#companionEnds ?? [], hole: this.#hole };
       this.#companionEnds =
         writeCompanion(window, { ...context, ...companions, ...own }) ?? this.#companionEnds;
     }
@@ -682,13 +688,11 @@ export class Output {
     if (startMillis - fromMillis > lookbackMillis) return;
     if (!this.#takesCompanions || results.companionsOf(this) === undefined) return;
     const firstMillis = (Math.floor(fromMillis / windowMillis) + 1) * windowMillis;
-    for (let at = firstMillis; at <= startMillis; at += windowMillis)
-      results.emit(
-        this,
-        key,
-        at,
-        before + shareOf(after - before, (at - fromMillis) / (atMillis - fromMillis)),
-      );
+    for (let at = firstMillis; at <= startMillis; at += windowMillis) {
+      const share = (at - fromMillis) / (atMillis - fromMillis);
+      results.emit(this, key, at, before + shareOf(after - before, share));
+      this.#resultMillis = at;
+    }
   }
 
   /** Emits a native histogram. Its plan has one aggregation, and either no step or only `Add`. */
@@ -756,6 +760,9 @@ export class Output {
       if (isZero && this.keys.length === 1) this.totalStartMillis = startMillis + 1;
       results.emit(this, key, startMillis + 1, totalBefore);
     }
+    const sinceMillis = startMillis - this.#resultMillis;
+    if (sinceMillis >= this.plan.windowMillis && sinceMillis < Infinity && this.#takesCompanions)
+      this.#hole = { startMillis: this.#resultMillis, endMillis: atMillis };
     this.#resultMillis = atMillis;
     this.#openResults |= 1 << index;
     results.emit(this, key, atMillis, value);

@@ -16,6 +16,7 @@ import { messageOf } from "@quorate/platform";
 import { type Input, type NativeHistogram, type Scratch, unpack } from "@quorate/samples";
 import { compressSync } from "snappy";
 import type { Arrival } from "../aggregate/ingester.ts";
+import type { Period } from "../aggregate/kinds/accumulator.ts";
 import type { Lag, OutputTotals, SavedOutput, SavedWindow } from "../aggregate/output.ts";
 import type { BindingDefinition } from "../aggregate/matching/binding.ts";
 import { seriesTypes } from "../aggregate/matching/series-type.ts";
@@ -235,6 +236,12 @@ const output = record<SavedOutput>({
   isRenamed: ["isRenamed", boolean],
   debts: ["debts", optional(debtsCodec)],
   companionEnds: ["companionEnds", optional<readonly number[]>(list(number))],
+  hole: [
+    "hole",
+    optional(
+      record<Period>({ startMillis: ["startMillis", number], endMillis: ["endMillis", number] }),
+    ),
+  ],
   inheritedMillis: ["inheritedMillis", optional(number)],
   feeder: ["feeder", optional(checkedLater)],
 });

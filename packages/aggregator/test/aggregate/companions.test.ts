@@ -154,6 +154,29 @@ test("if all inputs have missed scrapes, the total itself takes the increase at 
   assert.deepEqual(bySeries(afterGap(harness(), [])), { x_total: total });
 });
 
+test("a companion shows no rate while its total has a hole, unless its pod has samples there", () => {
+  const lateOf = ({ more = "", valueAt = (at: number): Value => at, stale = true, back = 155 }) => {
+    const it = harness(more);
+    for (const pod of ["a", "b"]) it.add(scrapes(pod, 5, 35, valueAt));
+    for (const pod of stale ? ["a", "b"] : []) it.add(scrapes(pod, 45, 45, () => "stale"));
+    it.close(80);
+    it.add(scrapes("a", 115, 175, valueAt));
+    it.close(140);
+    it.restart();
+    it.add(scrapes("b", back, 175, valueAt));
+    const results = it.close(160);
+    const count = Object.keys(results).filter((id) => id.startsWith(companion)).length;
+    return { late: bySeries(results)[companion] ?? {}, count };
+  };
+  const late = { 40: 0, 120: 80, 125: 85, 130: 90, 135: 95, 140: 100 };
+  // As many samples as without the hole, since rate() extends a series by its average interval.
+  assert.deepEqual(lateOf({}), { late, count: 22 });
+  assert.deepEqual(lateOf({ valueAt: native }), { late, count: 21 });
+  assert.equal(lateOf({ back: 65 }).late[80], 40, "a backlog");
+  for (const more of ["", ", dedupInterval: 1s"])
+    assert.equal(lateOf({ more, stale: false }).late[80], 40, `a hole that is filled${more}`);
+});
+
 test("a backlog that lacks its oldest requests gives the total of samples on time, with no companion", () => {
   const times = [45, 55, 65, 75, 85];
   for (const valueAt of [undefined, native]) {
