@@ -77,6 +77,12 @@ export class Fleet implements Disposable {
     return { [Symbol.dispose]: () => void (incident.end = Date.now() / 1_000) };
   }
 
+  hadIncident(beginMillis: number, endMillis: number): boolean {
+    return this.#incidents.some(({ begin, end }) => {
+      return begin * 1_000 < endMillis && end * 1_000 > beginMillis;
+    });
+  }
+
   [Symbol.dispose](): void {
     this.#server.close().closeAllConnections();
   }

@@ -239,7 +239,7 @@ describe("judgeAges", () => {
 
 describe("the rules", () => {
   const ruleOf = (name: string) => rulesOf(40).find((each) => each.name === name) ?? assert.fail();
-  const terms = { stepMillis: 10_000, delayMillis: 25_000, lagMillis: 20_000 };
+  const terms = { stepMillis: 10_000, delayMillis: 25_000, lagMillis: 20_000, blindMillis: [] };
   const span = { beginMillis: 100_000, endMillis: 150_000 };
   const changed: Excuse = { ...span, metric: "requests_total", lower: 0.5, upper: 1.5 };
   const late: Excuse = { ...span, lower: 0, upper: 1, isLate: true };
@@ -324,6 +324,24 @@ describe("the rules", () => {
         "a late alert": [firing(160, 200)],
         "a short false alarm": [except(firing(100, 200), 30, 30, () => 1)],
         "a late alert at a change of its rule": [firing(160, 200), changed],
+      },
+    );
+    // The raw data have no rate from 130 s to 150 s. The alerts have a `for` of 20 s.
+    const [whole, broken] = [
+      firing(100, 270),
+      (to: number) => except(firing(100, 270), 130, to, none),
+    ];
+    const blindMillis = [130_000, 140_000, 150_000];
+    check<readonly [raw: Series, results: Series, name?: string]>(
+      ([raw, results, name = "RequestsFailForLong"]) => {
+        const sides = [new Set(valuesOf(raw).keys()), new Set(valuesOf(results).keys())] as const;
+        return judgeAlert(ruleOf(name), sides, times, { ...terms, excuses: [], blindMillis });
+      },
+      { "an alert that goes on while the raw data have no rate": [broken(170), whole] },
+      {
+        "an alert that is still alone after its `for`": [broken(210), whole],
+        "an alert that breaks off only on the results": [whole, broken(170)],
+        "an alert without a rate that is alone then": [broken(170), whole, "BackupIsOldForLong"],
       },
     );
   });

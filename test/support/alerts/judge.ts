@@ -14,7 +14,7 @@ import { judgeSamples } from "./deliveries.ts";
 import { Fleet, podCount } from "./fleet.ts";
 import { ruleFileOf, rulesOf } from "./rules.ts";
 import { judgeTotals } from "./totals.ts";
-import { compare, type Excuse, type Fault, type Span } from "./verdicts.ts";
+import { compare, type Excuse, type Fault, type Span, timesOf } from "./verdicts.ts";
 
 export interface JudgeOptions {
   /** The program of both Prometheus servers. */
@@ -229,6 +229,7 @@ export class Judge implements AsyncDisposable {
       stepMillis: scrapeSeconds * 1_000,
       delayMillis: (offsetSeconds - marginSeconds) * 1_000,
       lagMillis: this.#lagMillis,
+      blindMillis: await this.#blindEvaluations(),
       excuses: excuses.map(({ beginMillis, endMillis, ...rest }) => {
         return {
           ...rest,
@@ -290,6 +291,16 @@ export class Judge implements AsyncDisposable {
       return at >= firstMillis && at <= lastMillis && !isIn(stalls, at);
     });
     return { totals, inputs };
+  }
+
+  async #blindEvaluations(): Promise<number[]> {
+    const all = await timesOf(this.#raw, "evaluated");
+    const withRate = await timesOf(this.#raw, "job:requests:rate");
+    const rangeMillis = this.#options.rangeSeconds * 1_000;
+    return [...all].filter((at) => {
+      const endMillis = at - this.shiftMillis;
+      return !withRate.has(at) && this.fleet.hadIncident(endMillis - rangeMillis, endMillis);
+    });
   }
 
   /** What the manual says of `rate()` over a range that spans a cut-over. */

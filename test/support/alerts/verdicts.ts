@@ -32,6 +32,8 @@ export interface Terms {
   /** How far a result may trail the raw data that it stands for: a window and a scrape interval. */
   readonly lagMillis: number;
   readonly excuses: readonly Excuse[];
+  /** The evaluations in which the raw data have no rate, although the pods had an incident in its range. */
+  readonly blindMillis: readonly number[];
 }
 
 export interface Trial extends Terms {
@@ -46,13 +48,16 @@ type Sides<T> = readonly [raw: T, results: T];
 
 const tolerance = 0.05;
 
+/** The times at which any series of a selector has a sample. */
+export async function timesOf(side: Prometheus, selector: string): Promise<Set<number>> {
+  return new Set([...(await side.samples(selector)).values()].flatMap((own) => [...own.keys()]));
+}
+
 /** @returns The faults, and a line for each rule about what was compared. */
 export async function compare(trial: Trial): Promise<{ faults: Fault[]; notes: string[] }> {
   const { firstMillis, lastMillis, stepMillis } = trial;
   const both = <T>(ask: (side: Prometheus) => Promise<T>): Promise<Sides<T>> =>
     Promise.all([ask(trial.raw), ask(trial.results)]);
-  const timesOf = async (side: Prometheus, selector: string): Promise<Set<number>> =>
-    new Set([...(await side.samples(selector)).values()].flatMap((own) => [...own.keys()]));
   const [ofRaw, ofResults] = await both((side) => timesOf(side, "evaluated"));
   const times = [...ofRaw].filter((at) => {
     return ofResults.has(at) && at >= firstMillis && at <= lastMillis;
@@ -87,19 +92,25 @@ export function judgeAlert(
   rule: Rule,
   [raw, results]: Sides<ReadonlySet<number>>,
   times: readonly number[],
-  { stepMillis, delayMillis, excuses }: Terms,
+  { stepMillis, delayMillis, excuses, blindMillis }: Terms,
 ): { faults: Fault[]; note: string } {
   const isExcused = (at: number): boolean =>
     excuses.some(({ isLate, beginMillis, endMillis }) => {
       return isLate === true && at >= beginMillis && at <= endMillis + rule.forSeconds * 1_000;
     });
+  // A sum has the last sample of any pod before an outage and the first after it, so it can keep its rate while no
+  // pod has one. The raw alert then resolves during the incident, and waits for its `for` again.
+  const isBlind = (at: number): boolean =>
+    rule.rangeSeconds > 0 &&
+    blindMillis.some((blind) => at >= blind && at <= blind + rule.forSeconds * 1_000);
   const faults: Fault[] = [];
   let longestMillis = 0;
   for (const [name, own, other] of [
     ["raw data", raw, results],
     ["results", results, raw],
   ] as const) {
-    const isAlone = (at: number): boolean => own.has(at) && !other.has(at) && !isExcused(at);
+    const isAlone = (at: number): boolean =>
+      own.has(at) && !other.has(at) && !isExcused(at) && !(other === raw && isBlind(at));
     for (const { first, last } of runsOf(times, isAlone)) {
       longestMillis = Math.max(longestMillis, last - first + stepMillis);
       // A short false alarm is no delay: the other side must fire at about the same time.
