@@ -45,6 +45,8 @@ export interface SendersView {
   /** The newest timestamp from any sender (-Infinity if none counts), and how long ago it arrived. */
   readonly newestMillis: number;
   readonly sinceMillis: number;
+  /** The least age at which a recent request's newest sample arrived. */
+  readonly bestLagMillis: number;
   /**
    * The time of `steady` senders advances with the clock between requests. For other senders it stands still.
    */
@@ -116,20 +118,21 @@ export function staying(entrances: readonly EntranceView[]): readonly EntranceVi
   return rest.length > 0 ? rest : entrances;
 }
 
-/**
- * The time of the sender furthest ahead if it trails the clock by over a fifth of the lateness, else the
- * clock.
- */
+/** The time of the sender furthest ahead if it trails the clock by more than is usual, else the clock. */
 function sendersTimeOf(
   { clockMillis, latenessMillis, senders }: ClosingView,
   isComplete: boolean,
 ): number {
-  const { newestMillis, sinceMillis, pace } = senders;
+  const { newestMillis, sinceMillis, bestLagMillis, pace } = senders;
   if (newestMillis === -Infinity) return clockMillis;
   const goesOn = pace === "steady" || (pace === "silent" && isComplete);
   const millis = newestMillis + (goesOn ? sinceMillis : 0);
   // Senders always appear slightly behind, because their samples take time to arrive.
-  return clockMillis - millis > latenessMillis / 5 ? millis : clockMillis;
+  const usualLagMillis = latenessMillis / 5;
+  // If other requests were prompt, the clocks agree, and the last batch has only waited for its deadline.
+  const isBatched = goesOn && !isComplete && bestLagMillis <= usualLagMillis;
+  const lagMillis = isBatched ? latenessMillis / 2 : usualLagMillis;
+  return clockMillis - millis > lagMillis ? millis : clockMillis;
 }
 
 const reasons = {

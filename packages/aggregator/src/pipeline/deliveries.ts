@@ -141,7 +141,7 @@ export class Deliveries {
     const isSlow = wallMillis - sinceMillis - newestMillis - bestLagMillis > latenessMillis / 2;
     const isSilent = logMillis - lastMillis > this.#silenceMillis(lastMillis);
     const pace = isPatient && isSlow ? "slow" : isPatient && isSilent ? "silent" : "steady";
-    return { newestMillis, sinceMillis, pace, backlogs };
+    return { newestMillis, sinceMillis, bestLagMillis, pace, backlogs };
   }
 
   /**

@@ -11,6 +11,8 @@ interface Given {
   readonly outage?: readonly [age: number, isRecent: boolean];
   /** The age of the newest timestamp, and the time since it arrived. */
   readonly senders?: readonly [age: number, since: number, pace?: SendersView["pace"]];
+  /** The least age of a recent request's newest sample on arrival. @default that of the last request */
+  readonly bestLag?: number;
   readonly backlog?: number;
 }
 
@@ -22,6 +24,10 @@ const table: readonly (readonly [string, Given, number, number, RegExp?])[] = [
   ["samples need a little time", { senders: [2, 0] }, 15, 2],
   ["senders write once a minute", { senders: [50, 49] }, 15, 50],
   ["samples need long, or our clock is ahead", { senders: [9, 1] }, 23, 10, /arrive late/],
+  ["the last batch has waited for its deadline", { senders: [5.5, 1], bestLag: 1 }, 15, 6.5],
+  ["every batch is as old, or our clock is ahead", { senders: [5.5, 1] }, 19.5, 6.5, /arrive late/],
+  ["prompt senders have become late", { senders: [9, 1], bestLag: 1 }, 23, 10, /arrive late/],
+  ["prompt senders have become silent", { senders: [5, 4, "silent"] }, 20, 5, /are silent/],
   ["senders fall behind", { senders: [60, 4, "slow"] }, 75, 62, /all senders are behind/],
   ["senders are silent", { senders: [60, 60, "silent"] }, 75, 60, /all senders are silent/],
   ["a sender catches up", { backlog: 40 }, 55, 55, /p catches up/],
@@ -45,6 +51,7 @@ for (const [name, given, behind, completeBehind, reason] of table) {
       entrances = {},
       outage,
       senders: [age, since, pace = "steady"] = [0, 0],
+      bestLag = age - since,
       backlog,
     } = given;
     const view: ClosingView = {
@@ -55,6 +62,7 @@ for (const [name, given, behind, completeBehind, reason] of table) {
       outage: outage && { ageMillis: 1_000 * outage[0], isRecent: outage[1] },
       senders: {
         ...{ newestMillis: -1_000 * age, sinceMillis: 1_000 * since, pace },
+        bestLagMillis: 1_000 * bestLag,
         backlogs: backlog ? [{ source: "p", reachedMillis: -1_000 * backlog }] : [],
       },
     };
