@@ -304,6 +304,8 @@ async function afterSteadySamples() {
   const { rounds, pass, add } = await createSetting();
   const send = (...all: number[]) =>
     all.forEach((seconds) => add([sample("a", 1.8e12 + 1_000 * seconds)]));
+  const end = (seconds: number, bits: string) =>
+    add([{ ...sample("a", 0), samples: [{ timestamp: 1.8e12 + 1_000 * seconds, bits }] }]);
   const sent = () =>
     rounds
       .splice(0)
@@ -315,7 +317,7 @@ async function afterSteadySamples() {
     await pass(10_000);
   }
   sent();
-  return { send, sent, pass };
+  return { send, end, sent, pass };
 }
 
 test("a backlog that has overtaken its oldest requests waits for them, once in a while", async () => {
@@ -351,6 +353,20 @@ test("a sender whose clock is behind delays nothing when it skips a scrape", asy
   send(60);
   await pass(1_000);
   assert.deepEqual(sent(), [40, 60]);
+});
+
+test("a backlog is not delayed by a series that ends after a pause, or returns after its end", async () => {
+  // The processor may set a marker's "quiet" bit.
+  for (const bits of [0x7ff0_0000_0000_0002n, 0x7ff8_0000_0000_0002n].map(String)) {
+    for (const [endSeconds, ...later] of [[70], [40, 70]] as const) {
+      const { send, end, sent, pass } = await afterSteadySamples();
+      await pass(40_000);
+      end(endSeconds, bits);
+      send(...later);
+      await pass(1_000);
+      assert.deepEqual(sent(), [endSeconds, ...later]);
+    }
+  }
 });
 
 test("a hole in the middle of a backlog is waited for", async () => {

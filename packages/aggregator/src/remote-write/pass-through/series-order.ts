@@ -220,6 +220,9 @@ export class SeriesOrder {
       !fits &&
       steps > 1 &&
       millis * steps > 1.5 * span &&
+      // A series that has ended has no samples to miss, and a new leader may end it once more.
+      !isOfMarker(checksum) &&
+      !isOfMarker((words[at + word.steps] ?? 0) & 0xffff) &&
       !this.#isSteadilyLate(at, millis, time)
     ) {
       found.holes += 1;
@@ -321,6 +324,11 @@ const randomSeed = randomInt(2 ** 32) | 0;
 interface Time {
   readonly nowMillis: number;
   readonly heldMillis: number;
+}
+
+/** Whether a checksum is that of a staleness marker, with or without the NaN's "quiet" bit. */
+function isOfMarker(checksum: number): boolean {
+  return checksum === 0x7ff2 || checksum === 0x7ffa;
 }
 
 function secondOf(millis: number): number {
