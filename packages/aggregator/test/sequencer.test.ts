@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { NodeClock, NodeFileSystem, NodeRandom, NodeTimers, noopLogger } from "@quorate/platform";
 import { readBatch } from "@quorate/samples";
 import { encodeSamples } from "../../../test/support/traffic/write-request.ts";
+import { type Backoff, backoffs } from "../src/model/backoff.ts";
 import { decodeQueued } from "../src/model/queued-request.ts";
 import { compressedOf } from "../src/model/routed-part.ts";
 import { configOf } from "../src/pipeline/config.ts";
@@ -55,13 +56,15 @@ async function start(passesOriginals: boolean) {
     hasCurrentRules: () => true,
   });
   const receivedMillis = Date.now();
-  const write = (ageMinutes: number, source = "one", via?: string) => {
+  const write = (ageMinutes: number, source = "one", via?: string, backoff?: Backoff) => {
     const bytes = encodeSamples([
       { labels: { __name__: "up" }, atMillis: receivedMillis - ageMinutes * 60_000, value: 1 },
     ]);
     const samples = { use: "all", source, tenant: "", canRepeat: true, isPlain: false } as const;
     const batch = readBatch({ format: "prometheus-1", source, receivedMillis, bytes });
-    return sequencer.write({ shardSet: 0, samples, via, compressed: compressedOf(batch) }, batch);
+    const watermark = { entrance: "a/1", sentMillis: 0, heldMillis: 0, backoff };
+    const part = { shardSet: 0, samples, via, watermark, compressed: compressedOf(batch) };
+    return sequencer.write(part, batch);
   };
   return { write, levels, queued, missing };
 }
@@ -87,6 +90,18 @@ test("Sequencer takes an old sample for a copy if its sender's other queue is pa
     queued.map((each) => decodeQueued(each).mayBeCopy === true),
     [false, false, true, false],
   );
+});
+
+test("Sequencer lets a backlog with a hole wait only if its sender overtakes its own retries", async () => {
+  for (const [backoff, waitMillis] of [
+    [undefined, undefined],
+    [backoffs.vmagent, 70_000],
+    [backoffs.collector, 70_000],
+  ] as const) {
+    const { write, queued } = await start(true);
+    for (const ageMinutes of [7, 6, 5, 2]) await write(ageMinutes, "one", undefined, backoff);
+    assert.equal(queued.map(decodeQueued).at(-1)?.waitMillis, waitMillis);
+  }
 });
 
 test("Sequencer refuses samples at once while a missing member holds up all commits", async () => {

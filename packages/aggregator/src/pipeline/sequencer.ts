@@ -206,6 +206,7 @@ export class Sequencer {
       nowMillis,
       afterMillis,
       mayBeCopy,
+      mayOvertake: part.watermark?.backoff !== undefined,
       movedMillis: this.#movesOf(samples),
     };
     const originals = passing && this.#passThrough.write(passing, arrival);

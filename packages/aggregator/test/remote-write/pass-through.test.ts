@@ -41,7 +41,8 @@ async function createSetting(isDisorderExpected = false) {
   };
   const write = (tenant: string, batch: SeriesBatch): void => {
     const [nowMillis, afterMillis] = [clock.wallMillis(), queue.lastEndMillis(passThroughWindow)];
-    const flush = writer.write(batch, { tenant, nowMillis, afterMillis, mayBeCopy: false });
+    const sender = { mayBeCopy: false, mayOvertake: true };
+    const flush = writer.write(batch, { tenant, nowMillis, afterMillis, ...sender });
     if (flush !== undefined) queue.hold(flush);
   };
   const add = (timeseries: readonly Series[], tenant = ""): void =>

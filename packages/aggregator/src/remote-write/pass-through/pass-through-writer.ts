@@ -23,6 +23,8 @@ export interface PassThroughArrival {
   readonly afterMillis: number;
   /** Whether the sender is known to write to another replica too. */
   readonly mayBeCopy: boolean;
+  /** Whether the sender may go on with newer requests while older ones await their retries. */
+  readonly mayOvertake: boolean;
   /** Gives a sample's `Ownership.movedMillis`; absent unless series have moved here lately. */
   readonly movedMillis?: ((spread: number, atMillis: number) => number) | undefined;
 }
@@ -50,7 +52,7 @@ export class PassThroughWriter {
    */
   write(batch: SeriesBatch, arrival: PassThroughArrival): Flush | undefined {
     if (batch.bytes.length === 0) return undefined;
-    const { tenant, nowMillis, afterMillis, mayBeCopy } = arrival;
+    const { tenant, nowMillis, afterMillis, mayBeCopy, mayOvertake } = arrival;
     const endMillis = Math.max(afterMillis + stepMillis, Math.floor(nowMillis));
     const requests: Uint8Array[] = [];
     let samples = 0;
@@ -91,9 +93,10 @@ export class PassThroughWriter {
       // The number of a round is derived from the time, so that it differs from those of earlier leaders.
       if (found.beginsRound) this.#round = Math.max(this.#round + 1, Math.ceil(endMillis * 1_000));
       const { isLate, verdicts: all } = found;
+      const waitMillis = mayOvertake ? this.#overtaking.waitFor(part, found, nowMillis) : undefined;
       add(
         all === undefined ? part : select(part, all, verdicts.send, true, this.#scratch),
-        { isLate, waitMillis: this.#overtaking.waitFor(part, found, nowMillis), movedMillis },
+        { isLate, waitMillis, movedMillis },
         found.lateSeries.map((series) => hashAt(part.layout, series)),
       );
       if (all?.includes(verdicts.old) === true)
