@@ -16,7 +16,7 @@ const files: Readonly<Record<string, readonly Row[]>> = {
     ["long-outage", "unknown senders to retry after an outage", "(outage.isRecent || !isComplete)", "outage.isRecent"],
     ["backlog", "a sender that catches up", "reachedMillis - latenessMillis", "Infinity"],
     ["no-later-sample", "a later sample, if they look complete", "isComplete ? senders.newestMillis : Infinity", "Infinity"],
-    ["late-senders", "senders that are all behind", "> latenessMillis / 5 ? millis", '> latenessMillis / 5 && pace !== "steady" ? millis'],
+    ["late-senders", "senders that are all behind", "> lagMillis ? millis", '> lagMillis && pace !== "steady" ? millis'],
     ["slow-senders", "senders that all fall behind", 'goesOn = pace === "steady"', 'goesOn = pace !== "silent"'],
     ["silent-senders", "senders that are all silent", '(pace === "silent" && isComplete)', 'pace === "silent"'],
   ],
