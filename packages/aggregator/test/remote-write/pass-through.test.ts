@@ -39,15 +39,15 @@ async function createSetting(isDisorderExpected = false) {
       await scheduler.advanceAndDrain(250);
     }
   };
+  const sender = { mayBeCopy: false, mayOvertake: true };
   const write = (tenant: string, batch: SeriesBatch): void => {
     const [nowMillis, afterMillis] = [clock.wallMillis(), queue.lastEndMillis(passThroughWindow)];
-    const sender = { mayBeCopy: false, mayOvertake: true };
     const flush = writer.write(batch, { tenant, nowMillis, afterMillis, ...sender });
     if (flush !== undefined) queue.hold(flush);
   };
   const add = (timeseries: readonly Series[], tenant = ""): void =>
     write(tenant, rereadBatch(encodeRequest({ timeseries })));
-  return { scheduler, queue, write, rounds, pass, add, rewind };
+  return { scheduler, queue, write, rounds, pass, add, rewind, sender };
 }
 
 const sample = (name: string, timestamp: number): Series => ({
@@ -301,8 +301,9 @@ test("filterFlush keeps the destinations of the remaining series", async () => {
 });
 
 /** A series that has had a sample every 10 s, until second 30. */
-async function afterSteadySamples() {
-  const { rounds, pass, add } = await createSetting();
+async function afterSteadySamples(mayOvertake = true) {
+  const { rounds, pass, add, sender } = await createSetting();
+  sender.mayOvertake = mayOvertake;
   const send = (...all: number[]) =>
     all.forEach((seconds) => add([sample("a", 1.8e12 + 1_000 * seconds)]));
   const end = (seconds: number, bits: string) =>
@@ -318,6 +319,7 @@ async function afterSteadySamples() {
     await pass(10_000);
   }
   sent();
+  sender.mayOvertake = true;
   return { send, end, sent, pass };
 }
 
@@ -344,6 +346,14 @@ test("neither a backlog in order nor a sender's restart delays pass-through samp
     await pass(1_000);
     assert.deepEqual(sent(), times);
   }
+});
+
+test("nothing is delayed when vmagent takes over the series of a Prometheus after a pause", async () => {
+  const { send, sent, pass } = await afterSteadySamples(false);
+  await pass(40_000);
+  send(80);
+  await pass(1_000);
+  assert.deepEqual(sent(), [80]);
 });
 
 test("a sender whose clock is behind delays nothing when it skips a scrape", async () => {

@@ -37,10 +37,10 @@ export class Overtaking {
   waitFor(
     request: SeriesBatch,
     { holes, holeMillis }: Position,
-    nowMillis: number,
+    { nowMillis, mayOvertake }: { readonly nowMillis: number; readonly mayOvertake: boolean },
   ): number | undefined {
     const isNewLeader = nowMillis - (this.#firstRequestMillis ??= nowMillis) < this.#usualMillis;
-    if (2 * holes <= request.seriesCount || nowMillis - holeMillis > acceptedMillis)
+    if (!mayOvertake || 2 * holes <= request.seriesCount || nowMillis - holeMillis > acceptedMillis)
       return undefined;
     // A process or a sender that restarts leaves a hole too, but then delivers on time.
     if (!isNewLeader && nowMillis - (request.numbers[0] ?? 0) <= this.#usualMillis)

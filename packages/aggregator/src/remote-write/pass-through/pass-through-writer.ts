@@ -23,7 +23,7 @@ export interface PassThroughArrival {
   readonly afterMillis: number;
   /** Whether the sender is known to write to another replica too. */
   readonly mayBeCopy: boolean;
-  /** Whether the sender may go on with newer requests while older ones await their retries. */
+  /** Whether a recent sender of the entrance goes on with newer requests while older ones await retries. */
   readonly mayOvertake: boolean;
   /** Gives a sample's `Ownership.movedMillis`; absent unless series have moved here lately. */
   readonly movedMillis?: ((spread: number, atMillis: number) => number) | undefined;
@@ -52,7 +52,7 @@ export class PassThroughWriter {
    */
   write(batch: SeriesBatch, arrival: PassThroughArrival): Flush | undefined {
     if (batch.bytes.length === 0) return undefined;
-    const { tenant, nowMillis, afterMillis, mayBeCopy, mayOvertake } = arrival;
+    const { tenant, nowMillis, afterMillis, mayBeCopy } = arrival;
     const endMillis = Math.max(afterMillis + stepMillis, Math.floor(nowMillis));
     const requests: Uint8Array[] = [];
     let samples = 0;
@@ -93,7 +93,7 @@ export class PassThroughWriter {
       // The number of a round is derived from the time, so that it differs from those of earlier leaders.
       if (found.beginsRound) this.#round = Math.max(this.#round + 1, Math.ceil(endMillis * 1_000));
       const { isLate, verdicts: all } = found;
-      const waitMillis = mayOvertake ? this.#overtaking.waitFor(part, found, nowMillis) : undefined;
+      const waitMillis = this.#overtaking.waitFor(part, found, arrival);
       add(
         all === undefined ? part : select(part, all, verdicts.send, true, this.#scratch),
         { isLate, waitMillis, movedMillis },

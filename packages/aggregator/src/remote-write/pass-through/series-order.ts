@@ -326,7 +326,10 @@ interface Time {
   readonly heldMillis: number;
 }
 
-/** Whether a checksum is that of a staleness marker, with or without the NaN's "quiet" bit. */
+/**
+ * Whether a checksum is that of a staleness marker, with or without the NaN's "quiet" bit. The few other
+ * values that share it do no harm, since a wait needs holes in most series of a request.
+ */
 function isOfMarker(checksum: number): boolean {
   return checksum === 0x7ff2 || checksum === 0x7ffa;
 }
