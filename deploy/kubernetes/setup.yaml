@@ -103,7 +103,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: setup
-          image: "quorate:0.5.0"
+          image: "quorate:0.6.0"
           command: ["node","/etc/quorate/setup/setup.mjs","quorate","quorate"]
           env:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
