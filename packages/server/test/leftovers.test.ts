@@ -116,20 +116,16 @@ test("a role stays while a writer is at work, also one whose change is not appli
   }
 });
 
-test("an expired token goes with its user, but not a newer token with its id", async () => {
+test("a token stays although it has expired by the leader's clock, which may be wrong", async () => {
   const { cluster, member, put, addUser, has, sweep } = await start();
-  const rowsOf = (id: string) =>
-    ["tokens", "secrets", "expiries/0000000000000001"].map((kind) => `/quorate/acl/${kind}/${id}`);
-  for (const [id, expiresMillis] of [
-    ["old", 1],
-    ["new", 1e15],
-  ] as const) {
-    for (const row of rowsOf(id))
-      put(row, Buffer.from(JSON.stringify({ expiresMillis, secretHash: id })));
-    addUser(`token:/quorate/acl/${id}`, "root");
-  }
+  const rows = ["tokens/id", "secrets/hash", "expiries/0000000000000001/id"].map(
+    (name) => `/quorate/acl/${name}`,
+  );
+  for (const row of rows)
+    put(row, Buffer.from(JSON.stringify({ expiresMillis: 1, secretHash: "hash" })));
+  addUser("token:/quorate/acl/id", "root");
   sweep();
   await cluster.advance(5_000);
-  assert.deepEqual([...rowsOf("old"), ...rowsOf("new")].filter(has), rowsOf("new").slice(0, 2));
-  assert.deepEqual([...member.state.auth.users.keys()], ["root", "token:/quorate/acl/new"]);
+  assert.deepEqual(rows.filter(has), rows);
+  assert.ok(member.state.auth.users.has("token:/quorate/acl/id"));
 });

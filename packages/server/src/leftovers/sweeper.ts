@@ -7,7 +7,6 @@ import type { Member } from "@quorate/member";
 import { keyFromBytes } from "@quorate/mvcc";
 import { type Runtime, sleep } from "@quorate/platform";
 import { EndedKeys } from "./ended-keys.ts";
-import { removeExpiredToken } from "./expired-tokens.ts";
 import { removeUnusedRoles } from "./unused-roles.ts";
 
 /** Takes a small step every second, until the signal aborts. */
@@ -37,8 +36,6 @@ export async function sweepLeftovers(
       for (const [prefix, keys] of prefixes) {
         if (areRolesDue && (!maySweep() || (await removeUnusedRoles(member, `${prefix}acl/`))))
           tidyRevision = 0;
-        if (hasSpace && maySweep())
-          await removeExpiredToken(member, `${prefix}acl/`, clock.wallMillis());
         if (maySweep()) await keys.step(clock.monotonicMillis());
       }
     } catch (error) {
