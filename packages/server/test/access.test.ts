@@ -365,17 +365,6 @@ test("a token lasts while it is used, and ends with its user", () => {
   assert.equal(tokens.userOf("forged"), undefined);
 });
 
-test("of more than 50,000 tokens, the one that has been unused for longest ends", () => {
-  let now = 0;
-  const clock = { monotonicMillis: () => now, wallMillis: () => now };
-  const tokens = new SimpleTokens(clock, new SeededRandom(1n), 1e10);
-  for (const token of ["used", "left"]) tokens.add(hashOfToken(token), "alice");
-  now = 5_000;
-  assert.equal(tokens.userOf("used"), "alice");
-  for (let count = 2; count <= 50_000; count++) tokens.add(String(count), "job");
-  assert.deepEqual([tokens.userOf("used"), tokens.userOf("left")], ["alice", undefined]);
-});
-
 test("only the random password of a token's user has a hash of the least cost", async () => {
   const passwords = new Passwords(new SeededRandom(1n), 5);
   const [random, user] = ["0a".repeat(32), "token:/quorate/acl/id"];

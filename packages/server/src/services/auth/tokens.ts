@@ -35,9 +35,6 @@ export class TokenCache<T> {
 
 /** Part of a token's time that may pass before its use is noted. */
 const unnotedShare = 0.01;
-const maxUnnotedMillis = 3_000;
-/** Beyond this many, the token that has been unused for longest ends early, and its client signs in again. */
-const maxTokens = 50_000;
 
 /**
  * Random tokens. All members get the hash of each through the log; none is on a disk, so a member
@@ -68,11 +65,11 @@ export class SimpleTokens {
 
   add(hash: string, user: string): void {
     const now = this.#clock.monotonicMillis();
-    this.#tokens.delete(hash);
     for (const [old, { untilMillis }] of this.#tokens) {
-      if (untilMillis > now && this.#tokens.size < maxTokens) break;
+      if (untilMillis > now) break;
       this.#tokens.delete(old);
     }
+    this.#tokens.delete(hash);
     this.#tokens.set(hash, { user, untilMillis: now + this.#ttlMillis });
   }
 
@@ -86,8 +83,7 @@ export class SimpleTokens {
     if (hash === undefined || found === undefined) return undefined;
     const leftMillis = found.untilMillis - this.#clock.monotonicMillis();
     if (leftMillis <= 0) return undefined;
-    const unnotedMillis = Math.min(this.#ttlMillis * unnotedShare, maxUnnotedMillis);
-    if (leftMillis < this.#ttlMillis - unnotedMillis) this.add(hash, found.user);
+    if (leftMillis < this.#ttlMillis * (1 - unnotedShare)) this.add(hash, found.user);
     return found.user;
   }
 
