@@ -1,6 +1,7 @@
 /**
- * The lists hold the names that commits c800079, bcf8506, 6e51696a, b6510989, 80b8963e and 4647693e
- * offered, and the exports that were made public since. All of them go on working, so the lists only grow.
+ * The lists hold the names that commits c800079, bcf8506, 6e51696a, b6510989, 80b8963e, 4647693e and
+ * bdfbae34 offered, and the exports that were made public since. All of them go on working, so the
+ * lists only grow.
  */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
