@@ -140,7 +140,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
         with:
-          # The test begins with 0.4.0.
+          # The test begins with 0.5.0.
           fetch-depth: 0
       - run: git config --global --add safe.directory "*"
       - run: apt-get update && apt-get install --yes buildah conntrack containerd containernetworking-plugins iproute2 iptables runc

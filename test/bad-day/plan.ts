@@ -101,7 +101,7 @@ export const scenarios: Readonly<Record<string, (random: SeededRandom) => Scenar
     const witnesses = { ...usualWitnesses, reports };
     return {
       hosts,
-      beginsWithRelease: "4647693e",
+      beginsWithRelease: "bdfbae34",
       steps: [upgrade, ...random.shuffle(steps)],
       witnesses,
     };

@@ -1,4 +1,4 @@
-/** The chart's life on a real kubelet, from 0.4.0 on, once by Helm and once only rendered. See test/README.md. */
+/** The chart's life on a real kubelet, from 0.5.0 on, once by Helm and once only rendered. See test/README.md. */
 import assert from "node:assert/strict";
 import { lookup } from "node:dns/promises";
 import { before, describe, type TestContext, test } from "node:test";
@@ -129,7 +129,7 @@ async function live(t: TestContext, way: Way): Promise<void> {
       }),
     );
   let started: Awaited<ReturnType<typeof startWitnesses>> | undefined;
-  await plainStep("0.4.0 is installed", async () => {
+  await plainStep("0.5.0 is installed", async () => {
     await operator.install(EARLIER_CHART, valuesOf(receiverUrl));
     started = await startWitnesses(operator, receiver);
     // The admin pod has them, which shows that the search can find them.

@@ -1,6 +1,7 @@
 /**
- * Aggregators and routers of 0.3.0 and 0.4.0 are upgraded one process at a time, while a sender writes. Those of
- * 0.2.0 are all stopped first. No acknowledged sample is lost, and no total restarts.
+ * Aggregators and routers of 0.3.0 and later are upgraded one process at a time, while a sender
+ * writes. Those of 0.2.0 are all stopped first. No acknowledged sample is lost, and no total
+ * restarts.
  */
 import assert from "node:assert/strict";
 import { rm } from "node:fs/promises";
@@ -28,6 +29,7 @@ const second = await buildRelease("b6510989");
 const laterReleases = {
   "80b8963e": await buildRelease("80b8963e"),
   "4647693e": await buildRelease("4647693e"),
+  bdfbae34: await buildRelease("bdfbae34"),
 };
 const thisRelease = join(import.meta.dirname, "../../node_modules/.bin");
 const waitMillis = 90_000;

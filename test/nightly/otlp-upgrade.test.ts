@@ -1,4 +1,7 @@
-/** A pair and two routers of 0.4.0 are upgraded one at a time, while a pod exports OTLP through both routers. */
+/**
+ * A pair and two routers of 0.4.0 or 0.5.0 are upgraded one at a time, while a pod exports OTLP
+ * through both routers.
+ */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -10,70 +13,71 @@ import { buildRelease } from "../support/earlier-release.ts";
 import { freePorts } from "../support/free-port.ts";
 import { Prometheus } from "../support/prometheus.ts";
 
-test("an upgrade from 4647693e neither counts an OTLP counter again nor doubles a gauge", async (t) => {
-  await using receiver = await Prometheus.start();
-  const match = ["requests_total", "connections"];
-  const setup = {
-    rules: { rules: [{ match, by: ["job"], interval: "2s", gaps: "keep-total" }] },
-    flags: [`--remote-write-url=${receiver.url}/api/v1/write`],
-    release: await buildRelease("4647693e"),
-  };
-  await using first = await AggregatorProgram.start(setup);
-  const urls = (await freePorts(3)).map((port) => `http://127.0.0.1:${port}`);
-  const start = async (at: number) => {
-    const program = await first.startOther(
-      `p${at}`,
-      urls[at] ?? "",
-      at < 2 ? ["--role=router"] : setup.flags,
-    );
-    t.after(() => program[Symbol.asyncDispose]());
-    return program;
-  };
-  const others = await Promise.all([0, 1, 2].map(start));
-  let [turn, value] = [0, 0];
-  /** Sends three exports through each router. Each adds `increase` to the counter. */
-  const send = async (collectors: number, increase = 10): Promise<void> => {
-    for (const end = turn + 6; turn < end; turn++, await pause(1_000)) {
-      const resource = { "service.instance.id": "7", "host.name": `${turn % collectors}` };
-      const { bytes: body } = exportOf(resource, {
-        seconds: Date.now() / 1_000,
-        value: 1e6 + (value += increase),
-      });
-      const request = { method: "POST", headers: { "content-type": "application/json" }, body };
-      await until(120_000, "an acknowledgement", async () => {
-        const response = await fetch(`${urls[turn % 2]}/v1/metrics`, request);
-        await response.text();
-        return response.ok || (await pause(200, undefined));
-      });
+for (const commit of ["4647693e", "bdfbae34"])
+  test(`an upgrade from ${commit} neither counts an OTLP counter again nor doubles a gauge`, async (t) => {
+    await using receiver = await Prometheus.start();
+    const match = ["requests_total", "connections"];
+    const setup = {
+      rules: { rules: [{ match, by: ["job"], interval: "2s", gaps: "keep-total" }] },
+      flags: [`--remote-write-url=${receiver.url}/api/v1/write`],
+      release: await buildRelease(commit),
+    };
+    await using first = await AggregatorProgram.start(setup);
+    const urls = (await freePorts(3)).map((port) => `http://127.0.0.1:${port}`);
+    const start = async (at: number) => {
+      const program = await first.startOther(
+        `p${at}`,
+        urls[at] ?? "",
+        at < 2 ? ["--role=router"] : setup.flags,
+      );
+      t.after(() => program[Symbol.asyncDispose]());
+      return program;
+    };
+    const others = await Promise.all([0, 1, 2].map(start));
+    let [turn, value] = [0, 0];
+    /** Sends three exports through each router. Each adds `increase` to the counter. */
+    const send = async (collectors: number, increase = 10): Promise<void> => {
+      for (const end = turn + 6; turn < end; turn++, await pause(1_000)) {
+        const resource = { "service.instance.id": "7", "host.name": `${turn % collectors}` };
+        const { bytes: body } = exportOf(resource, {
+          seconds: Date.now() / 1_000,
+          value: 1e6 + (value += increase),
+        });
+        const request = { method: "POST", headers: { "content-type": "application/json" }, body };
+        await until(120_000, "an acknowledgement", async () => {
+          const response = await fetch(`${urls[turn % 2]}/v1/metrics`, request);
+          await response.text();
+          return response.ok || (await pause(200, undefined));
+        });
+      }
+    };
+    const upgrade = async (at: number): Promise<void> => {
+      await others[at]?.[Symbol.asyncDispose]();
+      await start(at);
+    };
+    await send(1, 0);
+    setup.release = join(import.meta.dirname, "../../node_modules/.bin");
+    for (const step of [
+      () => upgrade(0),
+      () => upgrade(2),
+      () => first.restart(),
+      () => upgrade(1),
+    ]) {
+      await send(1);
+      await step();
     }
-  };
-  const upgrade = async (at: number): Promise<void> => {
-    await others[at]?.[Symbol.asyncDispose]();
-    await start(at);
-  };
-  await send(1, 0);
-  setup.release = join(import.meta.dirname, "../../node_modules/.bin");
-  for (const step of [
-    () => upgrade(0),
-    () => upgrade(2),
-    () => first.restart(),
-    () => upgrade(1),
-  ]) {
-    await send(1);
-    await step();
-  }
-  await send(3);
-  const endMillis = Date.now() + 2_000;
-  const samplesOf = async (name: string) =>
-    [...(await receiver.samples(name)).values()].flatMap((each) => [...each]);
-  const totals = await until(120_000, "the last results", async () => {
-    await send(3, 0);
-    const all = await samplesOf("requests_total");
-    return all.some(([at]) => at > endMillis) ? all : undefined;
+    await send(3);
+    const endMillis = Date.now() + 2_000;
+    const samplesOf = async (name: string) =>
+      [...(await receiver.samples(name)).values()].flatMap((each) => [...each]);
+    const totals = await until(120_000, "the last results", async () => {
+      await send(3, 0);
+      const all = await samplesOf("requests_total");
+      return all.some(([at]) => at > endMillis) ? all : undefined;
+    });
+    assert.equal(totals.at(-1)?.[1], value);
+    assert.deepEqual(
+      new Set((await samplesOf("connections")).map(([, each]) => each)),
+      new Set([50]),
+    );
   });
-  assert.equal(totals.at(-1)?.[1], value);
-  assert.deepEqual(
-    new Set((await samplesOf("connections")).map(([, each]) => each)),
-    new Set([50]),
-  );
-});

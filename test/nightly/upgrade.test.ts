@@ -53,25 +53,26 @@ for (const commit of ["c800079", "bcf8506"])
     assert.deepEqual((await statusOf(cluster.member(0))).errors, []);
   });
 
-test("a rolling upgrade from 4647693e, all the way back, and up again loses nothing", async () => {
-  const earlier = as(await buildRelease("4647693e"));
-  await using cluster = await ClusterProcesses.create(3, { flags: ["--snapshot-count=200"] });
-  await Promise.all(cluster.members.map((member) => member.start(earlier)));
-  await using load = new Load("upgraded", cluster.endpoints);
-  for (const release of [{}, earlier, {}]) {
-    for (const member of cluster.members) {
-      await member.stop();
-      await load.acknowledged(20);
-      await member.start(release);
-      await load.acknowledged(20);
+for (const commit of ["4647693e", "bdfbae34"])
+  test(`a rolling upgrade from ${commit}, all the way back, and up again loses nothing`, async () => {
+    const earlier = as(await buildRelease(commit));
+    await using cluster = await ClusterProcesses.create(3, { flags: ["--snapshot-count=200"] });
+    await Promise.all(cluster.members.map((member) => member.start(earlier)));
+    await using load = new Load("upgraded", cluster.endpoints);
+    for (const release of [{}, earlier, {}]) {
+      for (const member of cluster.members) {
+        await member.stop();
+        await load.acknowledged(20);
+        await member.start(release);
+        await load.acknowledged(20);
+      }
+      await cluster.member(2).logged(/members have the same data.*"members":3/);
     }
-    await cluster.member(2).logged(/members have the same data.*"members":3/);
-  }
 
-  await load.stop();
-  await checkLoad(cluster.endpoints, load);
-  assert.deepEqual((await statusOf(cluster.member(0))).errors, []);
-});
+    await load.stop();
+    await checkLoad(cluster.endpoints, load);
+    assert.deepEqual((await statusOf(cluster.member(0))).errors, []);
+  });
 
 test("newcomers that bcf8506 left without the restored data stop, though they are the majority", async () => {
   const programs = await buildRelease("bcf8506");
