@@ -35,6 +35,8 @@ import { shareDescriptors } from "./descriptors.ts";
 import { FileRegistrations } from "./file-registrations.ts";
 import { debugConfigOf, ownInstanceOf, type Ports } from "./self-description.ts";
 import { serveInstanceSeries } from "./instance-series.ts";
+import { serveInstanceStates } from "./instance-states.ts";
+import { type MetricsPages, MetricsPort } from "./metrics-port.ts";
 import type { AgentOptions } from "./options.ts";
 import { Prober } from "./prober.ts";
 import { Reporter } from "./reporter.ts";
@@ -67,7 +69,7 @@ export class Agent {
   readonly #files: FileRegistrations | undefined;
   readonly #api: ConsulApi;
   readonly #http: HttpListener;
-  readonly #metricsHttp: HttpListener;
+  readonly #metricsPort: MetricsPort;
   readonly #dns: DnsServer;
   readonly #examination: SelfExamination;
   readonly #reporter: Reporter;
@@ -135,6 +137,7 @@ export class Agent {
       api: this.#api,
       isStarting: () => !this.#hasStarted,
       areFilesApplied: () => this.#files?.problem === undefined,
+      metricsPortProblem: () => this.#metricsPort.problem,
     });
     this.#reporter = new Reporter(options, client, this.#examination);
     const { tracer } = client.runtime;
@@ -147,7 +150,7 @@ export class Agent {
     this.routes = router.routes;
     this.#http = new HttpListener(router, logger, options.listenTls);
     this.#limitConnections();
-    this.#metricsHttp = this.#createMetricsListener();
+    this.#metricsPort = this.#createMetricsPort();
     this.#dns = this.#createDns();
     collectProcessMetrics(this.#metrics);
     this.#metrics.onCollect(() => this.#collect());
@@ -157,7 +160,8 @@ export class Agent {
    * Listens at once, and resolves when the catalog has been read, however long the store is unavailable.
    *
    * @returns The addresses in use.
-   * @throws For a missing `--config-dir`, an address that is in use, and a name that another host has.
+   * @throws For a missing `--config-dir`, an address for HTTP or DNS that is in use, and a
+   *   name that another host has.
    */
   async start(): Promise<{ readonly httpPort: number; readonly dnsPort: number }> {
     this.#guard.start();
@@ -171,11 +175,11 @@ export class Agent {
   }
 
   async #start(): Promise<Ports> {
-    const { httpAddress, dnsAddress, metricsAddress } = this.#options;
+    const { httpAddress, dnsAddress } = this.#options;
     await this.#files?.read();
     const { port: httpPort } = await this.#http.listen(httpAddress.host, httpAddress.port);
     const { port: dnsPort } = await this.#dns.listen(dnsAddress.host, dnsAddress.port);
-    if (metricsAddress) await this.#metricsHttp.listen(metricsAddress.host, metricsAddress.port);
+    await this.#metricsPort.start();
     this.#ports = { httpPort, dnsPort };
     const { isOwner } = this.#local;
     if (isOwner) void this.#files?.follow(this.#closed.signal);
@@ -213,7 +217,7 @@ export class Agent {
     await this.#guard.close();
     await Promise.all([
       this.#http.close(),
-      this.#metricsHttp.close(),
+      this.#metricsPort.close(),
       this.#dns.close(),
       this.#local.close(),
       this.#history.close(),
@@ -259,15 +263,19 @@ export class Agent {
     );
   }
 
-  #createMetricsListener(): HttpListener {
-    const routes = this.#ownRoutes().filter(({ path }) => path.startsWith("/metrics"));
-    const listenHost = this.#options.metricsAddress?.host ?? "";
-    const guard = guardOf({ ...this.#options, listenHost });
-    const logger = this.#logger;
-    const listener = new HttpListener(createRouter([{ routes }], { guard, logger }), logger);
-    // Its clients must not use up the descriptors that checks need.
-    listener.limitConnections({ total: 32, perClient: 8, onDropped: () => undefined });
-    return listener;
+  #createMetricsPort(): MetricsPort {
+    const metrics = createMetricsHandler(this.#metrics);
+    const pages: MetricsPages = {
+      metrics: ({ request, response }) => metrics(request, response),
+      instances: (call) => {
+        if (this.#problem !== undefined) throw new HttpError(503, this.#problem);
+        // The problem's own text may quote the store's addresses.
+        if (this.#api.problem !== undefined)
+          throw new HttpError(503, "This agent cannot check permissions; see its log.");
+        return serveInstanceStates(this.#catalog, call, this.#api.anonymous);
+      },
+    };
+    return new MetricsPort(this.#options, pages, this.#logger);
   }
 
   #createDns(): DnsServer {

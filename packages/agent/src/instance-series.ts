@@ -23,7 +23,7 @@ type Samples = Readonly<Record<MetricName, readonly Sample[]>> & { readonly iden
 /** An older catalog is not served: another agent's series should decide. */
 const maxAgeMillis = 30_000;
 /** Instances between two chances for other work. */
-const instancesPerStep = 200;
+export const instancesPerStep = 200;
 const known = new WeakMap<Instance, Samples>();
 
 /** Serves the series of the instances that the caller may read. It takes `service` and `tag`, as `/sd`. */
@@ -42,12 +42,17 @@ export async function serveInstanceSeries(
     .filter(
       (each) => tags.every((tag) => each.definition.tags.includes(tag)) && finds(caller, each),
     );
+  requireFreshCatalog(catalog);
+  createMetricsHandler({ collect: (pause) => collect(instances, pause) })(request, response);
+}
+
+/** @throws HttpError 503 if the catalog is too old for the series of instances. */
+export function requireFreshCatalog(catalog: Catalog): void {
   if (catalog.ageMillis > maxAgeMillis)
     throw new HttpError(
       503,
       `The store has not confirmed this agent's catalog for over ${maxAgeMillis / 1_000} s.`,
     );
-  createMetricsHandler({ collect: (pause) => collect(instances, pause) })(request, response);
 }
 
 async function* collect(
@@ -84,16 +89,21 @@ function samplesOf(instance: Instance): Samples {
     tags: tags.length === 0 ? "" : `,${tags.join(",")},`,
     ...Object.fromEntries(metadata),
   };
-  const present = stateOf(instance);
   return {
     identity: JSON.stringify(labels),
     quorate_instance_info: [
       { metricName: "quorate_instance_info", labels: { ...labels, ...details }, value: 1 },
     ],
-    quorate_instance_state: instanceCatalogue.quorate_instance_state.labels.state.map((state) => ({
-      metricName: "quorate_instance_state",
-      labels: { ...labels, state },
-      value: Number(state === present),
-    })),
+    quorate_instance_state: stateSamplesOf(instance, labels),
   };
+}
+
+/** The samples of `quorate_instance_state` for one instance. */
+export function stateSamplesOf(instance: Instance, labels: Sample["labels"]): readonly Sample[] {
+  const present = stateOf(instance);
+  return instanceCatalogue.quorate_instance_state.labels.state.map((state) => ({
+    metricName: "quorate_instance_state",
+    labels: { ...labels, state },
+    value: Number(state === present),
+  }));
 }

@@ -121,7 +121,7 @@ export const commandLine: ServiceCommandLine<AgentOptions> = defineService({
       help: "the same for one IP address (default: three quarters of all)",
     }),
     metricsAddress: address({
-      help: "where /metrics and /metrics/instances are also served, without TLS and without the API",
+      help: "where anybody can read /metrics and the states of instances, without TLS and without credentials",
     }),
     defaultTokenFile: text({
       placeholder: "FILE",

@@ -17,6 +17,16 @@ export function stateOf(instance: Instance): Instance["status"] | "maintenance" 
   return isInMaintenance(instance) ? "maintenance" : instance.status;
 }
 
+/** Whether a caller may ask for these services, or for all if there are no names. */
+export function mayListServices(
+  catalog: Catalog,
+  names: readonly string[],
+  caller: Caller,
+): boolean {
+  if (names.some((name) => !caller.can("read", "service", name))) return false;
+  return caller.user !== "" || caller.may("read", catalog.keys.root);
+}
+
 /**
  * The services that a query names, or all.
  *
@@ -27,8 +37,7 @@ export async function servicesFor(
   names: readonly string[],
   caller: Caller,
 ): Promise<readonly Service[]> {
-  const denied = names.find((name) => !caller.can("read", "service", name));
-  if (denied !== undefined || (caller.user === "" && !caller.may("read", catalog.keys.root)))
+  if (!mayListServices(catalog, names, caller))
     throw new HttpError(
       403,
       "Permission denied: send the name and password of a user who may read these services",

@@ -16,6 +16,8 @@ export interface ExaminedParts {
   readonly api: Pick<ConsulApi, "anonymous" | "problem">;
   isStarting(): boolean;
   areFilesApplied(): boolean;
+  /** Why the port of `--metrics-address` could not listen. */
+  metricsPortProblem(): string | undefined;
 }
 
 const incidentMillis = 10 * 60_000;
@@ -91,6 +93,7 @@ export class SelfExamination {
         !this.#parts.areFilesApplied() && "a file is unreadable, invalid or empty",
       "agent-cannot-probe": this.#had("skipped-probe") && "it has skipped probes",
       "agent-drops-connections": this.#had("dropped-connection") && "it has reached a limit",
+      "agent-without-metrics-port": this.#parts.metricsPortProblem(),
       "dns-refuses": isClosed && isDenying && "it has refused queries, and may read no service",
       "dns-restricted":
         isClosed !== isDenying && (isClosed ? "it may read no service" : "it has refused queries"),

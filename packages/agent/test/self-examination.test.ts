@@ -161,3 +161,14 @@ test("agent-cannot-start: an address that is taken", async (t) => {
   await assert.rejects(site.world.settle(second.start()), { code: "EADDRINUSE" });
   assert.equal(await site.problemsAfter(0), "agent-cannot-start");
 });
+
+test("agent-without-metrics-port: a port that is taken, while the agent serves", async (t) => {
+  const site = createSite(t);
+  const other = createServer().listen(0, "127.0.0.1");
+  t.after(() => other.close());
+  await once(other, "listening");
+  const address = `127.0.0.1:${toFields(other.address())["port"]}`;
+  const { dnsPort } = await site.start(`--metrics-address=${address}`);
+  await queryWeb(dnsPort);
+  assert.equal(await site.problemsAfter(6_000), "agent-without-metrics-port");
+});

@@ -22,6 +22,7 @@ export type AgentProblemCode =
   | "service-files-invalid"
   | "agent-cannot-probe"
   | "agent-drops-connections"
+  | "agent-without-metrics-port"
   | "dns-refuses"
   | "dns-restricted"
   | "dns-truncates"

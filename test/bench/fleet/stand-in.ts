@@ -71,11 +71,15 @@ export class StandIn {
     const history = new HistoryRecorder(client, `${prefix}history/`);
     followHistory(catalog, history, { name, deputy: node.deputy, signal: closed.signal });
     const api = new ConsulApi(node, {});
-    const [isStarting, areFilesApplied] = [() => false, () => true];
+    const healthy = {
+      isStarting: () => false,
+      areFilesApplied: () => true,
+      metricsPortProblem: () => undefined,
+    };
     const reporter = new Reporter(
       { ...this.#connection, node: name, advertiseAddress: address, prefix } as AgentOptions,
       client,
-      new SelfExamination({ prefix, local: node, api, isStarting, areFilesApplied }),
+      new SelfExamination({ prefix, local: node, api, ...healthy }),
     );
     catalog.listen({
       onInstance: (_, next) => {

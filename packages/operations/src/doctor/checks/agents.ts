@@ -63,6 +63,15 @@ const kinds: Readonly<Record<AgentProblemCode, Kind>> = {
       readLog,
     ],
   },
+  "agent-without-metrics-port": {
+    severity: "warning",
+    summary: "Agents cannot listen on their --metrics-address, so Prometheus cannot scrape them.",
+    steps: [
+      step(
+        "Give them a free port on an address of their own host, such as 0.0.0.0:8505, and restart them. With init, set metrics-address in the agent's settings.",
+      ),
+    ],
+  },
   "dns-refuses": {
     severity: "warning",
     summary: "DNS responds with REFUSED to queries for services.",
