@@ -65,6 +65,18 @@
  * checkpoint/          the same aggregator after it has stopped: an increase is being spread, an output
  *                      waits for a slow sender, and the table of repeated samples has a series
  * ```
+ *
+ * In `bdfbae34.tgz`, `member/` and `journal/` are from killed processes:
+ *
+ * ```text
+ * member/              a cluster of one that remembers two large deletions: 120 keys below
+ *                      `config/`, and 100 below `cache/`, which `doctor --meant` has settled
+ * journal/             an aggregator's log in version 3, of the scrapes in companion-scrapes.ts.
+ *                      One companion is not sent yet, and the gap for a second one is in an open
+ *                      window. One output has a debt, and two lag behind their group
+ * checkpoint/          an aggregator in the same state, after it has stopped
+ * received.json        what the receiver had accepted from each of the two before it failed
+ * ```
  */
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
