@@ -294,6 +294,106 @@ rollupRules:
   );
 });
 
+suite("a key that is not known", () => {
+  const rollup = (step: string, more = "storagePolicies: [{ resolution: 1m, retention: 2d }]") =>
+    `downsample: { rules: { rollupRules: [{ filter: "a:b", transforms: [{ ${step} }], ${more} }] } }`;
+  const sum = (more: string) => `rollup: { metricName: c, aggregations: [Sum], ${more} }`;
+  const last = "{ match: a, interval: 1m, outputs: [last] }";
+
+  test("leaves out a rule of M3, wherever it is in the rule", () => {
+    for (const [text, reason] of [
+      [rollup(sum("group_by: [d]")), /"group_by" in step 1 is not known; did you mean "groupBy"/],
+      [rollup(sum("without: [d]")), /"without" in step 1 .* expected metricName, groupBy, excl/],
+      [rollup(`${sum("")}, groupBy: [d]`), /"groupBy" in step 1 .* expected rollup, transform/],
+      [rollup("transform: { type: Add, by: [d] }"), /"by" in step 1 .* expected type/],
+      [rollup("aggregate: { type: Sum, by: [d] }"), /"by" in step 1 .* expected type/],
+      [rollup(sum(""), "tags: [{ name: a, vaule: b }]"), /"vaule" in tags .* "value"/],
+      [
+        rollup(sum(""), "storagePolicies: [{ resolution: 1m, retention: 2d, precision: 1s }]"),
+        /"precision" in storagePolicies/,
+      ],
+    ] as const) {
+      assertRefuses(text, reason);
+      assert.deepEqual(convert(text).rollupRules, [], text);
+    }
+  });
+
+  test("is handled like two keys in a step of M3 that exclude each other", () => {
+    assertRefuses(rollup(sum("groupBy: [d], excludeBy: [e]")), /both groupBy and excludeBy/);
+    assertRefuses(rollup(`${sum("")}, transform: { type: Add }`), /both rollup and transform/);
+  });
+
+  test("is reported if it holds M3's rules", () => {
+    const text = `downsample: { rules: { mappingRules: [{ filter: "a:b", drop: true }], rolupRules: [] } }`;
+    assertRefuses(text, /"rolupRules" is not known; did you mean "rollupRules"/);
+    assert.match(notesOf(text), /may drop the inputs of a rule that is left out/);
+    assertRefuses("downsample: { rules: { rollup_rules: [] } }", /did you mean "rollupRules"/);
+    const beside = "downsample: { rules: { mappingRules: [] }, rollupRules: [] }";
+    assert.match(notesOf(beside), /"rollupRules" is not known; expected rules/);
+  });
+
+  test("leaves out a rule of Adaptive Metrics if it is misspelt, and else gets one remark", () => {
+    assertRefuses("- { metric: a, drop: true, matchType: prefix }", /did you mean "match_type"/);
+    const text = "- { metric: a, drop: true, cost: 1 }\n- { metric: b, drop: true, cost: 2 }";
+    assertGives(text, "- { match: a, outputs: [] }\n- { match: b, outputs: [] }");
+    assert.equal(notesOf(text).match(/the key "cost" is not known, and is ignored/g)?.length, 1);
+  });
+
+  test("is none of those in Grafana's verbose recommendations", () => {
+    const text = `
+- { metric: a, drop: true, managed_by: terraform, recommended_action: add, kept_labels: [job],
+    usages_in_rules: 0, usages_in_queries: 0, usages_in_dashboards: 0,
+    total_series_before_aggregation: 9, total_series_after_aggregation: 0,
+    raw_series_count: 9, current_series_count: 9, recommended_series_count: 0 }`;
+    assertGives(text, "- { match: a, outputs: [] }");
+    assert.doesNotMatch(notesOf(text), /not known/);
+  });
+
+  test("leaves out the rules of vmagent to which the setting would apply", () => {
+    const configMap = `
+---
+kind: ConfigMap
+metadata: { name: m }
+data: { rules.yml: "- outputs: [last]\\n  interval: 1m" }`;
+    for (const text of [
+      `spec: { streamAggrConfig: { keepInputs: true, rules: [${last}] } }`,
+      `spec: { streamAggrConfig: { keepInputs: true, configmap: { name: m } } }${configMap}`,
+      `remoteWrite: [{ streamAggr.config: [${last}], streamAggr.keepInputs: true }]`,
+      `remoteWrite: [{ streamAggr: { config: [${last}], keepInputs: true } }]`,
+      `spec: { extraArgs: { streamAggr.keepinput: true }, streamAggrConfig: { rules: [${last}] } }`,
+    ])
+      assertRefuses(text, /is not known; did you mean "keepInput"/);
+  });
+
+  test("is neither a valid setting of vmagent nor the name of a file", () => {
+    const settings = `keepInput: false, dropInput: false, dedupInterval: 0s, dropInputLabels: [],
+  ignoreFirstIntervals: 1, ignoreFirstSampleInterval: 1m, ignoreOldSamples: true, enableWindows: true`;
+    for (const text of [
+      `spec: { streamAggrConfig: { ${settings}, rules: [${last}] } }`,
+      `remoteWrite: [{ url: "http://a", streamAggr.config: [${last}], streamAggr.enableWindows: true }]`,
+      `files: { streamAggr.yaml: [${last}] }`,
+    ])
+      assertGives(text, "- { match: a, outputs: [last], keepName: false, dropInputs: true }");
+  });
+
+  test("is named in vmagent's relabeling, and in the only rule of a resource", () => {
+    for (const side of ["input", "output"]) {
+      const step = "{ action: drop, source_label: [b], regex: c }";
+      assertRefuses(
+        `- { interval: 1m, outputs: [last], ${side}_relabel_configs: [${step}] }`,
+        /"source_label" in step 1 of \w+ is not known; did you mean "source_labels"/,
+      );
+    }
+    const resource = "spec: { streamAggrConfig: { rules: [{ interval: 1m, output: [last] }] } }";
+    assertRefuses(resource, /did you mean "outputs"/);
+  });
+
+  test("is reported if it holds the rules of a group of Prometheus", () => {
+    const text = "groups: [{ name: a, rules: [] }, { name: b, rule: [{ record: r, expr: up }] }]";
+    assertRefuses(text, /"rule" is not known; did you mean "rules"/);
+  });
+});
+
 suite("files", () => {
   const last = (name: string) => `{ match: ${name}, interval: 1m, outputs: [last] }`;
   const made = (name: string, more = "dropInputs: true") =>

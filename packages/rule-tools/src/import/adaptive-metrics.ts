@@ -5,9 +5,19 @@
  * Grafana stores all aggregations under the metric's name and picks one at query time. Here the sum
  * keeps the name, and the other aggregations get names such as `requests:max`.
  */
+import { nearestName } from "@quorate/encoding";
 import { formatSelector, type MatchOperator, sameName } from "@quorate/rules";
 import { type Conversion, type PlainRule, Refusal } from "./conversion.ts";
-import { type Fields, fieldsOf, flagOf, listOf, textOf, textsOf } from "./fields.ts";
+import {
+  describeUnknownKey,
+  type Fields,
+  fieldsOf,
+  flagOf,
+  listOf,
+  otherFields,
+  textOf,
+  textsOf,
+} from "./fields.ts";
 import type { Section } from "./find-sections.ts";
 
 interface Pattern {
@@ -22,6 +32,19 @@ const sums = new Map([
   ["sum:counter", "counter"],
   ["sum:histogram", "counter"],
 ]);
+
+/** The keys that decide what a rule does. */
+const ruleKeys = [
+  ...["metric", "match_type", "drop", "drop_labels", "keep_labels", "aggregations", "ingest"],
+  ...["aggregation_interval", "aggregation_delay", "recommended_action"],
+];
+
+/** The keys with which Grafana describes a rule or a recommendation. */
+const descriptiveKeys = [
+  ...["managed_by", "kept_labels", "usages_in_rules", "usages_in_queries", "usages_in_dashboards"],
+  ...["total_series_before_aggregation", "total_series_after_aggregation"],
+  ...["raw_series_count", "current_series_count", "recommended_series_count"],
+];
 
 /** Converts lists of Adaptive Metrics rules or recommendations into aggregation rules. */
 export function convertAdaptiveMetrics(sections: readonly Section[], conversion: Conversion): void {
@@ -46,6 +69,7 @@ export function convertAdaptiveMetrics(sections: readonly Section[], conversion:
     const name = type === "exact" ? metric : type === "prefix" ? `${metric}*` : `*${metric}`;
     const place = `rule for "${name}"`;
     conversion.attempt(place, () => {
+      checkKeys(rule, conversion);
       if (hasSegments) throw new Refusal("the file has segments, which rules cannot tell apart");
       if (seen.has(name)) throw new Refusal("an earlier rule applies to the same metrics");
       const others = type === "exact" ? [] : [...exact, ...earlier];
@@ -64,6 +88,18 @@ export function convertAdaptiveMetrics(sections: readonly Section[], conversion:
     });
     seen.add(name);
     if (type !== "exact") earlier.push(each);
+  }
+}
+
+/**
+ * Refuses a rule with a misspelt key. Any other unknown key only gets a remark, because Grafana
+ * adds descriptive keys to what it exports, and one of them must not cost all rules.
+ */
+function checkKeys(rule: Fields, conversion: Conversion): void {
+  for (const key of otherFields(rule, [...ruleKeys, ...descriptiveKeys])) {
+    if (nearestName(key, ruleKeys) !== undefined)
+      throw new Refusal(describeUnknownKey(key, ruleKeys));
+    conversion.remark("Adaptive Metrics", `the key "${key}" is not known, and is ignored`);
   }
 }
 

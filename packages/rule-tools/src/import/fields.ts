@@ -1,3 +1,4 @@
+import { nearestName } from "@quorate/encoding";
 import { Refusal } from "./conversion.ts";
 
 /** An unvalidated YAML object. All its scalars are strings. */
@@ -46,10 +47,22 @@ export function otherFields(value: Fields, known: readonly string[]): readonly s
   return Object.keys(value).filter((name) => !known.includes(name) && value[name] !== null);
 }
 
-/** Throws a {@link Refusal} if an unknown field is set, because that field might change the results. */
-export function checkFields(value: Fields, known: readonly string[]): void {
+/**
+ * Throws a {@link Refusal} if an unknown field is set, because that field might change the results.
+ *
+ * @param part - The part of a rule that has the fields, such as "step 2".
+ */
+export function checkFields(value: Fields, known: readonly string[], part?: string): void {
   const [other] = otherFields(value, known);
-  if (other !== undefined) throw new Refusal(`the key "${other}" is not known`);
+  if (other !== undefined) throw new Refusal(describeUnknownKey(other, known, part));
+}
+
+/** Says that a key is not known, and names the key that was probably meant, or else all keys. */
+export function describeUnknownKey(key: string, known: readonly string[], part?: string): string {
+  const nearest = nearestName(key, known);
+  const remedy =
+    nearest === undefined ? `expected ${known.join(", ")}` : `did you mean "${nearest}"?`;
+  return `the key "${key}"${part === undefined ? "" : ` in ${part}`} is not known; ${remedy}`;
 }
 
 /** Whether a value is an object and not a list. */

@@ -3,7 +3,7 @@
  * therefore need no special code.
  */
 import { parseText, RuleDocumentError, type Tree } from "@quorate/rules";
-import { type Fields, fieldsOf, isFields, textOf } from "./fields.ts";
+import { type Fields, fieldsOf, isFields, listOf, textOf } from "./fields.ts";
 
 /** A part of an imported file that holds rules in one program's format. */
 export interface Section {
@@ -60,6 +60,9 @@ function formatOf(
   const { rules } = fieldsOf(value);
   const { mappingRules, rollupRules } = fieldsOf(rules);
   if ((mappingRules ?? rollupRules) !== undefined) return "coordinator";
+  // Where the place shows the format, rules with misspelt keys are found too, and so are reported.
+  if (key === "downsample" && Object.keys(fieldsOf(rules)).length > 0) return "coordinator";
+  if (key === "rules" && isStreamAggrConfig(owners) && listOf(value).length > 0) return "vmagent";
   // A `streamAggrConfig` without rules still matters: it may refer to a ConfigMap, or only deduplicate.
   if (key === "streamAggrConfig" && isFields(value) && !Array.isArray(rules)) return "vmagent";
   if (!Array.isArray(value)) return undefined;
@@ -71,6 +74,11 @@ function formatOf(
   // A top-level `rules` list is Quorate's own format, which also has the keys `outputs` and `match`.
   if (key === "rules" && owners.length === 1 && !has("keep_metric_names")) return undefined;
   return has("outputs") && has("interval", "match") ? "vmagent" : undefined;
+}
+
+/** Whether the innermost of some owners is the `streamAggrConfig` of a resource. */
+export function isStreamAggrConfig([own, outer]: readonly Fields[]): boolean {
+  return own !== undefined && outer?.["streamAggrConfig"] === own;
 }
 
 function documentsOf(name: string, text: string): readonly unknown[] {

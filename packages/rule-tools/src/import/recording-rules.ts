@@ -41,6 +41,11 @@ export function convertRecordingRules(sections: readonly Section[], conversion: 
       .flatMap((group) => listOf(group["rules"]).map((rule) => ({ rule: fieldsOf(rule), group })))
       .map((each) => ({ ...each, record: textOf(each.rule["record"]), isMetricsql }));
   });
+  // The keys of a group with rules are checked for each of its rules.
+  for (const group of sections.flatMap(({ value }) => listOf(value).map(fieldsOf))) {
+    if (listOf(group["rules"]).length === 0)
+      conversion.attempt(`group "${textOf(group["name"])}"`, () => checkFields(group, groupKeys));
+  }
   const recordings = all.filter(({ rule }) => rule["alert"] === undefined);
   const resolver = new Resolver(recordings);
   for (const recording of recordings) {

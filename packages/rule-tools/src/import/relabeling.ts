@@ -1,7 +1,21 @@
 /** Converts those relabeling steps of vmagent that an aggregation rule can express exactly. */
 import { LabelMatcher } from "@quorate/rules";
 import { Refusal } from "./conversion.ts";
-import { type Fields, fieldsOf, listOf, otherFields, textOf, textsOf } from "./fields.ts";
+import {
+  checkFields,
+  type Fields,
+  fieldsOf,
+  listOf,
+  otherFields,
+  textOf,
+  textsOf,
+} from "./fields.ts";
+
+/** All keys of a step in vmagent, and the two that its operator also takes in camel case. */
+const stepKeys = [
+  ...["action", "source_labels", "separator", "target_label", "regex", "modulus", "replacement"],
+  ...["if", "match", "labels", "sourceLabels", "targetLabel"],
+];
 
 /** The combined effect of vmagent's `input_relabel_configs`. */
 export interface InputRelabeling {
@@ -21,6 +35,7 @@ export function readInputRelabeling(entry: Fields, before: readonly string[]): I
   const matchers: LabelMatcher[] = [];
   const dropped = new Set(before);
   for (const [index, step] of listOf(entry["input_relabel_configs"]).map(fieldsOf).entries()) {
+    checkFields(step, stepKeys, `step ${index + 1} of input_relabel_configs`);
     const action = textOf(step["action"]).toLowerCase();
     const regex = textsOf(step, "regex").join("|");
     const [label, second] = textsOf(step, "source_labels");
@@ -59,6 +74,7 @@ export function readOutputRelabeling(entry: Fields, given: string): OutputRelabe
   const labels = new Map<string, string>();
   const keys = ["action", "source_labels", "regex", "target_label", "replacement"];
   for (const [index, step] of listOf(entry["output_relabel_configs"]).map(fieldsOf).entries()) {
+    checkFields(step, stepKeys, `step ${index + 1} of output_relabel_configs`);
     const [target, source] = [textOf(step["target_label"]), textsOf(step, "source_labels").join()];
     const regex = textsOf(step, "regex").join("|") || "(.*)";
     const parts = textOf(step["replacement"] ?? "$1").split(/\$1(?!\w)|\$\{1\}/);

@@ -18,7 +18,7 @@ import {
   textOf,
   textsOf,
 } from "./fields.ts";
-import type { Section } from "./find-sections.ts";
+import { isStreamAggrConfig, type Section } from "./find-sections.ts";
 import { readInputRelabeling, readOutputRelabeling } from "./relabeling.ts";
 
 /** The outputs that vmagent computes over all samples of a window. Here they need `over: samples`. */
@@ -40,6 +40,12 @@ const keys = [
   ...["flush_on_shutdown", "enable_windows", "ignore_old_samples", ...Object.keys(notes)],
 ];
 
+/** The settings that apply to a list of rules. Flags have them after `streamAggr.`. */
+const settingKeys = [
+  ...["keepInput", "dropInput", "dedupInterval", "dropInputLabels", "enableWindows"],
+  ...["ignoreFirstIntervals", "ignoreFirstSampleInterval", "ignoreOldSamples"],
+];
+
 /**
  * Converts lists of vmagent rules, together with the settings beside them in a VMAgent resource or Helm
  * values.
@@ -48,18 +54,20 @@ export function convertStreamAggregation(
   sections: readonly Section[],
   conversion: Conversion,
 ): void {
-  const shared = settingsOfConfigMaps(sections, conversion);
+  const referrers = referrersOfConfigMaps(sections, conversion);
   let count = 0;
   for (const { value, owners } of sections.filter((each) => !isFields(each.value))) {
     const { metadata } = owners.find(({ kind }) => kind === "ConfigMap") ?? {};
-    const settings = shared.get(textOf(fieldsOf(metadata)["name"])) ?? settingsOf(owners[0]);
+    const settingOwners = referrers.get(textOf(fieldsOf(metadata)["name"])) ?? owners;
+    const settings = settingsOf(settingOwners[0]);
     for (const entry of listOf(value).map(fieldsOf)) {
       count += 1;
       const name = textOf(entry["name"]);
       const place = name === "" ? `aggregation ${count}` : `aggregation "${name}"`;
       conversion.attempt(place, () => {
         checkIsFirst(owners);
-        checkHasNoFlags(owners);
+        checkHasNoFlags(settingOwners);
+        checkSettings(settingOwners);
         conversion.add(...rulesOf(entry, settings));
         for (const [key, note] of Object.entries(notes))
           if (!/^(false|0)?$/.test(textOf(entry[key]))) conversion.remark(place, `${key}: ${note}`);
@@ -86,12 +94,15 @@ function settingsOf(owner: Fields = {}): Fields {
   );
 }
 
-/** Collects each `streamAggrConfig` whose rules are in a ConfigMap, keyed by that ConfigMap's name. */
-function settingsOfConfigMaps(
+/**
+ * Collects each `streamAggrConfig` whose rules are in a ConfigMap, followed by the objects that
+ * enclose it. The key is that ConfigMap's name.
+ */
+function referrersOfConfigMaps(
   sections: readonly Section[],
   conversion: Conversion,
-): ReadonlyMap<string, Fields> {
-  const found = new Map<string, Fields>();
+): ReadonlyMap<string, readonly Fields[]> {
+  const found = new Map<string, readonly Fields[]>();
   const present = sections.flatMap(({ owners }) =>
     owners.filter(({ kind }) => kind === "ConfigMap"),
   );
@@ -100,14 +111,30 @@ function settingsOfConfigMaps(
     if (!isFields(settings)) continue;
     const name = textOf(fieldsOf(settings["configmap"])["name"]);
     conversion.attempt("streamAggrConfig", () => {
-      if (name === "") throw new Refusal("it has no rules, and only rules can deduplicate");
-      checkHasNoFlags([settings, ...owners]);
+      if (name === "") {
+        checkSettings([settings, ...owners]);
+        throw new Refusal("it has no rules, and only rules can deduplicate");
+      }
       if (!names.has(name))
         throw new Refusal(`its rules are in the ConfigMap "${name}"; put both into one file`);
-      found.set(name, settings);
+      found.set(name, [settings, ...owners]);
     });
   }
   return found;
+}
+
+/** Refuses rules if a setting around them is not known: a misspelt `keepInput` would drop series. */
+function checkSettings(owners: readonly Fields[]): void {
+  const [own = {}, outer] = owners;
+  const flagKeys = ["config", ...settingKeys];
+  if (isStreamAggrConfig(owners))
+    checkFields(own, ["rules", "configmap", ...settingKeys], "streamAggrConfig");
+  if (outer?.["streamAggr"] === own) checkFields(own, flagKeys, "streamAggr");
+  // These flags lie among other settings, and among the names of files.
+  const flags = [own, ...owners.map(({ extraArgs }) => fieldsOf(extraArgs))]
+    .flatMap((each) => Object.entries(each))
+    .filter(([key]) => /streamAggr\.(?!(.*\.)?(ya?ml|json)$)/.test(key));
+  checkFields(settingsOf(Object.fromEntries(flags)), flagKeys, "the flags of streamAggr");
 }
 
 /**
