@@ -4,12 +4,13 @@ import { after, test } from "node:test";
 import { type Client, connect, prefixEnd } from "@quorate/client";
 import { ConsulApi } from "@quorate/consul-api";
 import { createRouter, guardOf, HttpListener } from "@quorate/http";
-import { SimFileSystem } from "@quorate/platform/sim";
-import { Catalog, CatalogWriter, LocalNode, openNodeDirectory } from "@quorate/registry";
+import { SimScheduler, SimTimers } from "@quorate/platform/sim";
+import { Catalog, LocalNode } from "@quorate/registry";
 import { until } from "../../../test/support/deadline.ts";
 import { startMemberInProcess } from "../../../test/support/member-in-process.ts";
 import { spanBelow } from "../src/acl/spans.ts";
 import { Snapshot } from "../src/kv/snapshot.ts";
+import { maxSilenceMillis, withPatience } from "../src/reads/patience.ts";
 
 const cluster = await startMemberInProcess();
 const { endpoints } = cluster;
@@ -21,7 +22,7 @@ after(async () => {
 const [agent, other] = [await startAgent("one"), await startAgent("two")];
 const { get, put } = agent;
 
-async function startAgent(name: string, user = "root", files?: SimFileSystem) {
+async function startAgent(name: string, user = "root") {
   const client = connect({ endpoints, auth: { user, password: "secret" } });
   const [watched, watch] = [new Set<string>(), client.watch.bind(client)];
   client.watch = (range, options) => {
@@ -29,9 +30,7 @@ async function startAgent(name: string, user = "root", files?: SimFileSystem) {
     return watch(range, options);
   };
   const catalog = new Catalog(client);
-  const [{ random }, findPlace] = [client.runtime, () => Promise.resolve(name)];
-  const directory = files && (await openNodeDirectory("/agent", { files, random, findPlace }));
-  const node = new LocalNode(catalog, { name, address: "10.0.0.1", ttlSeconds: 600, directory });
+  const node = new LocalNode(catalog, { name, address: "10.0.0.1", ttlSeconds: 600 });
   const api = new ConsulApi(node);
   const guard = guardOf({ listenHost: "127.0.0.1" });
   const listener = new HttpListener(createRouter([api.table], { guard }));
@@ -234,21 +233,22 @@ test("over the quota, the lock of an ended session is shown as free and can be d
   }
 });
 
-test("a read of large values gets more time with each page", async () => {
+test("a list of large values is served whole, however long it takes while it advances", async () => {
   await Promise.all(many(40, (at) => root.put(`large/${at}`, "x".repeat(100_000))));
-  const call = { signal: AbortSignal.timeout(60_000), deadlineMillis: 60_000 };
-  let [pages, renewals] = [0, 0];
-  const snapshot = new Snapshot(root, { call, renew: () => void (renewals += 1) });
-  for await (const _ of snapshot.pages(spanBelow("large/"))) pages += 1;
-  assert.ok(pages > 1 && renewals === pages);
-});
-
-test("a session waits for a check that its agent has accepted, and not yet stored", async (t) => {
-  const own = await startAgent("with-disk", "root", new SimFileSystem());
-  const fail = () => Promise.reject(new Error("slow"));
-  t.mock.method(CatalogWriter.prototype, "replaceNode", fail, { times: 1 });
-  await own.put("agent/check/register", { Name: "late", TTL: "1h", Status: "passing" });
-  assert.match((await own.put("session/create", { Checks: ["late"] })).text, /"ID"/);
+  const scheduler = new SimScheduler();
+  const runtime = { ...root.runtime, timers: new SimTimers(scheduler) };
+  await using client = connect({ endpoints, runtime });
+  const pageMillis = maxSilenceMillis - 1_000;
+  const count = await withPatience({ ageMillis: 0, client }, undefined, async (patience) => {
+    let keys = 0;
+    for await (const page of new Snapshot(root, patience).pages(spanBelow("large/"))) {
+      keys += page.length;
+      await scheduler.advanceAndDrain(pageMillis);
+      patience.call.signal.throwIfAborted();
+    }
+    return keys;
+  });
+  assert.equal(count, 40);
 });
 
 test("an agent without a right to keys acts with its callers' rights, and the lock delay holds", async () => {

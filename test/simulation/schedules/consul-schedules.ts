@@ -3,6 +3,8 @@ import {
   formatCounterexample,
   type Operation,
 } from "@quorate/linearizability";
+import { SimFileSystem } from "@quorate/platform/sim";
+import { openNodeDirectory } from "@quorate/registry";
 import { type ConsulInput, consulModel } from "../checkers/consul-model.ts";
 import { plainPlan } from "../plan/plan.ts";
 import { type ConsulAgent, pairOf, type Reply, startConsulAgent } from "./consul-agent.ts";
@@ -117,6 +119,25 @@ export const consulSchedules: readonly Schedule[] = [
       );
       const { status } = await agent.call("PUT", "agent/service/register", { Name: "web" });
       stage.expect(status === 200, `H3: a registration gets ${status}`);
+    },
+  },
+  {
+    name: "a session names a check that its agent has accepted, while the store's disks are slow",
+    rows: ["H6"],
+    plan,
+    script: async (stage) => {
+      const { present } = stage.world;
+      const directory = await openNodeDirectory("/agent", {
+        files: new SimFileSystem(),
+        random: stage.anyone.runtime.random,
+        findPlace: () => Promise.resolve("host"),
+      });
+      const agent = await startConsulAgent(stage, { name: "host", directory }, present);
+      const ends = present.map((member) => stage.holdSyncs(member, 1_500));
+      await agent.call("PUT", "agent/check/register", { Name: "c", TTL: "1h", Status: "passing" });
+      const { status, text } = await agent.call("PUT", "session/create", { Checks: ["c"] });
+      stage.expect(status === 200, `H6: the session is refused with ${status} ${text}`);
+      for (const end of ends) end();
     },
   },
   {
