@@ -41,7 +41,7 @@ const promises: readonly string[] = [
 
 /** The promises that no seed judges. Schedules do, except for M6 and V3, which need real processes. */
 const beyondSeeds: readonly string[] = [
-  ...["H7", "H10"],
+  ...["H7", "H10", "H11"],
   ...["K5", "K6", "K7", "M5", "M6", "M9", "R3", "V3", "V4"],
 ];
 

@@ -7,8 +7,8 @@
  * grace period ends.
  *
  * The same goes for statuses that have expired while this catalog was cut off. Their agents may have been
- * cut off with it, and are about to write them again. It also goes for instances that register themselves,
- * whose rows vanish with their leases.
+ * cut off with it, and are about to write them again. Of instances that register themselves, whose rows
+ * vanish with their leases, only the last of each service is kept.
  */
 import type { MirrorUpdate } from "@quorate/client";
 import type { Timer, Timers } from "@quorate/platform";
@@ -42,7 +42,10 @@ const restoreJump = 500_000_000;
 export class Grace {
   readonly #timers: Timers;
   readonly #onEnd: (changes: readonly Change[]) => void;
-  /** The delayed changes, by node and id: the instance as it is shown, and as the store has it. */
+  /**
+   * The delayed changes: the instance as it is shown, and as the store has it. Their key is the node
+   * and id, or the service if the instance registers itself.
+   */
   readonly #held = new Map<string, Change>();
   #timer: Timer | undefined;
   /** Whether the current grace period follows a restore. */
@@ -113,24 +116,27 @@ export class Grace {
   }
 
   /**
-   * Filters the change of an instance that registers itself. Its removal is delayed if the catalog learns of it
-   * late. If that catalog returns before the instance does, it sees the lease expire, which looks like a
-   * deregistration. So for a while it still keeps the last instance of each service.
+   * Filters the change of an instance that registers itself. The expiry of its lease looks like a
+   * deregistration, so only a service that would be left without instances soon after an outage
+   * keeps its last one, and only until it has another.
    *
    * @returns The changes to show now.
    */
   filterRegistered(
-    [previous, next]: Change,
+    change: Change,
     { lateMillis, nowMillis, hasLease, isLast }: Circumstances,
   ): readonly Change[] {
-    const key = (previous ?? next)?.key ?? "";
-    const shown = this.#held.get(key)?.[0] ?? previous;
-    this.#held.delete(key);
-    const mayReturn =
-      lateMillis > cutOffMillis || (isLast && nowMillis < this.#absentMillis + graceMillis);
-    if (next !== undefined || !hasLease || !isAvailable(shown) || !mayReturn)
-      return [[shown, next]];
-    this.#held.set(key, [shown, next]);
+    const [previous, next] = change;
+    const key = JSON.stringify([(previous ?? next)?.definition.service.toLowerCase()]);
+    const [kept] = this.#held.get(key) ?? [];
+    if (kept !== undefined && (isAvailable(next) || next?.key === kept.key)) {
+      this.#held.delete(key);
+      return [[kept, undefined], change];
+    }
+    this.noteAge(lateMillis, nowMillis);
+    const mayReturn = hasLease && isLast && nowMillis < this.#absentMillis + graceMillis;
+    if (next !== undefined || !isAvailable(previous) || !mayReturn) return [change];
+    this.#held.set(key, change);
     this.#timer ??= this.#timers.setTimer(graceMillis, () => this.#end());
     return [];
   }

@@ -56,21 +56,3 @@ test("what has only expired while the catalog was cut off stays in service for t
     assert.deepEqual([shown.length, later.length], isHeld ? [0, 1] : [1, 0], name);
   }
 });
-
-test("an instance that registers itself stays for ten seconds if its lease may have expired in an outage", async () => {
-  const instance = { key: "web/a", definition: { id: "a" }, status: "passing" } as Instance;
-  for (const [name, lateMillis, calmMillis, isLast, isHeld] of [
-    ["gone while the catalog was cut off", 12_000, 0, false, true],
-    ["the last one, just after the catalog's return", 0, 3_000, true, true],
-    ["one of several, just after that return", 0, 3_000, false, false],
-    ["the last one, on a calm day", 0, 11_000, true, false],
-  ] as const) {
-    const [scheduler, later] = [new SimScheduler(), [] as Change[]];
-    const grace = new Grace(new SimTimers(scheduler), (changes) => later.push(...changes));
-    grace.noteAge(12_000, 0);
-    const moment = { lateMillis, nowMillis: calmMillis, isLast, hasLease: true };
-    const shown = grace.filterRegistered([instance, undefined], moment);
-    await scheduler.advanceAndDrain(10_000);
-    assert.deepEqual([shown.length, later.length], isHeld ? [0, 1] : [1, 0], name);
-  }
-});

@@ -1,11 +1,13 @@
 import { op } from "@quorate/client";
 import { StoreGuard } from "@quorate/client/internal";
 import { SimFileSystem } from "@quorate/platform/sim";
+import { Registry } from "@quorate/recipes";
 import { Catalog, type Instance, type Node } from "@quorate/registry";
 import { catalogParts } from "@quorate/registry/internal";
 import { hashOfSecret, managementId } from "../../../packages/consul-api/src/acl/records.ts";
 import { checkOf, serviceOf } from "../../../packages/registry/test/definitions.ts";
 import { plainPlan } from "../plan/plan.ts";
+import type { ClientMachine } from "../world/client-machine.ts";
 import type { Machine } from "../world/machine.ts";
 import { startConsulAgent } from "./consul-agent.ts";
 import type { Schedule } from "./schedule.ts";
@@ -212,6 +214,51 @@ export const partSchedules: readonly Schedule[] = [
     },
   },
   {
+    name: "instances that register themselves are replaced while a caller is cut off, and just after",
+    rows: ["H11"],
+    plan,
+    script: async (stage) => {
+      const registry = new Registry(stage.anyone);
+      const register = (id: string) => registry.register({ service: "web", id, address: "a:80" });
+      const staying = await register("staying");
+      const leaving = await register("leaving");
+      const caller = await startCaller(stage);
+      const expectOnly = async (id: string): Promise<void> => {
+        await stage.insist("a current catalog", () => caller.catalog.sync(5_000));
+        stage.expect(caller.offered() === id, `H11: the caller offers ${caller.offered()}`);
+      };
+      const reconnect = cutOff(stage, caller.machine);
+      await leaving.close();
+      await stage.wait(6_000);
+      reconnect();
+      await expectOnly("staying");
+      await staying.close();
+      await register("successor");
+      await expectOnly("successor");
+    },
+  },
+  ...Object.entries({ before: 5_000, after: 15_000 }).map(([when, millis]): Schedule => ({
+    name: `a caller returns from an outage ${when} the lease of a living instance expires`,
+    rows: ["H11"],
+    plan,
+    script: async (stage) => {
+      const provider = stage.client(...stage.world.present);
+      const instance = { service: "web", id: "x", address: "a:80" };
+      await new Registry(provider.client).register(instance, { ttlSeconds: 10 });
+      const caller = await startCaller(stage);
+      const reconnectProvider = cutOff(stage, provider);
+      const reconnectCaller = cutOff(stage, caller.machine);
+      const outages = stage.wait(millis).then(async () => {
+        reconnectCaller();
+        await stage.wait(7_000);
+        reconnectProvider();
+      });
+      for (const end = stage.nowMillis + 40_000; stage.nowMillis < end; await stage.wait(100))
+        stage.expect(caller.offered() === "x", "H11: the caller has no instance");
+      await outages;
+    },
+  })),
+  {
     name: "a question about everything fails soon if the store has just gone away",
     rows: ["H7"],
     plan,
@@ -337,4 +384,24 @@ async function putToken(stage: Stage, secret: string): Promise<void> {
   };
   for (const [name, value] of Object.entries(rows))
     await stage.insist("a row", () => stage.anyone.put(`/quorate/acl/${name}`, value));
+}
+
+/** A program that follows the service "web". */
+async function startCaller(stage: Stage) {
+  const machine = stage.client(...stage.world.present);
+  const catalog = new Catalog(machine.client, { isPartial: true });
+  catalog.keep(catalogParts.service("web"));
+  await catalog.start();
+  const offered = (): string =>
+    catalog
+      .service("web")
+      .available.map(({ definition }) => definition.id)
+      .join();
+  return { machine, catalog, offered };
+}
+
+/** Cuts a program off from all members. @returns Ends that. */
+function cutOff({ world }: Stage, { name }: ClientMachine): () => void {
+  const ends = world.present.map(({ address }) => world.clients.cut(address, { clientName: name }));
+  return () => ends.forEach((end) => end());
 }
