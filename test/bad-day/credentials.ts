@@ -7,7 +7,7 @@ import { currentRelease } from "./prepare.ts";
 
 const password = "secret";
 
-/** The users of the witnesses, and that of the agents before the upgrade. */
+/** The users of the witnesses. */
 const clients = {
   witness: { write: ["day/", "/day/", "/quorate/registry/", "/quorate/catalog/"] },
   web: {
@@ -20,7 +20,6 @@ const clients = {
     ],
   },
   guest: { read: ["_kv/"], write: ["guest/", "/quorate/consul/kv/guest/"] },
-  "earlier-agent": { write: ["/quorate/"] },
 };
 
 /** The users whose certificates the rig presents, with their folders. */
@@ -30,7 +29,7 @@ type User = keyof typeof folders;
 
 export class Credentials {
   readonly #folder: string;
-  readonly #release: string;
+  #release: string;
 
   /** @param release - The directory of the `quoratectl` that runs `init`. */
   constructor(folder: string, release = currentRelease) {
@@ -44,8 +43,6 @@ export class Credentials {
     writeFileSync(this.file("cluster.yaml"), JSON.stringify({ ...list, clients }));
     await this.#init();
     this.handOut();
-    writeFileSync(this.file("password"), password);
-    writeFileSync(this.file("default-token"), this.loginOf("web"));
   }
 
   /** Gives the witnesses copies of their files, which a renewal does not change while they read them. */
@@ -68,6 +65,12 @@ export class Credentials {
   /** The token that aggregators and routers want from senders. */
   get senderToken(): string {
     return readFileSync(this.file("sender-token"), "utf8").trim();
+  }
+
+  /** Runs the `init` of this checkout on the folder of an earlier release. */
+  upgrade(): Promise<void> {
+    this.#release = currentRelease;
+    return this.#init();
   }
 
   /** Replaces the certificates of all programs. */

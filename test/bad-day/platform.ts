@@ -1,17 +1,9 @@
-/** How the programs are started: with the settings of `quoratectl init`, and before the upgrade with flags. */
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+/** How the programs and Prometheus are set up: with the files that `quoratectl init` writes. */
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
+import { parse } from "yaml";
 import type { Day } from "./day.ts";
-import {
-  addressOf,
-  aggregatorUrlOf,
-  clientUrlOf,
-  type Hosts,
-  operator,
-  peerUrlOf,
-  scraper,
-  storage,
-} from "./hosts.ts";
+import { addressOf, type Hosts, operator, peerUrlOf, scraper, storage } from "./hosts.ts";
 import { settingsDirectoryOf } from "./installer.ts";
 import { currentRelease } from "./prepare.ts";
 
@@ -66,9 +58,10 @@ export function commandOf(day: Day, host: string, role: Role): string[] {
   const program = `${day.releaseOf(host)}/quorate${name}`;
   if (day.facesDisasters)
     return [program, `--config-file=${settingsDirectoryOf(host)}/${role}/settings.yaml`];
-  const folder = day.credentials.file(`cluster/hosts/${host}`);
-  if (day.releaseOf(host) !== currentRelease)
-    return [program, ...earlierFlags(day, host, role, `${folder}/${role}`)];
+  // Until its upgrade, a host keeps the settings from the `init` of its own release.
+  const present = settingsFileOf(day, host);
+  if (day.releaseOf(host) !== currentRelease && existsSync(present))
+    return [program, `--config-file=${present}`];
   return [program, configFlagOf(day, host, role)];
 }
 
@@ -76,10 +69,29 @@ export function commandOf(day: Day, host: string, role: Role): string[] {
 export function configFlagOf(day: Day, host: string, role: Role): string {
   const folder = day.credentials.file(`cluster/hosts/${host}`);
   const settings = readFileSync(`${folder}/${role}/settings.yaml`, "utf8");
-  const file = day.credentials.file(`${host}.yaml`);
+  const file = settingsFileOf(day, host);
   writeFileSync(file, settings.replaceAll("/etc/quorate", folder));
   if (role === "agent") mkdirSync(`${folder}/services`, { recursive: true });
   return `--config-file=${file}`;
+}
+
+function settingsFileOf({ credentials }: Day, host: string): string {
+  return credentials.file(`${host}.yaml`);
+}
+
+/** The configuration that `init` has written for Prometheus. */
+export interface PrometheusSettings {
+  readonly remote_write: readonly { readonly url: string }[];
+  readonly scrape_configs: readonly {
+    readonly static_configs: readonly { readonly targets: readonly string[] }[];
+  }[];
+}
+
+/** Reads that configuration, and makes its paths absolute. */
+export function prometheusSettingsOf({ credentials }: Day): PrometheusSettings {
+  const folder = credentials.file("cluster/prometheus");
+  const text = readFileSync(`${folder}/prometheus.yaml`, "utf8");
+  return parse(text.replaceAll("_file: ", `_file: ${folder}/`)) as PrometheusSettings;
 }
 
 export function initialCluster({ hosts }: Day): string {
@@ -92,44 +104,4 @@ export function backupsOf(_day: Day, host: string): string {
 
 export function dataOf(day: Day, host: string): string {
   return `${day.diskOf(host).path}/data`;
-}
-
-/** The release before the upgrade lacks several settings of `init`, but uses its certificates. */
-function earlierFlags(day: Day, host: string, role: Role, folder: string): string[] {
-  const [ca, cert, key] = ["ca.crt", "tls.crt", "tls.key"].map((name) => `${folder}/${name}`);
-  if (role === "member") {
-    return [
-      `--name=${host}`,
-      `--data-dir=${dataOf(day, host)}`,
-      `--listen-client-urls=${clientUrlOf(host)}`,
-      `--advertise-client-urls=${clientUrlOf(host)}`,
-      `--listen-peer-urls=${peerUrlOf(host)}`,
-      `--initial-advertise-peer-urls=${peerUrlOf(host)}`,
-      initialCluster(day),
-      `--quota-backend-bytes=${quotaBytes}`,
-      ...["--auto-compaction-mode=periodic", "--auto-compaction-retention=1"],
-      ...[`--cert-file=${cert}`, `--key-file=${key}`],
-      ...["--client-cert-auth", `--trusted-ca-file=${ca}`],
-      ...[`--peer-cert-file=${folder}/peer.crt`, `--peer-key-file=${folder}/peer.key`],
-      ...["--peer-client-cert-auth", `--peer-trusted-ca-file=${folder}/peer-ca.crt`],
-    ];
-  }
-  const store = [
-    `--endpoints=${day.endpoints.join()}`,
-    `--cacert=${ca}`,
-    `--cert=${cert}`,
-    `--key=${key}`,
-  ];
-  if (role === "agent") {
-    return [
-      ...[`--node=${host}`, `--advertise-address=${addressOf(host)}`, ...store],
-      `--default-token-file=${day.credentials.file("default-token")}`,
-      ...["--user=earlier-agent-login", `--password-file=${day.credentials.file("password")}`],
-    ];
-  }
-  return [
-    ...[`--id=${host}`, `--listen-url=${aggregatorUrlOf(host)}`, ...store],
-    ...[`--tls-cert-file=${cert}`, `--tls-key-file=${key}`, `--tls-client-ca-file=${ca}`],
-    ...[`--data-dir=${dataOf(day, host)}`, `--remote-write-url=${receiverOf(day.hosts).url}`],
-  ];
 }

@@ -34,7 +34,8 @@ const network = await Network.create(hosts.all);
 mkdirSync((process.env["TMPDIR"] = "/run/day"));
 execFileSync("mount", ["-t", "tmpfs", "tmpfs", "/dev/shm"]);
 const release = beginsWithRelease ? await buildRelease(beginsWithRelease) : currentRelease;
-const day = new Day({ hosts, network, journal, logFolder, release, facesDisasters });
+const releases = { release, initRelease: release };
+const day = new Day({ hosts, network, journal, logFolder, ...releases, facesDisasters });
 
 const waitedBefore = waitedMillis();
 const findings: Finding[] = [];

@@ -6,6 +6,7 @@ export const upgrade: Trouble = (random, { members, clients, aggregators }) => {
   return {
     says: `${order.join(" ")} are upgraded in turn`,
     play: async (day) => {
+      await day.credentials.upgrade();
       for (const host of order) await restart(day, [host], "SIGTERM", () => day.upgrade(host));
     },
   };

@@ -7,8 +7,9 @@ import { setTimeout as pause } from "node:timers/promises";
 import { Prometheus } from "../../support/prometheus.ts";
 import type { Day } from "../day.ts";
 import { type History, seconds, type Span } from "../history.ts";
-import { aggregatorUrlOf, operator } from "../hosts.ts";
+import { operator } from "../hosts.ts";
 import { type AnyEntry, type Entry, type Finding, groupBy, now } from "../journal.ts";
+import { prometheusSettingsOf } from "../platform.ts";
 import { examine, findUnnamed, namedWithinMillis, tolerated } from "./doctor.ts";
 import type { Witness } from "./witness.ts";
 
@@ -22,8 +23,8 @@ const gapMillis = 10_000;
 
 export const reports: Witness = {
   async start(day, source) {
-    void followAlerts(day, source, await Prometheus.start(configurationOf(day)));
     void examine(day, source, lookMillis);
+    void followAlerts(day, source, await startPrometheus(day));
   },
   check(history, source) {
     const { journal } = history;
@@ -71,29 +72,33 @@ function runsOf(harms: readonly Entry[]): Span[] {
   return runs;
 }
 
-/** Agents listen only on their own hosts, so it is the doctor who reports on those. */
-function configurationOf({ credentials, endpoints, hosts }: Day): object {
-  const [ca_file, cert_file, key_file] = ["client-ca.crt", "root.crt", "root.key"].map((name) =>
-    credentials.file(name),
-  );
-  const job = (job_name: string, urls: readonly string[]): object => ({
-    ...{ job_name, scheme: "https", tls_config: { ca_file, cert_file, key_file } },
-    static_configs: [{ targets: urls.map((url) => new URL(url).host) }],
-  });
-  return {
+/** Starts a Prometheus with the jobs of `init`, and waits until it has scraped each of their targets. */
+async function startPrometheus(day: Day): Promise<Prometheus> {
+  // Without init's remote write, since the witness `aggregation` judges every sample that arrives.
+  const { scrape_configs } = prometheusSettingsOf(day);
+  const prometheus = await Prometheus.start({
     global: { scrape_interval: "15s", evaluation_interval: "15s" },
     rule_files: [join(import.meta.dirname, "../../../deploy/alerts.yaml")],
-    scrape_configs: [
-      job("quorate", endpoints),
-      job("quorate-aggregator", hosts.aggregators.map(aggregatorUrlOf)),
-    ],
-  };
+    scrape_configs,
+  });
+  const targets = scrape_configs.flatMap((job) => job.static_configs.flatMap((it) => it.targets));
+  await day.until("Prometheus to scrape all targets of init", async () => {
+    const up = await seriesOf(prometheus, "up == 1");
+    if (up.length !== targets.length) throw new Error(`only these are up: ${up.join("; ")}`);
+  });
+  return prometheus;
+}
+
+/** The labels of the series that a query has now. */
+async function seriesOf(prometheus: Prometheus, query: string): Promise<string[]> {
+  const nowMillis = Date.now();
+  const steps = { firstMillis: nowMillis, lastMillis: nowMillis, stepMillis: 1_000 };
+  return [...(await prometheus.evaluate(query, steps)).keys()];
 }
 
 async function followAlerts(day: Day, source: string, prometheus: Prometheus): Promise<never> {
   for (; ; await pause(lookMillis / 2)) {
-    const steps = { firstMillis: Date.now(), lastMillis: Date.now(), stepMillis: 1_000 };
-    const findings = [...(await prometheus.evaluate('ALERTS{alertstate="firing"}', steps)).keys()];
+    const findings = await seriesOf(prometheus, 'ALERTS{alertstate="firing"}');
     day.journal.add({ at: now(), host: operator, source, kind: "fires", findings });
   }
 }

@@ -5,7 +5,7 @@ import type { Day } from "../day.ts";
 import { addressOf, aggregatorUrlOf, operator, scraper } from "../hosts.ts";
 import { type Finding, type Journal, now } from "../journal.ts";
 import { on } from "../network.ts";
-import { receiverOf } from "../platform.ts";
+import { prometheusSettingsOf, receiverOf } from "../platform.ts";
 
 export interface Sender {
   /** May be called once the day's first witness has started. */
@@ -22,16 +22,14 @@ export interface Sender {
 }
 
 /** Where the two servers run, and where and with which credentials the first one writes. */
-export function setupOf({ credentials, hosts }: Day) {
-  const tls = {
-    ca_file: credentials.file("client-ca.crt"),
-    cert_file: credentials.file("witness.crt"),
-    key_file: credentials.file("witness.key"),
-  };
+export function setupOf(day: Day) {
+  const { hosts } = day;
+  // The URLs of `init` include the spare replicas, which the troubles add later.
+  const { url: _url, ...remoteWrite } = prometheusSettingsOf(day).remote_write[0] ?? { url: "" };
   const { host, port } = receiverOf(hosts);
   return {
     replicaUrls: (hosts.balanced.length > 0 ? [operator] : hosts.aggregators).map(aggregatorUrlOf),
-    remoteWrite: { tls_config: tls, authorization: { credentials: credentials.senderToken } },
+    remoteWrite,
     raw: { address: `${addressOf(scraper)}:9090`, wrapper: on(scraper, []) },
     results: { address: `${addressOf(host)}:${port}`, wrapper: on(host, []) },
   };
