@@ -7,11 +7,23 @@ import { readOpenFilesLimit } from "./open-files.ts";
 export function debugVariables(member: Member): Readonly<Record<string, unknown>> {
   const { heapTotal, heapUsed, rss } = process.memoryUsage();
   return {
-    cmdline: process.argv.map(redactUrls),
+    cmdline: redactCommandLine(process.argv),
     file_descriptor_limit: readOpenFilesLimit(),
     memstats: { Alloc: heapUsed, Sys: rss, HeapAlloc: heapUsed, HeapSys: heapTotal },
     "raft.status": raftStatus(member),
   };
+}
+
+/**
+ * A command line as anybody may see it. URLs may hold passwords, and `--backup-command` the keys
+ * of the place to which it copies.
+ */
+export function redactCommandLine(words: readonly string[]): readonly string[] {
+  return words.map((word, at) =>
+    /^--?backup-command$/.test(words[at - 1] ?? "")
+      ? "xxxxx"
+      : redactUrls(word).replace(/^(--?backup-command=).+/s, "$1xxxxx"),
+  );
 }
 
 function raftStatus(member: Member): Readonly<Record<string, unknown>> {
