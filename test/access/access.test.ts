@@ -1,6 +1,5 @@
 /** Holds the running programs to `table.txt`. */
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
 import { connect as connectPlain } from "node:net";
 import { describe, test } from "node:test";
 import { connect as connectTls } from "node:tls";
@@ -24,27 +23,7 @@ import {
   type Response,
 } from "./requests.ts";
 import { httpRoutes, rpcMethods } from "./routes.ts";
-
-/** Each admits fewer than the one before. */
-const rules = ["anyone", "senders", "user", "keys", "root", "ticket"];
-
-interface Row {
-  readonly listener: string;
-  /** The HTTP method; empty for gRPC. */
-  readonly method: string;
-  readonly path: string;
-  readonly rule: string;
-}
-
-const rows = readFileSync(new URL("table.txt", import.meta.url), "utf8")
-  .split("\n")
-  .filter((line) => /^\w/.test(line))
-  .map((line): Row => {
-    const [listener = "", ...words] = line.split(/ +/);
-    const [rule = "", path = "", method = ""] = words.reverse();
-    assert.ok(rules.includes(rule), line);
-    return { listener, method, path, rule };
-  });
+import { type Row, rows, rules } from "./table.ts";
 
 /** The rows that a listener serves, with those that it shares with another. */
 function rowsOf(name: string): readonly Row[] {
