@@ -1,6 +1,12 @@
 // For other packages and for tests. These names may change or go in any release.
 export { type AcceptedStore, acceptedStoreKey } from "./accepted-store.ts";
 export { catalogParts, deputyCount, maxGrantedLeases, maxProbeLeases } from "./catalog-parts.ts";
+export {
+  formatSettledDeletions,
+  parseSettledDeletions,
+  recentEventMillis,
+  settledDeletionsKey,
+} from "./deletion-findings.ts";
 export { isHistoryGrowing, type HistoryFacts } from "./history-growth.ts";
 export {
   formatRefusedProgram,

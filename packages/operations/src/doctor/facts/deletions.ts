@@ -1,3 +1,8 @@
+import {
+  formatSettledDeletions,
+  parseSettledDeletions,
+  settledDeletionsKey,
+} from "@quorate/api/internal";
 import { type Client, compare, op } from "@quorate/client";
 import { codeOf, NodeTimers, within } from "@quorate/platform";
 import { OperationError } from "../../io/operation-error.ts";
@@ -28,8 +33,6 @@ export interface DeletionFacts extends MassDeletion {
 /** Larger deletions are not looked up, because all events of a revision arrive in one watch response. */
 const maxKeysRead = 200_000;
 
-/** Holds the revisions of the last deletions that were meant or have been restored, with commas between them. */
-const settledKey = "/quorate/settled-deletions";
 const maxSettled = 100;
 
 /** Ends the findings about the deletions in these revisions. @throws {@link OperationError} for a future one. */
@@ -37,17 +40,17 @@ export async function settleDeletions(client: Client, revisions: readonly number
   const {
     revision,
     kvs: [row],
-  } = await client.range(settledKey);
+  } = await client.range(settledDeletionsKey);
   if (Math.max(...revisions) > revision)
     throw new OperationError(
       "invalid-argument",
       `The store is only at revision ${revision}: expected that of a deletion which the doctor reports`,
     );
-  const all = new Set([...(row?.text().split(",") ?? []), ...revisions.map(String)]);
+  const all = new Set([...parseSettledDeletions(row?.text()), ...revisions]);
   const { succeeded } = await client
     .txn()
-    .if(compare.modRevision(settledKey, "==", row?.modRevision ?? 0))
-    .then(op.put(settledKey, [...all].slice(-maxSettled).join()))
+    .if(compare.modRevision(settledDeletionsKey, "==", row?.modRevision ?? 0))
+    .then(op.put(settledDeletionsKey, formatSettledDeletions([...all].slice(-maxSettled))))
     .commit()
     .catch((error: unknown) => {
       if (codeOf(error) !== "no-space") throw error;
@@ -77,8 +80,8 @@ export async function readDeletionFacts(
     massDeletions.map((each) => ({ ...each, isOld: nowMillis - each.atMillis > sinceMillis })),
   );
   if (noted.length === 0) return [];
-  const settled = await client?.get(settledKey, callOptionsOf(options)).then(
-    (row) => row?.text().split(",") ?? [],
+  const settled = await client?.get(settledDeletionsKey, callOptionsOf(options)).then(
+    (row) => parseSettledDeletions(row?.text()),
     () => undefined,
   );
   const compactRevision = Math.max(0, ...all.map((metrics) => metrics.compactRevision));
@@ -87,7 +90,7 @@ export async function readDeletionFacts(
     const isInHistory = deletion.revision > compactRevision;
     // Whoever may not read what is settled would never see an old finding end.
     if (deletion.isOld && (!isInHistory || settled === undefined)) continue;
-    if (settled?.includes(String(deletion.revision))) continue;
+    if (settled?.includes(deletion.revision)) continue;
     const range =
       client !== undefined && isInHistory && deletion.keys <= maxKeysRead
         ? await readRange(client, deletion.revision, options, restored).catch(() => undefined)

@@ -1,5 +1,6 @@
 /** Gathers the facts that the doctor checks. A part that cannot be read is replaced by the error. */
 import { X509Certificate } from "node:crypto";
+import { recentEventMillis } from "@quorate/api/internal";
 import { type Client, EtcdError } from "@quorate/client";
 import { NodeFileSystem } from "@quorate/platform";
 import { type AgentReport, readAgentReports } from "@quorate/registry/internal";
@@ -70,7 +71,12 @@ export interface Facts {
 
 /** Reads all facts about a cluster. @throws Only the reason of `options.signal`. */
 export async function gatherFacts(client: Client, options: DoctorOptions): Promise<Facts> {
-  const { now = Date.now, sinceMillis = 3_600_000, aggregatorUrls = [], dataDirectory } = options;
+  const {
+    now = Date.now,
+    sinceMillis = recentEventMillis,
+    aggregatorUrls = [],
+    dataDirectory,
+  } = options;
   const { agentPrefix = "/quorate/" } = options;
   const call = callOptionsOf(options);
   const cluster = await readMemberFacts(client, options, options.metricsUrls);
