@@ -97,6 +97,7 @@ export class Member {
    * earlier process of this member can have shown anything beyond.
    */
   readonly #shownIndexMax: number;
+  readonly #tickListeners = new Set<() => void>();
   #closing: Promise<void> | undefined;
 
   constructor(timing: MemberTiming, dependencies: MemberDependencies) {
@@ -356,6 +357,14 @@ export class Member {
     return this.#leaderState.onChange(listener);
   }
 
+  /** @internal Calls back at each tick of consensus. Returns a function that ends it. */
+  onTick(listener: () => void): () => void {
+    this.#tickListeners.add(listener);
+    return () => {
+      this.#tickListeners.delete(listener);
+    };
+  }
+
   /** A request's bytes as a proposal may keep them, see {@link ProposalQueue.detachFromBuffer}. */
   detachFromBuffer(bytes: Uint8Array): Uint8Array {
     return this.#proposals.detachFromBuffer(bytes);
@@ -492,6 +501,7 @@ export class Member {
     const now = this.#context.clock.monotonicMillis();
     const hasLeader = this.leader !== undefined;
     for (const part of this.#parts) part.tick?.(now, hasLeader);
+    for (const listener of this.#tickListeners) listener();
     this.#flush();
   }
 

@@ -45,6 +45,7 @@ import { admitAlone } from "./recovery/lone-start.ts";
 import type { RecoveryHost } from "./recovery/recovery-host.ts";
 import { Access } from "./services/auth/access.ts";
 import { compactThroughLog } from "./services/kv/compaction.ts";
+import { SpaceReclaimer } from "./services/maintenance/space-reclaimer.ts";
 import { createHeaderEncoder, type ServiceContext } from "./services/service-context.ts";
 import { defaultMaxHeldBytes, SliceScheduler } from "./services/slice-scheduler.ts";
 import { openCertificates, reportCertificates } from "./tls/member-certificates.ts";
@@ -252,7 +253,17 @@ async function startOn(
   const history = warnOfGrowingHistory(options.member, () => historyOf(member), runtime);
   // What a member replays while it catches up did not happen now.
   const deletionsPath = `${dirname(storage.snapshotDirectory)}/mass-deletions`;
-  void member.joined.then(() => metrics.massDeletions.keepIn(storage.fileSystem, deletionsPath));
+  const { massDeletions } = metrics;
+  const remembered = member.joined.then(() =>
+    massDeletions.keepIn(storage.fileSystem, deletionsPath),
+  );
+  // Whoever leaves the history to an operator leaves a full store to the operator too, as in etcd.
+  const reclaimer =
+    options.member.autoCompaction.mode === "off"
+      ? undefined
+      : new SpaceReclaimer(context, () =>
+          remembered.then(() => massDeletions.findReported(member.state)),
+        );
   const ready = publisher.publish().then(() => member.joined);
   void address.hasMoved.then((hasMoved) => {
     if (hasMoved) publisher.publishPeerUrls(advertisePeerUrls);
@@ -267,6 +278,7 @@ async function startOn(
   const close = async (): Promise<void> => {
     admission?.close();
     compactor.close();
+    reclaimer?.close();
     sweeping.abort();
     freeSpace.close();
     history.close();

@@ -19,6 +19,7 @@ import {
   type ServiceContext,
 } from "@quorate/server/member";
 import type { StateMachine } from "@quorate/state-machine";
+import { SpaceReclaimer } from "../../../packages/server/src/services/maintenance/space-reclaimer.ts";
 import { noopMemberMeter } from "../../support/noop-member-meter.ts";
 import { openSimStorage } from "../../support/sim-storage.ts";
 import type { Machine } from "./machine.ts";
@@ -46,6 +47,7 @@ interface Parts {
   readonly server: ServerLife;
   readonly publisher: Publisher;
   readonly compactor: AutoCompactor;
+  readonly reclaimer: SpaceReclaimer | undefined;
   readonly streams: OpenStreams;
   readonly stopAdmitting: (() => void) | undefined;
 }
@@ -209,6 +211,7 @@ export class MemberProcess implements ObservedProcess {
     if (parts === undefined) return;
     parts.stopAdmitting?.();
     parts.compactor.close();
+    parts.reclaimer?.close();
     parts.publisher.close();
     parts.streams.close();
     parts.server.close();
@@ -295,8 +298,23 @@ export class MemberProcess implements ObservedProcess {
     };
     const { autoCompaction } = plan.machine;
     const compactor = new AutoCompactor(autoCompaction, target, { clock, timers, logger });
+    // No doctor examines the simulated store, so no deletion is a finding.
+    const reclaimer =
+      autoCompaction.mode === "off"
+        ? undefined
+        : new SpaceReclaimer(context, async () => undefined);
     const stopAdmitting = this.#world.joins?.serve(this.#machine, timers, member);
-    return { member, storage, methods, server, publisher, compactor, streams, stopAdmitting };
+    return {
+      member,
+      storage,
+      methods,
+      server,
+      publisher,
+      compactor,
+      reclaimer,
+      streams,
+      stopAdmitting,
+    };
   }
 
   #createMember(storage: OpenedStorage): Member {

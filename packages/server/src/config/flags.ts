@@ -253,7 +253,7 @@ const groups: Readonly<Record<string, readonly Flag[]>> = {
       "auto-compaction-retention",
       "text",
       "0",
-      "Duration or hours (periodic), number of revisions (revision); 0 is off.",
+      "Duration or hours (periodic), number of revisions (revision); 0 is off. If on, a full store also recovers by itself.",
     ),
     flag(
       "compaction-batch-limit",

@@ -1,6 +1,12 @@
-import type { RangeDeletion } from "@quorate/mvcc";
+import {
+  parseSettledDeletions,
+  recentEventMillis,
+  settledDeletionsKey,
+} from "@quorate/api/internal";
+import { decodeStored, type RangeDeletion } from "@quorate/mvcc";
 import type { Clock, FileSystem } from "@quorate/platform";
 import { readText, replaceFile } from "@quorate/platform/internal";
+import type { StateMachine } from "@quorate/state-machine";
 import type { MemberInstruments } from "@quorate/telemetry";
 
 type Instruments = Pick<
@@ -50,6 +56,22 @@ export class MassDeletions {
     for (const [, revision, keys, millis] of text.matchAll(/^(\d+) (\d+) ([\d.]+)$/gm))
       this.#show(Number(revision), Number(keys), Number(millis));
     this.#write = (lines) => replaceFile(files, path, lines).catch(() => undefined);
+  }
+
+  /**
+   * The revision of a deletion that the doctor still reports: nobody has settled it, and it is
+   * recent or in the history. Unlike the doctor, this does not look whether its keys exist again.
+   */
+  findReported(state: StateMachine): number | undefined {
+    const stored = state.get(settledDeletionsKey);
+    const text = stored && Buffer.from(decodeStored(stored).value).toString();
+    const settled = parseSettledDeletions(text);
+    for (const [revision, [, millis]] of this.#kept) {
+      const isRecent = this.#clock.wallMillis() - millis <= recentEventMillis;
+      const isInHistory = revision > state.store.compactRevision;
+      if ((isRecent || isInHistory) && !settled.includes(revision)) return revision;
+    }
+    return undefined;
   }
 
   async #save(): Promise<void> {

@@ -11,6 +11,7 @@ import { propose, unary, type Reply } from "../calls.ts";
 import { downgradeMethod } from "../cluster/downgrade.ts";
 import { headerOf, type ServiceContext } from "../service-context.ts";
 import { ServiceError } from "../status.ts";
+import { defragmentMember } from "./defragment.ts";
 
 /** The methods of the service. */
 export function maintenanceMethods(context: ServiceContext): readonly RpcMethod[] {
@@ -33,21 +34,7 @@ export function maintenanceMethods(context: ServiceContext): readonly RpcMethod[
       isDiagnostic: true,
     }),
     unary(context, defragment, (_request, reply) => {
-      context.logger.info("starting defragment", { sizeBytes: store.backend.sizeBytes });
-      // `compact --physical` waits for one member only. Here the versions may still take up space.
-      const compacted = store.compactionFinished();
-      compacted
-        .then(() => store.backend.defragment())
-        .then(
-          () => {
-            context.logger.info("finished defragment", { sizeBytes: store.backend.sizeBytes });
-            reply.ok({});
-          },
-          (error: unknown) => {
-            context.logger.warn("defragment failed", { error: String(error) });
-            reply.fail(error);
-          },
-        );
+      defragmentMember(context).then(() => reply.ok({}), reply.fail);
     }),
     unary(
       context,
