@@ -64,7 +64,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The database of {{ $labels.instance }} has {{ $value | humanizePercentage }} of its quota"
-          description: At 100% the store refuses writes. Compact and defragment it, or raise the quota.
+          description: At 100% the store refuses writes. Compact and defragment it, or raise the quota. With automatic compaction, a full store recovers by itself, but only once less than half of the quota is in use, which can take hours.
       - alert: QuorateCertificateExpiring
         expr: quorate_certificate_expiry_timestamp_seconds - time() < 7 * 86400
         for: 5m

@@ -334,6 +334,19 @@ for (const [name, facts, codes, said = /./] of cases) {
   });
 }
 
+test("the doctor says that a full store recovers by itself only if all members do that", () => {
+  const full = 'etcd_debugging_server_alarms{alarm_type="NOSPACE"} 1';
+  const compacting = `${full}\nquorate_auto_compaction_enabled 1`;
+  const old = `${compacting}\nquorate_build_info{version="0.5.0",commit="abc"} 1`;
+  const isPromised = (lines: string): boolean => {
+    const members = cluster(member("a", lines), member("b", compacting), member("c", compacting));
+    const { findings } = checkFacts({ ...healthy, ...members });
+    assert.equal(findings[0]?.code, "quota-exceeded");
+    return JSON.stringify(findings[0]).includes("by themselves");
+  };
+  assert.deepEqual([compacting, full, old].map(isPromised), [true, false, false]);
+});
+
 test("the commands for a cluster of the chart run where kubectl does, with the files of a pod", () => {
   const exec = "kubectl -n ns exec -it deploy/q-admin -- quoratectl";
   const facts = { ...healthy, ...standing("joining", "q-1.q-members.ns.svc"), isRoot: true };

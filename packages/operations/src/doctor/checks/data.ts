@@ -19,6 +19,11 @@ const makeRoom = "Delete keys that are not needed. Then give up the history and 
 const keepCompacted = step(
   "Start the members with --auto-compaction-retention 1h, so that the history stops growing.",
 );
+const awaitRecovery = step(
+  "Or wait, if old versions take the space. The members defragment and lift the alarm by themselves " +
+    "once automatic compaction has left less than half of the quota in use, and no deletion is a " +
+    "finding. Their logs say what they wait for.",
+);
 
 /** Findings about alarms, the quota, compaction and fragmentation. */
 export function checkSpace(facts: Facts): readonly Finding[] {
@@ -113,7 +118,7 @@ function checkQuota(
       severity: "critical",
       summary:
         "The database has reached its quota (alarm NOSPACE), so the cluster accepts only reads and deletions.",
-      steps: remedy(keeping),
+      steps: remedy(members.every(reclaimsSpace) ? [...keeping, awaitRecovery] : keeping),
     });
   const near = members.filter(
     ({ sizeBytes = 0, quotaBytes = Infinity }) => sizeBytes > quotaShare * quotaBytes,
@@ -124,6 +129,11 @@ function checkQuota(
     summary: "The database has more than 80% of its quota. At 100% the cluster accepts no writes.",
     steps: remedy(deletions.length > 0 ? keeping : [step(makeRoom, compact(members), defragment)]),
   });
+}
+
+/** Whether a member recovers from a full store by itself. etcd and releases up to 0.5 do not. */
+function reclaimsSpace({ isAutoCompacting, release }: ScrapedMember): boolean {
+  return isAutoCompacting === true && release !== undefined && !/^0\.[0-5]\./.test(release.version);
 }
 
 function checkHistory(members: readonly ScrapedMember[], nowMillis: number): readonly Finding[] {
