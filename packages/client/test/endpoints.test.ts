@@ -81,6 +81,7 @@ test("EndpointSet uses the endpoints that members advertise, and keeps the given
   assert.deepEqual(set.names, ["inside:1", "a:1", "b:1"]);
   set.fail(set.pick());
   advance(60_000);
+  for (const name of ["inside:1", "a:1"]) set.fail(set.find(name) ?? assert.fail(name));
   assert.equal(set.pick().name, "b:1", "as good as the others from now on");
   set.replace(["a:1"]);
   assert.deepEqual(set.names, ["a:1"], "until members name others");
