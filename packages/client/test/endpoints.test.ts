@@ -46,6 +46,25 @@ test("EndpointSet uses one endpoint until it fails, then the next", () => {
   assert.equal(set.pick().name, "c:1");
 });
 
+test("A retry goes to the next endpoint, also after a pause that outlasts the penalty", () => {
+  const [set, advance] = endpointSet("a:1", "b:1", "c:1");
+  const asked = Array.from({ length: 4 }, () => {
+    const endpoint = set.pick();
+    set.fail(endpoint);
+    advance(2_000);
+    return endpoint.name;
+  });
+  assert.deepEqual(asked, ["a:1", "b:1", "c:1", "a:1"]);
+});
+
+test("The late failure of an endpoint that was left does not end the use of its successor", () => {
+  const [set] = endpointSet("a:1", "b:1", "c:1");
+  const first = set.pick();
+  set.fail(first);
+  set.fail(first);
+  assert.equal(set.pick().name, "b:1");
+});
+
 test("Penalties double with each failure; if all are penalised, the one that ends first is tried", () => {
   const [alone, wait] = endpointSet("a:1");
   const endpoint = alone.pick();

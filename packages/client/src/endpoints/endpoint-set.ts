@@ -115,6 +115,8 @@ export class EndpointSet {
   /** Records a failure, so that the next `pick` chooses another endpoint. */
   fail(endpoint: Endpoint): void {
     endpoint.noteFailure();
+    // The pause before a retry can outlast the penalty, so the penalty alone would not move on.
+    if (endpoint === this.#at(this.#current)) this.#current = (this.#current + 1) % this.size;
     this.#runtime.logger?.debug("Endpoint failed", { endpoint: endpoint.name });
   }
 
