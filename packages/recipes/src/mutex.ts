@@ -1,18 +1,13 @@
 import type { CallOptions } from "@quorate/client";
 import { callOptionNames } from "@quorate/client/internal";
+import { Deadline, LinkedSignal } from "@quorate/platform";
 
 import { checkName, checkWait } from "./arguments.ts";
+import { WaitCancelledError } from "./errors.ts";
 import { Ownership } from "./ownership.ts";
-import {
-  abandonPlace,
-  assertQueued,
-  exclusive,
-  findPlace,
-  joinQueue,
-  readHead,
-  waitForHead,
-} from "./owner-queue.ts";
+import { exclusive, findPlace, holderOf, joinQueue, waitForHead } from "./owner-queue.ts";
 import type { Session } from "./session.ts";
+import { tryQueue } from "./try-queue.ts";
 
 /** Options of waiting for a lock or a leadership. */
 export interface WaitOptions {
@@ -72,33 +67,29 @@ export class Mutex {
     signal: AbortSignal | undefined,
     isPatient: boolean,
   ): Promise<Lock> {
-    const place = await joinQueue(session, this.name, value, signal);
-    return new Lock(await waitForHead(place, signal, exclusive, isPatient));
+    const { name } = this;
+    if (isPatient)
+      return new Lock(await waitForHead(await joinQueue(session, name, value, signal), signal));
+    const attempt = await tryQueue(session, name, value, signal, { admission: exclusive });
+    if (attempt.head !== undefined) return new Lock(attempt.head);
+    throw new WaitCancelledError(`wait for "${name}/"`, undefined, holderOf(attempt.blocker));
   }
 
   /**
-   * Takes the lock if it is free now; returns undefined if somebody has it.
+   * Takes the lock if it is free now; returns undefined if somebody has it. Of several callers that
+   * find it free, one gets it.
    *
    * @throws As {@link Mutex.lock}.
    */
   async tryLock(session: Session, options: WaitOptions = {}): Promise<Lock | undefined> {
     checkWait(this.name, session, options, callOptionNames);
-    const place = await joinQueue(session, this.name, "", options.signal);
-    let oldest: Awaited<ReturnType<typeof readHead>>;
-    try {
-      oldest = await readHead(session.client, place.prefix, options);
-    } catch (error) {
-      // If we kept this place in the queue, it would become a lock that is never released.
-      await abandonPlace(place, options.signal);
-      throw error;
-    }
-    const owner = oldest.head;
-    if (owner?.createRevision === place.createRevision && session.isAlive()) {
-      return new Lock({ ...place, revision: oldest.revision });
-    }
-    await abandonPlace(place, options.signal);
-    assertQueued(place.prefix, owner);
-    return undefined;
+    const { signal, deadlineMillis }: CallOptions = options;
+    const { timers } = session.client.runtime;
+    using deadline =
+      deadlineMillis === undefined ? undefined : new Deadline(timers, deadlineMillis);
+    using ended = new LinkedSignal(signal, deadline?.signal);
+    const { head } = await tryQueue(session, this.name, "", ended.signal, { admission: exclusive });
+    return head && new Lock(head);
   }
 
   /**

@@ -34,6 +34,7 @@ import {
   type Client,
   type KeyRange,
   type KeyValue,
+  type RangeOptions,
 } from "@quorate/client";
 import { explainRefusal } from "@quorate/client/internal";
 import { sleep, LinkedSignal, parseFields, within } from "@quorate/platform";
@@ -92,6 +93,22 @@ export interface Conflicts {
   toError(found: KeyValue): RecipeError;
 }
 
+/** The oldest keys in the range of a queue, oldest first. @internal */
+export interface Occupants {
+  readonly kvs: readonly KeyValue[];
+  readonly revision: number;
+}
+
+interface JoinOptions {
+  readonly conflicts?: Conflicts | undefined;
+  readonly isOnePlace?: boolean;
+}
+
+/** Joins only if the queue's range is empty, and otherwise reads `limit` keys; 0 means all. */
+interface IfEmpty {
+  readonly ifEmpty: { readonly limit: number };
+}
+
 /** The key of a session's first place in the queue of a name. */
 export function ownerKey(name: string, session: Session): string {
   return SessionPlaces.of(session).firstKey(name);
@@ -106,29 +123,52 @@ export function ownerKey(name: string, session: Session): string {
  *   with `isOnePlace` any task.
  * @internal
  */
+export function joinQueue(
+  session: Session,
+  name: string,
+  value: Bytes,
+  signal: AbortSignal | undefined,
+  options: JoinOptions & IfEmpty,
+): Promise<QueuePlace | Occupants>;
+/** @internal */
+export function joinQueue(
+  session: Session,
+  name: string,
+  value: Bytes,
+  signal: AbortSignal | undefined,
+  options?: JoinOptions,
+): Promise<QueuePlace>;
 export async function joinQueue(
   session: Session,
   name: string,
   value: Bytes,
   signal: AbortSignal | undefined,
-  { conflicts, isOnePlace = false }: { conflicts?: Conflicts; isOnePlace?: boolean } = {},
-): Promise<QueuePlace> {
+  options: JoinOptions & Partial<IfEmpty> = {},
+): Promise<QueuePlace | Occupants> {
+  const { conflicts, isOnePlace = false } = options;
   const places = SessionPlaces.of(session);
   const claim = isOnePlace ? places.claimCandidacy(name) : places.claim(name);
   const attempt = { session, name, key: claim.key, value, isRepeated: false };
+  const giveUp = (): void => {
+    if (attempt.isRepeated) places.strays.add(claim.key);
+    claim.free();
+  };
   try {
-    const createRevision = await createKey(attempt, signal, conflicts);
+    const created = await createKey(attempt, signal, options);
+    if (typeof created !== "number") {
+      giveUp();
+      return created;
+    }
     return {
       ...claim,
       session,
       prefix: `${name}/`,
-      createRevision,
+      createRevision: created,
       isRepeated: attempt.isRepeated,
       isCandidacy: isOnePlace,
     };
   } catch (error) {
-    if (attempt.isRepeated) places.strays.add(claim.key);
-    claim.free();
+    giveUp();
     // A semaphore's queue is `<name>/<limit>`.
     const whole = conflicts === undefined ? name : name.replace(/\/\d+$/, "");
     throw explainRefusal(error, session.client, {
@@ -140,27 +180,39 @@ export async function joinQueue(
   }
 }
 
-/** Sets `isRepeated` once an outcome is unknown. @returns The create revision of the key. */
+/**
+ * Sets `isRepeated` once an outcome is unknown.
+ *
+ * @returns The create revision of the key, or the keys because of which `ifEmpty` has not created it.
+ */
 async function createKey(
   attempt: { session: Session; name: string; key: string; value: Bytes; isRepeated: boolean },
   signal: AbortSignal | undefined,
-  conflicts: Conflicts | undefined,
-): Promise<number> {
-  const [{ session, name, key, value }, ranges] = [attempt, conflicts?.ranges ?? []];
+  { conflicts, ifEmpty }: JoinOptions & Partial<IfEmpty>,
+): Promise<number | Occupants> {
+  const { session, name, key, value } = attempt;
+  const queue = { prefix: `${name}/` };
+  const ranges = conflicts?.ranges ?? [];
+  const empty = ifEmpty === undefined ? ranges : [...ranges, queue];
+  const reads = ranges.map((range) => op.get(range, { limit: 1 }));
+  if (ifEmpty !== undefined) reads.push(op.get(queue, oldestFirst(ifEmpty.limit)));
   using either = new LinkedSignal(signal, session.lost);
   for (;;) {
     assertWaiting(session, signal, `queue for "${name}"`);
     try {
       const joined = await session.client
         .txn()
-        .if(compare.missing(key), ...ranges.map((range) => compare.createRevision(range, "==", 0)))
+        .if(compare.missing(key), ...empty.map((range) => compare.createRevision(range, "==", 0)))
         .then(op.put(key, value, { lease: session.leaseId }))
-        .else(op.get(key), ...ranges.map((range) => op.get(range, { limit: 1 })))
+        .else(op.get(key), ...reads)
         .commit({ signal: either.signal });
       if (joined.succeeded) return joined.revision;
-      const [pair, ...others] = joined.results.map(({ kvs }) => kvs[0]);
-      const conflict = others.find((other) => other !== undefined);
+      const [own, ...others] = joined.results;
+      const [pair] = own.kvs;
+      const [conflict] = others.slice(0, ranges.length).flatMap(({ kvs }) => kvs);
+      const occupants = others[ranges.length];
       if (pair === undefined && conflicts && conflict) throw conflicts.toError(conflict);
+      if (pair === undefined && occupants) return { kvs: occupants.kvs, revision: joined.revision };
       if (!attempt.isRepeated) throw new AlreadyQueuedError(key);
       if (pair !== undefined) return pair.createRevision;
     } catch (error) {
@@ -204,7 +256,6 @@ export async function findPlace(
 /**
  * Waits until the place is at the head of the queue.
  *
- * @param isPatient - Otherwise it gives up if there is anybody to wait for.
  * @throws {@link SessionLostError}, {@link WaitCancelledError} or {@link ForeignKeyError}; or the store's
  *   error. It leaves the queue first, or in the background once the signal has aborted.
  * @internal
@@ -213,7 +264,6 @@ export function waitForHead(
   place: QueuePlace,
   signal: AbortSignal | undefined,
   admission: Admission = exclusive,
-  isPatient: boolean = true,
 ): Promise<HeadPlace> {
   const { session, prefix } = place;
   const doing = `wait for "${prefix}"`;
@@ -230,35 +280,42 @@ export function waitForHead(
         oldest?.head?.keyText() === place.key
           ? blockers[0]
           : (oldest?.head ?? holder ?? blockers[0]);
-      if (!isPatient) throw new WaitCancelledError(doing, undefined);
       await waitForChange(place, blockers, revision, signal);
     }
   };
   return leaveOnError(place, signal, wait).catch((error: unknown) => {
     if (!(error instanceof WaitCancelledError) || holder === undefined) throw error;
-    const { holder: named } = parseFields(holder.text());
-    const name = typeof named === "string" ? named : holder.text() || holder.keyText();
-    throw new WaitCancelledError(doing, error.cause, name);
+    throw new WaitCancelledError(doing, error.cause, holderOf(holder));
   });
 }
 
-/** Works like {@link waitForHead}, but leaves the queue instead of waiting. @internal */
-export async function tryForHead(
-  place: QueuePlace,
-  signal: AbortSignal | undefined,
-  admission: Admission,
-): Promise<HeadPlace | undefined> {
-  const { revision, blockers } = await leaveOnError(place, signal, () =>
-    look(place, signal, admission),
-  );
-  if (blockers.length === 0) return { ...place, revision };
-  await abandonPlace(place, signal);
-  return undefined;
+/** Who has a place: as the value of its key names them, or else that key. @internal */
+export function holderOf(pair: KeyValue): string {
+  const { holder } = parseFields(pair.text());
+  return typeof holder === "string" ? holder : pair.text() || pair.keyText();
 }
 
-/** @throws {@link ForeignKeyError} if a key in the queue has no lease. @internal */
-export function assertQueued(prefix: string, pair: KeyValue | undefined): void {
-  if (pair?.lease === 0n) throw new ForeignKeyError(prefix, pair.keyText());
+/**
+ * Finds the keys that a place of a session has to wait for.
+ *
+ * @param older - Keys of the queue, newest first.
+ * @throws {@link ForeignKeyError} or {@link AlreadyQueuedError} if that wait would never end.
+ * @internal
+ */
+export function findBlockers(
+  session: Session,
+  prefix: string,
+  older: readonly KeyValue[],
+  admission: Admission,
+): readonly KeyValue[] {
+  const blockers = admission.blockersOf(older.slice(0, admission.limit || undefined));
+  for (const blocker of blockers) {
+    if (blocker.lease === 0n) throw new ForeignKeyError(prefix, blocker.keyText());
+    // Only `resume` or the end of our own session would remove it.
+    if (SessionPlaces.of(session).isLeftBehind(blocker))
+      throw new AlreadyQueuedError(blocker.keyText());
+  }
+  return blockers;
 }
 
 /** Whether a key under a queue's prefix belongs to the queue of a longer, nested name. */
@@ -272,12 +329,39 @@ export async function readHead(
   prefix: string,
   options: CallOptions,
 ): Promise<{ readonly head: KeyValue | undefined; readonly revision: number }> {
-  for (let limit = 1; ; limit *= 32) {
-    const oldest = { ...options, sort: { by: "create-revision" }, limit } as const;
-    const { kvs, revision } = await client.range({ prefix }, oldest);
-    const head = kvs.find((pair) => !isNested(prefix, pair));
-    if (head !== undefined || kvs.length < limit) return { head, revision };
+  const { kvs, revision } = await readOldest(client, prefix, 1, options);
+  return { head: kvs[0], revision };
+}
+
+/**
+ * Reads the oldest keys of a queue, without those of nested names.
+ *
+ * @param count - How many at most; 0 means all.
+ * @param known - The oldest `count` keys of the range, if they have been read already.
+ * @internal
+ */
+export async function readOldest(
+  client: Client,
+  prefix: string,
+  count: number,
+  options: CallOptions,
+  known?: Occupants,
+): Promise<Occupants> {
+  const read = (limit: number) => client.range({ prefix }, { ...options, ...oldestFirst(limit) });
+  let limit = count;
+  let found = known ?? (await read(limit));
+  for (;;) {
+    const queued = found.kvs.filter((pair) => !isNested(prefix, pair));
+    if (queued.length >= count || found.kvs.length < limit)
+      return { kvs: queued.slice(0, count || undefined), revision: found.revision };
+    limit *= 32;
+    found = await read(limit);
   }
+}
+
+/** Not keysOnly, because etcd 3.7 would omit the lease. */
+function oldestFirst(limit: number): RangeOptions {
+  return { sort: { by: "create-revision" }, limit };
 }
 
 /** Leaves the queue, unless the key is already gone. @internal */
@@ -325,7 +409,8 @@ export async function abandonPlace(place: QueuePlace, signal?: AbortSignal): Pro
   if (place.isCandidacy === true) SessionPlaces.of(place.session).strays.add(place.key);
 }
 
-async function leaveOnError<Result>(
+/** Runs a wait, and leaves the queue if that fails. @internal */
+export async function leaveOnError<Result>(
   place: QueuePlace,
   signal: AbortSignal | undefined,
   wait: () => Promise<Result>,
@@ -340,8 +425,8 @@ async function leaveOnError<Result>(
   }
 }
 
-/** Reads our key and those that block it at one revision, then checks the session. */
-async function look(
+/** Reads our key and those that block it at one revision, then checks the session. @internal */
+export async function look(
   place: QueuePlace,
   signal: AbortSignal | undefined,
   admission: Admission,
@@ -373,13 +458,7 @@ async function look(
   const queued = older.kvs.filter((pair) => !isNested(prefix, pair));
   if (queued.length < admission.limit && older.kvs.length === limit)
     return await look(place, signal, admission, 32 * limit);
-  const blockers = admission.blockersOf(queued.slice(0, admission.limit || undefined));
-  for (const blocker of blockers) {
-    assertQueued(prefix, blocker);
-    // Only `resume` or the end of our own session would remove it.
-    if (SessionPlaces.of(session).isLeftBehind(blocker))
-      throw new AlreadyQueuedError(blocker.keyText());
-  }
+  const blockers = findBlockers(session, prefix, queued, admission);
   assertWaiting(session, signal, doing);
   return { revision: seen.revision, blockers };
 }
@@ -423,7 +502,8 @@ async function waitForChange(
   }
 }
 
-function assertWaiting(session: Session, signal: AbortSignal | undefined, doing: string): void {
+/** @throws {@link SessionLostError} or {@link WaitCancelledError} if a wait must end. @internal */
+export function assertWaiting(session: Session, signal: AbortSignal | undefined, doing: string): void {
   if (!session.isAlive()) throw new SessionLostError(doing, session.lost.reason);
   if (signal?.aborted === true) throw new WaitCancelledError(doing, signal.reason);
 }

@@ -4,11 +4,11 @@ import {
   exclusive,
   findPlace,
   joinQueue,
-  tryForHead,
   waitForHead,
   type Admission,
 } from "./owner-queue.ts";
 import type { Session } from "./session.ts";
+import { tryQueue } from "./try-queue.ts";
 
 /** The value of a reader's key. Every other key in the queue is a writer's. */
 const reader = "read";
@@ -63,22 +63,14 @@ export class ReadWriteLock {
   /** Returns undefined if a writer holds the lock or waits for it. */
   async tryRead(session: Session, options: WaitOptions = {}): Promise<Lock | undefined> {
     const signal = checkWait(this.name, session, options);
-    const head = await tryForHead(
-      await joinQueue(session, this.name, reader, signal),
-      signal,
-      shared,
-    );
+    const { head } = await tryQueue(session, this.name, reader, signal, { admission: shared });
     return head && new Lock(head);
   }
 
   /** Returns undefined if somebody holds the lock. */
   async tryWrite(session: Session, options: WaitOptions = {}): Promise<Lock | undefined> {
     const signal = checkWait(this.name, session, options);
-    const head = await tryForHead(
-      await joinQueue(session, this.name, "", signal),
-      signal,
-      exclusive,
-    );
+    const { head } = await tryQueue(session, this.name, "", signal, { admission: exclusive });
     return head && new Lock(head);
   }
 

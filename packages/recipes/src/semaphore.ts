@@ -6,14 +6,13 @@ import type { WaitOptions } from "./mutex.ts";
 import {
   findPlace,
   joinQueue,
-  tryForHead,
   waitForHead,
   type Admission,
   type Conflicts,
-  type QueuePlace,
 } from "./owner-queue.ts";
 import { Ownership } from "./ownership.ts";
 import type { Session } from "./session.ts";
+import { tryQueue } from "./try-queue.ts";
 
 /** Options of a {@link Semaphore}. */
 export interface SemaphoreOptions {
@@ -65,15 +64,16 @@ export class Semaphore {
    */
   async acquire(session: Session, options: WaitOptions = {}): Promise<Permit> {
     const signal = checkWait(this.name, session, options);
-    return new Permit(
-      await waitForHead(await this.#join(session, signal), signal, this.#admission),
-    );
+    const conflicts = this.#conflicts();
+    const place = await joinQueue(session, this.#queue, "", signal, { conflicts });
+    return new Permit(await waitForHead(place, signal, this.#admission));
   }
 
   /** Returns undefined if no permit is free now. @throws As {@link Semaphore.acquire}. */
   async tryAcquire(session: Session, options: WaitOptions = {}): Promise<Permit | undefined> {
     const signal = checkWait(this.name, session, options);
-    const head = await tryForHead(await this.#join(session, signal), signal, this.#admission);
+    const rules = { admission: this.#admission, conflicts: this.#conflicts() };
+    const { head } = await tryQueue(session, this.#queue, "", signal, rules);
     return head && new Permit(head);
   }
 
@@ -89,9 +89,9 @@ export class Semaphore {
     );
   }
 
-  #join(session: Session, signal: AbortSignal | undefined): Promise<QueuePlace> {
+  #conflicts(): Conflicts {
     const { name, limit } = this;
-    const conflicts: Conflicts = {
+    return {
       // All of `<name>/` before and after our queue; "0" is the character after "/".
       ranges: [
         { begin: `${name}/`, end: `${this.#queue}/` },
@@ -108,7 +108,6 @@ export class Semaphore {
         );
       },
     };
-    return joinQueue(session, this.#queue, "", signal, { conflicts });
   }
 }
 

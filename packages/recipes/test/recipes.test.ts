@@ -57,14 +57,16 @@ function playTransactions(channel: ScriptedChannel, ...failures: (CallError | un
 }
 
 test("Mutex.tryLock leaves the queue if it cannot read who is first", async () => {
-  const channel = granting(60).on(kv.range, () => {
-    throw new CallError(8, "Bandwidth exhausted or memory limit exceeded");
-  });
-  const deeds = playTransactions(channel);
-  const [client] = start(channel);
+  const channel = granting(60);
+  const exhausted = new CallError(8, "Bandwidth exhausted or memory limit exceeded");
+  // The first attempt has an unknown outcome, so the second is followed by a look at the queue.
+  const deeds = playTransactions(channel, dropped, undefined, exhausted);
+  const [client, scheduler] = start(channel);
   const session = await openSession(client);
-  await assert.rejects(new Mutex("m").tryLock(session), TransportError);
-  assert.deepEqual(deeds, ["requestPut", "requestDeleteRange"]);
+  const refused = assert.rejects(new Mutex("m").tryLock(session), TransportError);
+  await scheduler.advanceAndDrain(200);
+  await refused;
+  assert.deepEqual(deeds, ["requestPut", "requestPut", "requestRange", "requestDeleteRange"]);
   client.close();
 });
 

@@ -167,6 +167,67 @@ test("attempts that would have to wait leave no key", async () => {
   assert.ok((await run(semaphore.resume(second))).isHeld());
 });
 
+type Try = (session: Session) => Promise<Ownership | undefined>;
+
+const tryLock: Try = (session) => new Mutex("l").tryLock(session);
+const tryWrite: Try = (session) => lock.tryWrite(session);
+const tryRead: Try = (session) => lock.tryRead(session);
+const tryAcquire: Try = (session) => semaphore.tryAcquire(session);
+const nested: Acquire = (session) => new Mutex("l/7").lock(session);
+
+test("an attempt that is refused writes nothing", async () => {
+  using world = start();
+  for (const how of [nested, write, acquire, acquire]) await world.enter(how);
+  const session = await world.open();
+  const { revision } = world.store.copy();
+  for (const attempt of [tryLock, tryWrite, tryRead, tryAcquire])
+    assert.equal(await world.run(attempt(session)), undefined);
+  assert.equal(world.store.copy().revision, revision);
+});
+
+const streams: readonly (readonly [string, Try, readonly Acquire[]])[] = [
+  ["tryLock", tryLock, []],
+  ["tryLock beside the lock of a longer name", tryLock, [nested]],
+  ["tryWrite", tryWrite, []],
+  ["tryAcquire of the last permit", tryAcquire, [acquire]],
+];
+
+for (const [what, attempt, others] of streams) {
+  test(`${what} goes to one caller after another, and a waiter among them is next`, async () => {
+    using world = start();
+    for (const how of others) await world.enter(how);
+    const session = await world.open();
+    const holders: string[] = [];
+    let holding = 0;
+    const hold = (who: string) => (held: Ownership | undefined) => {
+      if (held === undefined) return;
+      holders.push(holding === 0 ? who : "two at once");
+      holding += 1;
+      world.scheduler.schedule(10, () => {
+        holding -= 1;
+        void held[Symbol.asyncDispose]();
+      });
+    };
+    const callFor = async (millis: number): Promise<void> => {
+      for (let passed = 0; passed < millis; passed += 2) {
+        void attempt(session).then(hold("caller"));
+        await world.scheduler.advanceAndDrain(2);
+      }
+    };
+    await callFor(1_000);
+    // A turn takes 10 ms of work and at most six calls of 5 ms.
+    assert.ok(holders.length >= 25, `${holders.length} turns in a second`);
+    while (holding === 0) await callFor(2);
+    const before = holders.length;
+    void (attempt === tryAcquire ? acquire : write)(session).then(hold("waiter"));
+    await callFor(200);
+    assert.deepEqual(holders.slice(before, before + 2), ["waiter", "caller"]);
+    assert.ok(!holders.includes("two at once"));
+    await world.scheduler.advanceAndDrain(100);
+    assert.equal(world.store.copy().pairs.size, others.length);
+  });
+}
+
 test("Semaphore rejects a limit that is not a positive integer", () => {
   for (const limit of [0, -1, 1.5, Number.NaN, Infinity])
     assert.throws(() => new Semaphore("s", { limit }), /expected a positive integer/);
