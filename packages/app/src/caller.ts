@@ -12,7 +12,7 @@ import {
 } from "@quorate/registry";
 import { catalogParts } from "@quorate/registry/internal";
 import type { AppMetrics } from "./metrics.ts";
-import { hasStream, optionsOf, redirected, targetOf } from "./requests.ts";
+import { hasStream, isOwnFault, optionsOf, redirected, targetOf } from "./requests.ts";
 
 /** The options of the global `fetch`, and which instances may get the request. */
 export interface FetchOptions extends RequestInit {
@@ -52,6 +52,8 @@ export class Caller implements Disposable {
   readonly #catalog: Catalog;
   readonly #zone: string | undefined;
   readonly #pools = new Map<string, Pool>();
+  /** How many responses each instance has sent. */
+  readonly #responses = new WeakMap<Instance, number>();
   #starting: Promise<true> | undefined;
   #isStarted = false;
 
@@ -164,22 +166,28 @@ export class Caller implements Disposable {
       const host = hostPortOf(url.port === "" ? instance : withPort(instance, Number(url.port)));
       init.signal?.throwIfAborted();
       const sentMillis = clock.monotonicMillis();
+      const responsesBefore = this.#responses.get(instance);
       try {
         const response = await fetch(`${url.protocol}//${host}${url.pathname}${url.search}`, init);
         pool.responseMillis = clock.monotonicMillis() - sentMillis;
+        this.#responses.set(instance, (this.#responses.get(instance) ?? 0) + 1);
         if (failingStatuses.has(response.status)) picker.reportFailure(instance);
         else picker.reportSuccess(instance);
         this.#metrics.add("quorate_client_requests_total", { service, outcome: "response" });
         return response;
       } catch (error) {
         const { name, message, cause }: Partial<Error> = Object(error);
-        const isNetwork = message === "fetch failed";
+        const isNetwork = message === "fetch failed" && !isOwnFault(init, cause);
+        const isTimeout = name === "TimeoutError" || codeOf(cause) === "UND_ERR_HEADERS_TIMEOUT";
         // ky and axios abort a request that takes too long, without a TimeoutError as the reason.
         const isOverdue = clock.monotonicMillis() - sentMillis > 2 * pool.responseMillis;
-        const hasHung = name === "TimeoutError" || (init.signal?.aborted === true && isOverdue);
-        if (!isNetwork && !hasHung) throw error;
-        picker.reportFailure(instance);
-        this.#metrics.add("quorate_client_requests_total", { service, outcome: "failure" });
+        const isGivenUp = isTimeout || (init.signal?.aborted === true && isOverdue);
+        // If the instance has responded to other requests meanwhile, only this one was slow.
+        const isSilent = this.#responses.get(instance) === responsesBefore;
+        const isAtFault = isGivenUp ? isSilent : isNetwork;
+        if (isAtFault) picker.reportFailure(instance);
+        if (isAtFault || isTimeout)
+          this.#metrics.add("quorate_client_requests_total", { service, outcome: "failure" });
         if (!isNetwork || hasStream(init)) throw error;
         const other = this.#pickOther(picker, service, tags, tried.add(hostPortOf(instance)));
         const isSafe = safeMethods.has(init.method?.toUpperCase() ?? "GET");

@@ -51,6 +51,10 @@ export type Work<Result> = (owned: Owned) => Result | Promise<Result>;
 
 /** Options of {@link App.withLock}. */
 export interface LockOptions extends CallOptions {
+  /** Limits the wait for the lock, and not the work. @default none */
+  readonly deadlineMillis?: number;
+  /** Cancels the whole call: it ends the wait, and later aborts the work's signal. @default none */
+  readonly signal?: AbortSignal;
   /** Gives up at once if somebody has the lock. `deadlineMillis` is then 10,000 by default. @default false */
   readonly ifFree?: boolean;
 }

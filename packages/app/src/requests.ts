@@ -1,4 +1,13 @@
 /** The parts of the Fetch standard that a balancing `fetch` has to do itself: reading a `Request`, and redirects. */
+import { isErrored } from "node:stream";
+import { codeOf } from "@quorate/platform";
+
+/** The errors with which `fetch` refuses a request's headers. */
+const unsendableCodes = new Set([
+  "UND_ERR_INVALID_ARG",
+  "UND_ERR_NOT_SUPPORTED",
+  "UND_ERR_REQ_CONTENT_LENGTH_MISMATCH",
+]);
 
 const redirectStatuses = new Set([301, 302, 303, 307, 308]);
 const bodyHeaders = ["encoding", "language", "length", "location", "type"].map(
@@ -47,6 +56,16 @@ async function bodyOf(request: Request): Promise<ArrayBuffer | Request["body"]> 
 /** Whether a request can be sent only once. */
 export function hasStream({ body }: RequestInit): boolean {
   return Symbol.asyncIterator in Object(body);
+}
+
+/**
+ * Whether `fetch` has failed because of the request itself: it cannot be sent with these headers, or
+ * its body has broken off, as an upload does whose user leaves.
+ */
+export function isOwnFault(init: RequestInit, cause: unknown): boolean {
+  if (unsendableCodes.has(String(codeOf(cause)))) return true;
+  // Node's `isErrored` takes web streams too, although its types do not say so.
+  return hasStream(init) && Reflect.apply(isErrored, undefined, [init.body]) === true;
 }
 
 /**

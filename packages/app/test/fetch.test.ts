@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer, type RequestListener } from "node:http";
+import { PassThrough } from "node:stream";
 import { text } from "node:stream/consumers";
 import { after, test } from "node:test";
 import { context, trace } from "@opentelemetry/api";
@@ -139,6 +140,52 @@ test("an instance that responds with 503, or whose request is aborted late, is a
   assert.deepEqual(await reached(), [1, 5]);
   bad = both;
   assert.ok((await reached()).every((count) => count > 0));
+});
+
+test("a request that its caller gives up or spoils does not count against an instance that responds", async () => {
+  let arrived = deferred();
+  const handle: RequestListener = ({ url }, response) => {
+    if (url === "/slow") arrived.resolve();
+    else response.end();
+  };
+  await using service = await serve("zoned", "ab", handle, (id) => ({ zone: id }));
+  // The clock moves only when told, so that no avoidance ends.
+  let nowMillis = performance.now();
+  const clock = { monotonicMillis: () => nowMillis, wallMillis: Date.now };
+  await using client = ofClient.connect({ endpoints: member.endpoint, runtime: { clock } });
+  await using app = await all.join({ client, zone: "a", calls: ["zoned"], deadlineMillis: 60_000 });
+  const near = service.instances[0]?.app.registration?.instance.address;
+  const isNear = async () => new URL((await app.fetch("http://zoned/")).url).host === near;
+  const fail = async (init: RequestInit, spoil: () => unknown): Promise<void> => {
+    arrived = deferred();
+    const failed = assert.rejects(app.fetch("http://zoned/slow", init));
+    await arrived.promise;
+    await spoil();
+    await failed;
+  };
+
+  for (const reason of [undefined, new DOMException("Too late", "TimeoutError")]) {
+    const user = new AbortController();
+    await fail({ signal: user.signal }, async () => {
+      await isNear();
+      nowMillis += 100;
+      user.abort(reason);
+    });
+    assert.ok(await isNear(), `after a late abort with ${reason}`);
+  }
+  const hasty = new AbortController();
+  await fail({ signal: hasty.signal }, () => hasty.abort());
+  assert.ok(await isNear(), "after an abort before any response was due");
+  const upload = new PassThrough();
+  upload.write("begun");
+  await fail({ method: "POST", body: upload, duplex: "half" }, () =>
+    upload.destroy(new Error("aborted")),
+  );
+  assert.ok(await isNear(), "after an upload that broke off");
+  await assert.rejects(app.fetch("http://zoned/", { headers: { upgrade: "h2c" } }));
+  assert.ok(await isNear(), "after a header that cannot be sent");
+  await assert.rejects(app.fetch("http://zoned/", { headers: { upgrade: "h2c" }, method: "PUT" }));
+  assert.ok(await isNear(), "after such a header in a request that is not repeated");
 });
 
 test("fetch chooses by tag, and prefers its own zone while an instance there responds", async () => {

@@ -1,5 +1,6 @@
 /** Locks, leaders and closing, on virtual time. */
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { test } from "node:test";
 import { type App, join, type Owned } from "@quorate/app";
 import { connect } from "@quorate/client";
@@ -130,6 +131,20 @@ test("a wait that ends says who has the lock, or that the store is away; ifFree 
   for (const _ of "abc") await holderFor(other, { deadlineMillis: 30_000 }, 30_001);
   const warned = warnings.filter((line) => line.includes("so far"));
   assert.deepEqual(warned, [...new Set(warned)], "an outage is not logged for each task");
+});
+
+test("a deadline limits only the wait for a lock, and a signal also stops the work", async () => {
+  const { pass, open, keys } = start();
+  const app = await open();
+  const user = new AbortController();
+  const options = { deadlineMillis: 500, signal: user.signal };
+  const work = app.withLock("invoices", ({ signal }) => once(signal, "abort"), options);
+  await pass(5_000);
+  assert.deepEqual(keys(), ["invoices"]);
+  user.abort();
+  await pass(100);
+  assert.deepEqual(keys(), []);
+  await work;
 });
 
 test("an instance that starts unready is registered only once it is healthy", async () => {
