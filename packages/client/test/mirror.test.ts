@@ -110,14 +110,102 @@ test("a pair that cannot be parsed is named, and its revision is held back whole
   assert.equal(mirror.rows.size, 3);
 });
 
-test("a changed value that no count shows is found by the periodic reload", async () => {
-  const { store, put, mirror, pass } = await start({ reloadMillis: 60_000 });
+/** Changes of the keys below `a/`: `2=x` writes `a/2`, `-2` deletes it, and `.` changes another range. */
+const histories = [
+  ["a lost value", "1=lost", ". ."],
+  ["a lost value before the mirror's read", "1=lost", ". .", "late"],
+  ["another value at the same revision", "1=lost", "1=new"],
+  ["a skipped value", ". .", "1=new ."],
+  ["a skipped value, and a later one", ". .", "1=new . 2=later"],
+  ["a lost value, and a later one of the newest key", "1=lost 2=lost", ". . 2=later"],
+  ["a lost deletion and a skipped one", "-1", "-2 ."],
+  ["a lost key and a skipped one", "4=lost", "5=new ."],
+] as const;
+
+for (const [what, lost, skipped, when] of histories) {
+  test(`a mirror notices a restore that has passed its revision: ${what}`, async () => {
+    const world = new SimulatedStore();
+    const { store, scheduler } = world;
+    const writer = world.connect();
+    const play = async (changes: string): Promise<void> => {
+      for (const change of changes.split(" ")) {
+        const [key = "", value = ""] = change.split("=");
+        if (key.startsWith("-")) await world.settle(writer.delete(`a/${key.slice(1)}`));
+        else await world.settle(writer.put(key === "." ? "b" : `a/${key}`, value));
+      }
+    };
+    await play("1=old 2=old 3=old");
+    const backup = store.copy();
+    store.restart(backup);
+    await play(skipped);
+    const restored = store.copy();
+    store.restart(backup);
+    const client = world.connect();
+    using mirror = new Mirror(client, { prefix: "a/" }, { parse: (kv) => kv.text() });
+    if (when === undefined) mirror.start();
+    await scheduler.advanceAndDrain(100);
+    await play(lost);
+    if (when === "late") mirror.start();
+    await world.settle(mirror.sync());
+    store.restart(restored);
+    await world.settle(mirror.sync());
+    const { kvs } = await world.settle(writer.getAll({ prefix: "a/" }));
+    assert.deepEqual(new Map(mirror.rows), new Map(kvs.map((kv) => [kv.keyText(), kv.text()])));
+  });
+}
+
+test("rows are not called current while their watch cannot reach a restored store", async () => {
+  const world = new SimulatedStore();
+  const { store, scheduler } = world;
+  let isRefusing = false;
+  const client = world.connect((...given) => {
+    const channel = store.factory(...given);
+    const bidiStream: typeof channel.bidiStream = (path, settings, listener) => {
+      const stream = channel.bidiStream(path, settings, listener);
+      return isRefusing ? { ...stream, write: () => undefined } : stream;
+    };
+    return { ...channel, bidiStream };
+  });
   const backup = store.copy();
-  await put("a/1", "lost");
+  await world.settle(client.put("a/1", "new"));
+  const restored = store.copy();
+  store.restart(backup);
+  await world.settle(client.put("a/1", "lost"));
+  using mirror = new Mirror(client, { prefix: "a/" }, { parse: (kv) => kv.text() });
+  mirror.start();
+  await scheduler.advanceAndDrain(1_000);
+  isRefusing = true;
+  store.restart(restored);
+  await scheduler.advanceAndDrain(20_000);
+  assert.ok(mirror.ageMillis >= 20_000, `the age is ${mirror.ageMillis} ms`);
+});
+
+test("after an outage without a restore, a mirror does not read its rows again", async () => {
+  const { world, store, writer, put, mirror, told, pass } = await start();
+  await put("a/2", "two");
+  await put("a/3", "three");
+  await world.settle(writer.delete("a/2"));
   await pass(100);
-  store.restart({ ...backup, revision: backup.revision + 100 });
+  told.length = 0;
+  store.stop();
+  await pass(10_000);
+  store.start();
+  await put("a/3", "changed");
+  await put("a/2", "again");
+  await world.settle(mirror.sync());
+  assert.deepEqual(told, ["a/3=changed", "a/2=again"]);
+});
+
+test("a changed value that the last changes do not show is found by the periodic reload", async () => {
+  const { store, put, mirror, pass } = await start({ reloadMillis: 60_000 });
+  await put("a/2");
+  await pass(100);
+  const { pairs, ...backup } = store.copy();
+  const pair = pairs.get("a/1") ?? assert.fail();
+  const other = new Map(pairs).set("a/1", { ...pair, value: Buffer.from("other") });
+  store.restart({ ...backup, pairs: other });
   await pass(61_000);
-  assert.equal(mirror.rows.get("a/1"), "one");
+  assert.equal(mirror.rows.get("a/1"), "other");
 });
 
 test("a wait ends only after the listener has the update", async () => {

@@ -134,14 +134,17 @@ export class Election {
         yield undefined;
       }
       const watched = leader === undefined ? { prefix: `${this.name}/` } : leader.key;
-      const watchOptions = { startRevision: revision + 1, ...callOptions };
+      const watchOptions = { startRevision: revision + 1, resumptions: true, ...callOptions };
       try {
-        for await (const event of this.client.watch(watched, watchOptions)) {
-          // The leader's key was deleted, or the first candidate arrived: read who is the oldest
-          // now.
-          if (leader === undefined || event.type === "delete") break;
-          lastModRevision = event.kv.modRevision;
-          yield { ...leader, value: event.kv, revision: event.kv.modRevision };
+        for await (const batch of this.client.watch(watched, watchOptions).batches()) {
+          // The first candidate has arrived, or the store may have been restored during a break.
+          if (leader === undefined || batch.kind !== "events") break;
+          const deletion = batch.events.findIndex(({ type }) => type === "delete");
+          for (const { kv } of deletion < 0 ? batch.events : batch.events.slice(0, deletion)) {
+            lastModRevision = kv.modRevision;
+            yield { ...leader, value: kv, revision: kv.modRevision };
+          }
+          if (deletion >= 0) break;
         }
       } catch (error) {
         // The history was compacted, the store was replaced, or the signal aborted. The next round

@@ -359,7 +359,7 @@ export async function readOldest(
   }
 }
 
-/** Not keysOnly, because etcd 3.7 would omit the lease. */
+/** Reads the oldest keys. They are not read with `keysOnly`, because etcd 3.7 would omit the lease. */
 function oldestFirst(limit: number): RangeOptions {
   return { sort: { by: "create-revision" }, limit };
 }
@@ -476,6 +476,7 @@ async function waitForChange(
   const options = {
     startRevision: revision + 1,
     only: "deletes",
+    resumptions: true,
     signal: either.signal,
   } as const;
   const awaited = new Set([key, ...blockers.map((blocker) => blocker.keyText())]);
@@ -503,7 +504,11 @@ async function waitForChange(
 }
 
 /** @throws {@link SessionLostError} or {@link WaitCancelledError} if a wait must end. @internal */
-export function assertWaiting(session: Session, signal: AbortSignal | undefined, doing: string): void {
+export function assertWaiting(
+  session: Session,
+  signal: AbortSignal | undefined,
+  doing: string,
+): void {
   if (!session.isAlive()) throw new SessionLostError(doing, session.lost.reason);
   if (signal?.aborted === true) throw new WaitCancelledError(doing, signal.reason);
 }

@@ -138,9 +138,12 @@ export class Ownership implements AsyncDisposable {
       try {
         revision ??= await this.#look({ signal });
         if (revision === undefined) return;
-        const options = { startRevision: revision + 1, only: "deletes", signal } as const;
-        const deletion = await this.client.watch(this.key, options).batches().next();
-        if (deletion.done !== true) this.lose("key");
+        const options = { startRevision: revision + 1, resumptions: true, signal };
+        await using watcher = this.client.watch(this.key, { ...options, only: "deletes" });
+        const { value: batch } = await watcher.batches().next();
+        if (batch?.kind === "events") this.lose("key");
+        // The watch has had a break, in which the store may have been restored.
+        revision = undefined;
       } catch {
         // The history may be compacted or replaced, so only a read of the key tells where to go on.
         revision = undefined;

@@ -1,12 +1,6 @@
 import { checkName, checkWait } from "./arguments.ts";
 import { Lock, type WaitOptions } from "./mutex.ts";
-import {
-  exclusive,
-  findPlace,
-  joinQueue,
-  waitForHead,
-  type Admission,
-} from "./owner-queue.ts";
+import { exclusive, findPlace, joinQueue, waitForHead, type Admission } from "./owner-queue.ts";
 import type { Session } from "./session.ts";
 import { tryQueue } from "./try-queue.ts";
 

@@ -28,6 +28,7 @@ import {
   type Instance,
   type KeyValue,
   type Txn,
+  type WatchEvent,
 } from "@quorate/client";
 import {
   callOptionNames,
@@ -48,7 +49,7 @@ import { checkHealth } from "./health-check.ts";
 import { toInstance, type InstanceInit } from "./instance.ts";
 import { LeaseIdRange } from "./lease-id-range.ts";
 import { Session } from "./session.ts";
-import { isAborted } from "./signals.ts";
+import { isAborted, untilAvailable } from "./signals.ts";
 
 /** The state of a registration. */
 export type RegistrationState = "registering" | "registered" | "withdrawn" | "displaced" | "closed";
@@ -353,11 +354,14 @@ export class Registration implements AsyncDisposable {
 
   /** Waits until the row of the other process is gone. @throws The store's error. */
   async #awaitVacancy(signal: AbortSignal): Promise<void> {
-    const { kvs, revision } = await this.#client.range(this.key, { signal });
-    if (kvs[0] !== undefined && !this.#leaseIds.has(kvs[0].lease)) {
-      const options = { startRevision: revision + 1, only: "deletes", signal } as const;
-      await using watcher = this.#client.watch(this.key, options);
-      await watcher.batches().next();
+    for (;;) {
+      const { kvs, revision } = await this.#client.range(this.key, { signal });
+      if (kvs[0] === undefined || this.#leaseIds.has(kvs[0].lease)) break;
+      const options = { startRevision: revision + 1, resumptions: true, signal };
+      await using watcher = this.#client.watch(this.key, { ...options, only: "deletes" });
+      const { value: batch } = await watcher.batches().next();
+      if (batch?.kind === "events") break;
+      // The watch has had a break, in which the store may have been restored.
     }
     signal.throwIfAborted();
     this.#lost = new AbortController();
@@ -378,16 +382,12 @@ export class Registration implements AsyncDisposable {
       // The state of the row is unknown. Writing it also shows whether another process has it.
       if (revision === 0) revision = await this.#restore(session);
       try {
-        const watcher = this.#client.watch(this.key, { startRevision: revision + 1, signal });
-        for await (const event of watcher) {
-          if (event.type === "delete") {
-            if (this.#isHealthy) await this.#write(session);
-          } else if (!this.#leaseIds.has(event.kv.lease)) {
-            if (this.#writtenRevision > 0) throw new InstanceConflictError(this.key);
-          } else if (event.kv.lease !== session.leaseId) {
-            // A delayed write of ours arrived, bound to an old lease that is no longer renewed.
-            await this.#restore(session);
-          }
+        const options = { startRevision: revision + 1, resumptions: true, signal };
+        for await (const batch of this.#client.watch(this.key, options).batches()) {
+          if (batch.kind === "events")
+            for (const event of batch.events) await this.#react(session, event);
+          // The watch has had a break, in which the store may have been restored.
+          else await untilAvailable(this.#client, () => this.#restore(session), signal);
         }
       } catch (error) {
         if (session.lost.aborted) {
@@ -396,6 +396,18 @@ export class Registration implements AsyncDisposable {
         if (!(error instanceof WatchCompactedError)) throw error;
         revision = 0;
       }
+    }
+  }
+
+  /** Mends the row after a change. @throws InstanceConflictError if another process has taken it. */
+  async #react(session: Session, { type, kv }: WatchEvent): Promise<void> {
+    if (type === "delete") {
+      if (this.#isHealthy) await this.#write(session);
+    } else if (!this.#leaseIds.has(kv.lease)) {
+      if (this.#writtenRevision > 0) throw new InstanceConflictError(this.key);
+    } else if (kv.lease !== session.leaseId) {
+      // A delayed write of ours arrived, bound to an old lease that is no longer renewed.
+      await this.#restore(session);
     }
   }
 
@@ -436,14 +448,17 @@ export class Registration implements AsyncDisposable {
     const mayReplace = this.#writtenRevision === 0 && this.#options.onConflict !== "fail";
     const backoff = new Backoff(retryBounds, this.#client.runtime.random);
     for (;;) {
-      const row = await this.#client.get(this.key, { ...limits(), signal });
+      const { kvs, revision } = await this.#client.range(this.key, { ...limits(), signal });
+      const [row] = kvs;
       if (row !== undefined && !mayReplace && !this.#leaseIds.has(row.lease)) {
         await this.#outlast(row, signal);
         continue;
       }
       const value = formatInstance(this.#instance);
       if (row?.lease === session.leaseId && row.text() === value) {
-        return this.#written(row.createRevision, row.modRevision);
+        this.#written(row.createRevision, row.modRevision);
+        // The history since the row was written may be compacted.
+        return revision;
       }
       try {
         const set = await this.#client
@@ -452,7 +467,8 @@ export class Registration implements AsyncDisposable {
           .then(op.put(this.key, value, { lease: session.leaseId }))
           .commit({ ...limits(), signal });
         if (set.succeeded) {
-          return this.#written(row?.createRevision ?? set.revision, set.revision);
+          this.#written(row?.createRevision ?? set.revision, set.revision);
+          return set.revision;
         }
       } catch (error) {
         if (!(error instanceof EtcdError) || !error.isOutcomeUnknown || signal.aborted) throw error;
@@ -463,11 +479,10 @@ export class Registration implements AsyncDisposable {
     }
   }
 
-  #written(createRevision: number, modRevision: number): number {
+  #written(createRevision: number, modRevision: number): void {
     this.#token = createRevision;
     this.#writtenRevision = modRevision;
     this.#enter("registered", undefined);
-    return modRevision;
   }
 
   /**

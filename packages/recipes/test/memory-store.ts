@@ -57,6 +57,8 @@ export class MemoryStore {
   #leases = new Map<bigint, number>();
   #pairs = new Map<string, Pair>();
   #history: Change[] = [];
+  /** The pairs before the first change of the history. */
+  #base = new Map<string, Pair>();
   #revision = 1;
   #compactedRevision = 0;
   #granted = 0n;
@@ -119,6 +121,7 @@ export class MemoryStore {
   /** Forgets the history so far. Watches that still need it end when they are created again. */
   compact(): void {
     this.#history = [];
+    this.#base = new Map(this.#pairs);
     this.#compactedRevision = this.#revision;
   }
 
@@ -135,6 +138,7 @@ export class MemoryStore {
     this.#leases = new Map(data.leases);
     this.#deadlines.clear();
     this.#history = [];
+    this.#base = new Map(data.pairs);
     this.#compactedRevision = 0;
     this.start();
   }
@@ -205,13 +209,28 @@ export class MemoryStore {
 
   #range(range: Range) {
     const { maxCreateRevision = 0, limit = 0, countOnly = false } = range;
-    const found = [...this.#pairs.values()]
-      .filter((pair) => isWithin(pair.key, range))
+    const all = [...this.#pairsAt(range.revision).values()].filter((pair) =>
+      isWithin(pair.key, range),
+    );
+    const found = all
+      .filter((pair) => pair.modRevision >= (range.minModRevision ?? 0))
       .filter((pair) => maxCreateRevision === 0 || pair.createRevision <= maxCreateRevision)
       .sort((one, other) => one.createRevision - other.createRevision);
     if (range.sortOrder === 2) found.reverse();
     const kvs = countOnly ? [] : found.slice(0, limit === 0 ? undefined : limit);
-    return { header: { revision: this.#revision }, kvs, count: found.length };
+    return { header: { revision: this.#revision }, kvs, count: all.length };
+  }
+
+  /** The pairs at a revision, or at the oldest that is known; 0 means the present one. */
+  #pairsAt(revision: number = 0): ReadonlyMap<string, Pair> {
+    if (revision === 0 || revision >= this.#revision) return this.#pairs;
+    const pairs = new Map(this.#base);
+    for (const { type, kv: pair } of this.#history) {
+      if (pair.modRevision > revision) break;
+      if (type === 0) pairs.set(textOf(pair.key), pair);
+      else pairs.delete(textOf(pair.key));
+    }
+    return pairs;
   }
 
   #transact(txn: TxnRequest): CallError | Uint8Array {

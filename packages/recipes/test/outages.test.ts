@@ -142,6 +142,51 @@ test("a key without a lease in a queue is reported, and is no leadership", async
   client.close();
 });
 
+test("holders, waiters, observers and registrations notice a restore that has passed their revision", async () => {
+  const { store, scheduler, connectAnother } = start();
+  const settle = settling(scheduler, 100);
+  await using client = connectAnother();
+  const open = () => settle(openSession(client, { ttlSeconds: 600 }));
+  const [first, second] = [await open(), await open()];
+  const registration = await settle(new Registry(client).register(web, { ttlSeconds: 600 }));
+  const election = new Election(client, "leader");
+  const leadership = await settle(election.campaign(first, "old"));
+  const backup = store.copy();
+
+  const lock = await settle(new Mutex("jobs").lock(first));
+  let waiting: unknown = "still waits";
+  new Mutex("jobs").lock(second).catch((error) => (waiting = error.code));
+  await settle(leadership.proclaim("lost"));
+  await settle(registration.update({ tags: ["new"] }));
+  const seen: string[] = [];
+  void (async () => {
+    for await (const leader of election.observe()) seen.push(leader.value.text());
+  })().catch(() => undefined);
+  await scheduler.advanceAndDrain(100);
+  store.restart({ ...backup, revision: backup.revision + 100 });
+  await scheduler.advanceAndDrain(5_000);
+  const row = Buffer.from(store.copy().pairs.get(registration.key)?.value ?? []).toString();
+  assert.deepEqual(
+    { isHeld: lock.isHeld(), waiting, seen, hasTag: row.includes('"new"') },
+    { isHeld: false, waiting: "session-lost", seen: ["lost", "old"], hasTag: true },
+  );
+});
+
+test("a registration whose watch a compaction has overtaken reads its row once", async () => {
+  const { store, scheduler, connectAnother } = start();
+  const settle = settling(scheduler, 100);
+  await using client = connectAnother();
+  await settle(new Registry(client).register(web, { ttlSeconds: 600 }));
+  for (const value of ["1", "2"]) await settle(client.put("other", value));
+  store.compact();
+  store.stop();
+  store.start();
+  await scheduler.advanceAndDrain(5_000);
+  const before = scheduler.executed;
+  await scheduler.advanceAndDrain(5_000);
+  assert.ok(scheduler.executed - before < 100, `${scheduler.executed - before} steps at rest`);
+});
+
 test("a lock that is released across a restore also gives up its session's place in the copy", async () => {
   const { store, scheduler, connectAnother } = start();
   const settle = settling(scheduler, 12_000);

@@ -8,17 +8,21 @@
  *     read at revision 40     web/a, web/b
  *     connection lost         web/a is deleted at 50, history is compacted at 60
  *     read at revision 70     web/b               reports web/a as deleted
+ *
+ * A watch can resume in a restored store without an error. So whenever it resumes, the mirror first
+ * compares an outline of its rows with the store.
  */
 import { isUtf8 } from "node:buffer";
 import { Backoff, LinkedSignal, messageOf, onAbort, sleep } from "@quorate/platform";
 import { inBackground } from "@quorate/platform/tracing";
 
 import type { Client } from "../client.ts";
-import { EtcdError, InvalidArgumentError, ServerError, WatchCompactedError } from "../errors.ts";
+import { EtcdError, InvalidArgumentError } from "../errors.ts";
 import { toWireRange, type KeyRange } from "../calls/key-range.ts";
 import type { KeyValue } from "../calls/key-value.ts";
 import { checkOptions, type OptionNames } from "../option-names.ts";
 import { callOptionNames, type CallOptions } from "../options.ts";
+import { isHistoryGone } from "./range-outline.ts";
 import { WatchAge } from "./watch-age.ts";
 import type { WatchEvent, Watcher } from "./watcher.ts";
 
@@ -32,8 +36,8 @@ export interface MirrorOptions<Row> {
   /** How often a quorum is asked whether the rows are current; `Infinity`: never. @default 2000 */
   readonly verifyMillis?: number;
   /**
-   * How often the range is read again in any case. A store that was restored unnoticed is found out
-   * by its number of keys, which does not show a changed value. @default Infinity
+   * How often the range is read again in any case. Without that, a restore is noticed by the
+   * range's count, its last put and its last deletion. @default Infinity
    */
   readonly reloadMillis?: number;
   /**
@@ -257,7 +261,12 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
     checkOptions("sync the mirror", options, callOptionNames);
     const { revision } = await this.#client.range(this.#range, { ...options, countOnly: true });
     if (this.revision < revision) this.#watcher?.requestProgress();
-    return await this.waitFor(revision, options.signal);
+    if (!(await this.waitFor(revision, options.signal))) return false;
+    // A restored store can be at the revision that the rows have, with other rows.
+    const watcher = this.#watcher;
+    if (watcher === undefined || !this.#age.isInDoubt) return true;
+    if (await this.#age.checkHistory(watcher.breaks, options)) return true;
+    return await this.#until(() => this.#watcher !== watcher, options.signal);
   }
 
   /** Stops following. The rows stay as they are. Idempotent. */
@@ -276,21 +285,23 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
     const { maxRows = Infinity, reloadMillis = Infinity } = this.#options;
     const { clock, timers } = this.#client.runtime;
     const askedMillis = clock.monotonicMillis();
-    const update = await this.#read();
+    const { update, newest } = await this.#read();
+    this.#watcher = undefined;
     const { revision } = update;
     const { epoch } = this.#client.clusterChoice;
     yield update;
     // The client may have switched to a cluster in which this revision means something else.
     if (epoch !== this.#client.clusterChoice.epoch) return;
-    const watching = { startRevision: revision + 1, progress: true, signal };
+    const watching = { startRevision: revision + 1, progress: true, resumptions: true, signal };
     await using watcher = this.#client.watch(this.#range, watching);
     this.#watcher = watcher;
-    this.#age.begin(watcher, { revision, count: this.#rows.size, askedMillis });
+    this.#age.begin(watcher, { revision, count: this.#rows.size, askedMillis }, newest);
     const reload =
       reloadMillis < Infinity ? timers.setTimer(reloadMillis, () => watcher.close()) : undefined;
     try {
       for await (const batch of watcher.batches()) {
         if (batch.kind === "events") yield this.#apply(batch.revision, batch.events);
+        else if (batch.breaks !== undefined && !(await this.#isSameHistory(batch.breaks))) return;
         this.#age.follow(batch);
         this.#wake();
         if (this.#rows.size > maxRows) return;
@@ -300,7 +311,23 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
     }
   }
 
-  async #read(): Promise<MirrorUpdate<Row>> {
+  /** Asks until the store responds. Reading all rows again would add to the load of a busy store. */
+  async #isSameHistory(breaks: number): Promise<boolean> {
+    const { signal } = this.#closed;
+    const { timers, random } = this.#client.runtime;
+    const backoff = new Backoff(retryBounds, random);
+    for (;;) {
+      try {
+        return await this.#age.checkHistory(breaks, { signal });
+      } catch (error) {
+        if (!(error instanceof EtcdError && error.isTransient)) throw error;
+        if (!(await sleep(timers, backoff.next(), signal))) throw error;
+      }
+    }
+  }
+
+  /** @returns The update, and the pair that was written last. */
+  async #read(): Promise<{ update: MirrorUpdate<Row>; newest: KeyValue | undefined }> {
     const { signal } = this.#closed;
     const { maxRows = Infinity, pageSize = 1_000 } = this.#options;
     if (maxRows < Infinity) {
@@ -312,11 +339,13 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
     const rows = new Map<string, Row>();
     const present: MirrorChange<Row>[] = [];
     let revision = 0;
+    let newest: KeyValue | undefined;
     for await (const page of this.#client.pages(this.#range, { pageSize, signal })) {
       revision = page.revision;
       for (const kv of page.kvs) {
         const [key, row] = [keyOf(kv), this.#parse(kv)];
         rows.set(key, row);
+        if (kv.modRevision > (newest?.modRevision ?? 0)) newest = kv;
         present.push({ key, row, previous: this.#rows.get(key), revision: kv.modRevision });
       }
     }
@@ -325,7 +354,8 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
       .map(([key, previous]) => ({ key, row: undefined, previous, revision }));
     this.#rows = rows;
     this.#changedRevision = revision;
-    return { revision, isReload: true, changes: [...gone, ...present] };
+    const update = { revision, isReload: true, changes: [...gone, ...present] };
+    return { update, newest };
   }
 
   #apply(revision: number, events: readonly WatchEvent[]): MirrorUpdate<Row> {
@@ -384,11 +414,4 @@ export function keyOf(kv: KeyValue): string {
   const text = kv.keyText();
   const isText = !text.includes("\uFFFD") || isUtf8(kv.key);
   return isText ? text : `${text}\uFFFD${Buffer.from(kv.key).toString("hex")}`;
-}
-
-/** Whether the revision was compacted, or lies beyond the present revision of a restored store. */
-function isHistoryGone(error: unknown): boolean {
-  if (error instanceof WatchCompactedError) return true;
-  if (!(error instanceof ServerError)) return false;
-  return error.code === "compacted" || error.code === "future-revision";
 }

@@ -11,14 +11,17 @@
  * etcd does not always respond to a progress request. Then the range is asked for newer keys.
  *
  * A store that was restored while the client was away can have passed its former revision, so that
- * the watch resumes without an error. The count gives that away, and the watch is closed.
+ * the watch resumes without an error. So after each break of the watch, the picture counts as
+ * current only once its outline has been compared with the store.
  */
 import { sleep, within } from "@quorate/platform";
 
 import type { Client } from "../client.ts";
 import { EtcdError } from "../errors.ts";
 import type { KeyRange } from "../calls/key-range.ts";
+import type { KeyValue } from "../calls/key-value.ts";
 import type { CallOptions } from "../options.ts";
+import { compareOutline, outlineAfter, type RangeOutline } from "./range-outline.ts";
 import type { WatchBatch, Watcher } from "./watcher.ts";
 
 const retryMillis = 250;
@@ -44,7 +47,9 @@ export class WatchAge {
   #revision = 0;
   /** The revision of the last read or event. */
   #changedRevision = 0;
-  #count = 0;
+  #outline: RangeOutline = { count: 0, putRevision: 0, lastPut: undefined, lastDeleted: undefined };
+  /** The number of the watch's breaks after which the outline has agreed with the store. */
+  #checkedBreaks = 0;
 
   /** @param range - All keys that are watched. */
   constructor(client: Client, range: KeyRange) {
@@ -63,18 +68,26 @@ export class WatchAge {
     return this.#revision;
   }
 
+  /** Whether the watch has had a break, or was given up, since the store agreed with the picture. */
+  get isInDoubt(): boolean {
+    return this.#watcher?.breaks !== this.#checkedBreaks;
+  }
+
   /**
    * Must be called when all keys have been read.
    *
    * @param watcher - From the next revision, with the option `progress`.
+   * @param newest - The pair with the highest mod revision.
    */
-  begin(watcher: Watcher, { revision, count, askedMillis }: Probe): void {
+  begin(watcher: Watcher, { revision, count, askedMillis }: Probe, newest?: KeyValue): void {
     this.#watcher = watcher;
     // In a store that was replaced, revisions begin anew.
     this.#open = undefined;
     this.#revision = revision;
     this.#changedRevision = revision;
-    this.#count = count;
+    const putRevision = newest?.modRevision ?? revision;
+    this.#outline = { count, putRevision, lastPut: newest, lastDeleted: undefined };
+    this.#checkedBreaks = 0;
     this.#asOfMillis = Math.max(this.#asOfMillis, askedMillis);
   }
 
@@ -82,12 +95,28 @@ export class WatchAge {
   follow(batch: WatchBatch): void {
     if (batch.kind === "events") {
       this.#changedRevision = batch.revision;
-      for (const { type, isCreation } of batch.events) {
-        if (type === "delete") this.#count -= 1;
-        else if (isCreation) this.#count += 1;
-      }
+      this.#outline = outlineAfter(this.#outline, batch.events);
     }
     this.#reach(batch.revision);
+  }
+
+  /**
+   * Compares the picture with the store, and ends the watch if they differ. Must be called when the
+   * watch has resumed, before it is followed further.
+   *
+   * @param breaks - The breaks of the watch that came before this call.
+   * @returns Whether they agree. Otherwise all keys must be read again.
+   * @throws The store's error.
+   */
+  async checkHistory(breaks: number, options: CallOptions): Promise<boolean> {
+    const watcher = this.#watcher;
+    if (watcher === undefined) return false;
+    const then = { ...options, revision: this.#revision };
+    const agreed = await compareOutline(this.#client, this.#range, this.#outline, then);
+    if (watcher !== this.#watcher) return false;
+    if (agreed === undefined) this.#giveUp();
+    else this.#checkedBreaks = Math.max(this.#checkedBreaks, breaks);
+    return agreed !== undefined;
   }
 
   /** Asks at an interval until the signal aborts. A slow response does not hold up the next request. */
@@ -128,25 +157,24 @@ export class WatchAge {
     if (this.#reach(0)) return;
     watcher.requestProgress();
     if (hasProgress) return;
-    const known = this.#count;
-    const newer = { minModRevision: this.#revision + 1, keysOnly: true, limit: 1 };
-    const found = await this.#client.range(this.#range, { ...options, ...newer });
-    const isUnchanged = found.kvs.length === 0 && found.count === known;
+    const agreed = await compareOutline(this.#client, this.#range, this.#outline, options);
     if (watcher !== this.#watcher) return;
-    if (isUnchanged) this.#reach(found.revision);
-    else if (this.#revision === reached) watcher.noteBehind();
+    if (agreed !== undefined) {
+      this.#asOfMillis = Math.max(this.#asOfMillis, askedMillis);
+      this.#reach(agreed);
+    } else if (this.#revision === reached) watcher.noteBehind();
   }
 
   /** @returns Whether no probe is open any more. */
   #reach(revision: number): boolean {
     this.#revision = Math.max(this.#revision, revision);
     const probe = this.#open;
-    if (probe !== undefined && this.#revision < probe.revision) return false;
+    if (probe !== undefined && (this.#revision < probe.revision || this.isInDoubt)) return false;
     this.#open = undefined;
     if (probe === undefined) return true;
     const isComparable = this.#changedRevision <= probe.revision;
-    if (isComparable && probe.count !== this.#count) this.#giveUp();
-    else this.#asOfMillis = probe.askedMillis;
+    if (isComparable && probe.count !== this.#outline.count) this.#giveUp();
+    else this.#asOfMillis = Math.max(this.#asOfMillis, probe.askedMillis);
     return true;
   }
 

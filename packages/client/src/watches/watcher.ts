@@ -25,6 +25,12 @@ export interface WatchOptions {
   readonly progress?: boolean;
   /** Ends the watch: iteration then throws. @default none */
   readonly signal?: AbortSignal;
+  /**
+   * Whether to report with a batch that the watch has resumed after a break. The store may have been
+   * restored meanwhile, so a follower must check what it knows. @default false
+   * @internal
+   */
+  readonly resumptions?: boolean;
 }
 
 /** One change of one key. */
@@ -50,6 +56,8 @@ export type WatchBatch =
       readonly kind: "progress";
       /** All changes up to this revision have been reported. */
       readonly revision: number;
+      /** Set if the watch has resumed: the number of its breaks so far. @internal */
+      readonly breaks?: number;
     };
 
 /** Limits of what may wait unread. @internal */
@@ -70,6 +78,7 @@ const watchOptionNames: OptionNames<WatchOptions> = {
   only: true,
   progress: true,
   signal: true,
+  resumptions: true,
 };
 
 /** Estimated memory of an event besides its keys and values. */
@@ -99,6 +108,8 @@ export class Watcher implements WatchSubscriber, AsyncIterable<WatchEvent>, Asyn
   #fragments: Event[] = [];
   #isParked = false;
   #isCreated = false;
+  #breaks = 0;
+  #reportedBreaks = 0;
   #end: { readonly error: Error | undefined } | undefined;
   #wake: (() => void) | undefined;
 
@@ -134,6 +145,11 @@ export class Watcher implements WatchSubscriber, AsyncIterable<WatchEvent>, Asyn
   /** @internal */
   get isCreated(): boolean {
     return this.#isCreated;
+  }
+
+  /** How often the watch has lost its stream, or has been parked. @internal */
+  get breaks(): number {
+    return this.#breaks;
   }
 
   /**
@@ -228,6 +244,9 @@ export class Watcher implements WatchSubscriber, AsyncIterable<WatchEvent>, Asyn
     this.#isCreated = true;
     if (this.#nextRevision === 0) this.#nextRevision = revision + 1;
     this.#created.resolve(revision);
+    if (this.#options.resumptions !== true || this.#reportedBreaks === this.#breaks) return;
+    this.#reportedBreaks = this.#breaks;
+    this.#push({ kind: "progress", revision: this.#nextRevision - 1, breaks: this.#breaks }, 0, 1);
   }
 
   /** @internal */
@@ -257,6 +276,7 @@ export class Watcher implements WatchSubscriber, AsyncIterable<WatchEvent>, Asyn
 
   /** @internal */
   interrupted(): void {
+    this.#breaks += 1;
     this.#fragments = [];
   }
 
@@ -295,6 +315,7 @@ export class Watcher implements WatchSubscriber, AsyncIterable<WatchEvent>, Asyn
       this.#queuedEvents > this.#limits.maxBufferEvents;
     if (isFull && !this.#isParked) {
       this.#isParked = true;
+      this.#breaks += 1;
       this.#hub.park(this);
     }
     this.#notify();
