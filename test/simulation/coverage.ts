@@ -9,7 +9,7 @@ import { rarePaths } from "./rare-paths.ts";
 const promises: readonly string[] = [
   ...["P1", "P2", "P2 reads", "P3", "P4", "P5", "P6", "P7", "P8", "P9"],
   ...["W1", "W2", "W3", "W4", "W5", "W6", "W7", "W8", "W9", "W10", "W11"],
-  ...["L1", "L2", "L3", "L4", "L5", "L6", "L7", "K1", "K2", "K3", "K4", "K8", "K9"],
+  ...["L1", "L2", "L3", "L4", "L5", "L6", "L7", "K1", "K2", "K3", "K4", "K8", "K9", "K10"],
   ...[
     "M1",
     "M2",

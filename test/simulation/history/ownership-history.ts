@@ -53,3 +53,12 @@ export interface OwnershipHistory {
   /** The leaders that were observed, in the order in which each observer saw them. */
   readonly observed: readonly ObservedLeader[];
 }
+
+/** What became of the calls for a lock that nobody waits for. It grows while a workload runs. */
+export interface TryLockHistory {
+  readonly name: string;
+  /** The fencing tokens under which work has run. */
+  readonly tokens: Set<number>;
+  /** The calls that were told that somebody has the lock. */
+  readonly refusals: CallWindow[];
+}

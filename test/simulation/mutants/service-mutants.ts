@@ -192,6 +192,19 @@ export const serviceMutants: readonly Mutant[] = [
     replace: "if (own.kvs.length > 1) {",
   },
   {
+    name: "try-lock-joins-the-queue",
+    needsSeeds: true,
+    focus: "apps",
+    row: "K10",
+    fault: "puts the key of a try-lock into the queue before it knows whether the lock is free",
+    file: "packages/recipes/src/try-queue.ts",
+    find: "  const ifEmpty = { limit: admission.limit };\n",
+    replace:
+      "  const ifEmpty = { limit: admission.limit };\n" +
+      "  if (ifEmpty.limit === 1)\n" +
+      "    return stayIfAdmitted(await joinQueue(session, name, value, signal), signal, admission);\n",
+  },
+  {
     name: "fence-always-holds",
     needsSeeds: true,
     focus: "leases",

@@ -1,22 +1,31 @@
-/** Applications whose handlers take locks and lead, and give up at any moment; judged by K8 and K9. */
-import { type App, join, WaitCancelledError } from "@quorate/app";
+/** Applications whose handlers take locks and lead, and give up at any moment; judged by K8 to K10. */
+import { type App, join, type Owned, WaitCancelledError } from "@quorate/app";
 import type { SeededRandom } from "@quorate/platform/sim";
 import { RecipeError } from "@quorate/recipes";
 import { check, CheckFailure } from "../checkers/check-failure.ts";
+import { checkTryLocks } from "../checkers/try-lock-checker.ts";
+import type { TryLockHistory } from "../history/ownership-history.ts";
 import type { ClientMachine } from "../world/client-machine.ts";
 import { isTrouble, limitTime, pause, servedMillis, untilDone, untilServed } from "./pacing.ts";
 import type { Surroundings, Workload } from "./workload.ts";
 
 const prefix = "apps/";
 const ttlSeconds = 20;
+const triedName = `${prefix}tried`;
 
 export const appWorkload: Workload = async (surroundings) => {
   const { world, connect, count, random, signal, nowMillis } = surroundings;
+  const history: TryLockHistory = { name: triedName, tokens: new Set(), refusals: [] };
   const serve = async (place: number): Promise<App | undefined> => {
     const [machine, own] = [connect(`app ${place}`), random.split(`app ${place}`)];
     const open = () => join({ client: machine.client, ttlSeconds, logger: { warn() {} } });
     const app = await untilDone(machine.timers, open, nowMillis() + 10_000, nowMillis);
     const tasks: Promise<void>[] = [];
+    const trying =
+      app &&
+      keepTrying({ app, machine, history }, own.split("try"), surroundings).catch(
+        (error: unknown) => world.fail(error),
+      );
     while (app !== undefined && !signal.aborted) {
       const name = own.chance(0.3) ? `${prefix}shared` : `${prefix}${place}-${tasks.length}`;
       tasks.push(
@@ -27,6 +36,7 @@ export const appWorkload: Workload = async (surroundings) => {
       await pause(machine.timers, own.between(10, 400), signal);
     }
     await Promise.all(tasks);
+    await trying;
     return app;
   };
   const apps = await Promise.all(count(1, 3).map(serve));
@@ -42,8 +52,47 @@ export const appWorkload: Workload = async (surroundings) => {
   }
   world.coverage.checked("K8");
   await Promise.all(apps.map(async (app) => app?.close()));
-  return () => undefined;
+  return (truth) => checkTryLocks(history, truth, world.coverage);
 };
+
+/** Asks for one lock in bursts, with `ifFree`, and faster than the store responds. */
+async function keepTrying(
+  { app, machine, history }: { app: App; machine: ClientMachine; history: TryLockHistory },
+  random: SeededRandom,
+  { signal, nowMillis }: Surroundings,
+): Promise<void> {
+  const { timers } = machine;
+  let working = 0;
+  const work = async ({ token }: Owned): Promise<void> => {
+    history.tokens.add(token);
+    working += 1;
+    await pause(timers, random.between(0, 5));
+    working -= 1;
+  };
+  const ask = async (): Promise<void> => {
+    const sentMillis = nowMillis();
+    // A process whose own work still runs may refuse without asking the store.
+    const isJudged = working === 0;
+    try {
+      await app.withLock(history.name, work, { ifFree: true, deadlineMillis: 2_000 });
+    } catch (error) {
+      if (!(error instanceof RecipeError) && !isTrouble(error)) throw error;
+      // A wait that has run out of time has a cause.
+      const isRefused = error instanceof WaitCancelledError && error.cause === undefined;
+      if (isJudged && isRefused) history.refusals.push({ sentMillis, answeredMillis: nowMillis() });
+    }
+  };
+  while (!signal.aborted) {
+    const calls: Promise<void>[] = [];
+    const gapMillis = random.pick([1, 3, 10]);
+    for (let left = random.between(5, 25); left > 0; left -= 1) {
+      calls.push(ask());
+      await pause(timers, random.between(0, gapMillis));
+    }
+    await Promise.all(calls);
+    await pause(timers, random.between(500, 4_000), signal);
+  }
+}
 
 /** Takes a lock or leads, until a deadline or a signal. */
 async function runTask(
