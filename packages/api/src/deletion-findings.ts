@@ -15,3 +15,8 @@ export function parseSettledDeletions(text: string | undefined): readonly number
 export function formatSettledDeletions(revisions: readonly number[]): string {
   return revisions.join(",");
 }
+
+/** Whether one request has deleted at least 100 keys, or at least 10 that are a tenth of all. */
+export function isMassDeletion(deletedKeys: number, allKeys: number): boolean {
+  return deletedKeys >= Math.max(10, Math.min(100, allKeys / 10));
+}

@@ -3,6 +3,7 @@ export { type AcceptedStore, acceptedStoreKey } from "./accepted-store.ts";
 export { catalogParts, deputyCount, maxGrantedLeases, maxProbeLeases } from "./catalog-parts.ts";
 export {
   formatSettledDeletions,
+  isMassDeletion,
   parseSettledDeletions,
   recentEventMillis,
   settledDeletionsKey,

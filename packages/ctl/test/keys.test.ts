@@ -118,17 +118,18 @@ test("export and import bring back every byte of an earlier revision", async () 
 
 test("restore brings back a prefix from a revision, a backup and old data, and spares later writes, leases and revoked tokens", async () => {
   const { id: lease } = await client.lease.grant(600);
-  for (const key of ["back/gone", "back/a", "back/b", "back/acl/tokens/t", "backless"])
-    await client.put(key, "old");
-  await client.delete("back/gone");
-  const revokedId = "00000000-0000-0000-0000-00000000000a";
-  await client.put(`back/acl/tokens/${revokedId}`, "{}");
-  await client.put("back/acl/secrets/hash", revokedId);
-  const { revision } = await client.put("back/lock", "", { lease });
   const [file, folder] = [join(member.directory, "back.db"), join(member.directory, "old-1")];
-  await ok(`snapshot save ${file}`);
-  await ok(`snapshot restore ${file} --data-dir ${folder}`);
-  for (const source of [`--rev ${revision}`, `--backup ${file}`, `--old-data ${folder}/member`]) {
+  for (const kind of ["rev", "backup", "old-data"] as const) {
+    for (const key of ["back/gone", "back/a", "back/b", "back/acl/tokens/t", "backless"])
+      await client.put(key, "old");
+    await client.delete("back/gone");
+    const revokedId = "00000000-0000-0000-0000-00000000000a";
+    await client.put(`back/acl/tokens/${revokedId}`, "{}");
+    await client.put("back/acl/secrets/hash", revokedId);
+    const { revision } = await client.put("back/lock", "", { lease });
+    if (kind !== "rev") await ok(`snapshot save ${file}`);
+    if (kind === "old-data") await ok(`snapshot restore ${file} --data-dir ${folder}`);
+    const source = `--${kind} ${{ rev: revision, backup: file, "old-data": `${folder}/member` }[kind]}`;
     await client.delete({ prefix: "back" });
     await client.put("back/b", "new");
     const { code, stderr } = await run(`restore back/ ${source}`);

@@ -134,11 +134,14 @@ for (const prefix of ["/quorate/", "/own/"]) {
       ok(`${line} --prefix ${prefix}`, { input: 'key_prefix "shop/" { policy = "write" }' });
     await acl("policy put shop -");
     const { AccessorID: id } = JSON.parse(await acl("token create --policy shop -o json"));
-    const [before, line] = [await rights(), `restore ${prefix}acl/ --rev ${await now()} --yes`];
+    const before = await rights();
+    const lineForNow = async () => `restore ${prefix}acl/ --rev ${await now()} --yes`;
+    let line = await lineForNow();
     const undo = async (flags = "") => {
       assert.notDeepEqual(await rights(), before);
       await ok(line + flags);
       assert.deepEqual(await rights(), before);
+      line = await lineForNow();
     };
     await acl("policy delete shop");
     await undo();

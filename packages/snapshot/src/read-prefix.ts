@@ -3,7 +3,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { openNodeStorage } from "@quorate/member";
-import { isTombstoneKey, keyFromBytes, type StoredKeyValue } from "@quorate/mvcc";
+import { isTombstoneKey, keyFromBytes, mainOf, type StoredKeyValue } from "@quorate/mvcc";
 import {
   NodeClock,
   NodeFileSystem,
@@ -25,8 +25,13 @@ export interface PrefixQuery {
   readonly onProgress: (bytes: number) => void;
 }
 
-/** The live key-value pairs, indexed by the key's bytes as Latin-1. */
-export type PrefixPairs = ReadonlyMap<string, Pick<StoredKeyValue, "key" | "value" | "lease">>;
+/** The keys under a prefix at one revision. */
+export interface PrefixPairs {
+  /** The revision of the last change that the file holds, under any prefix; 0 if it holds none. */
+  readonly revision: number;
+  /** The live key-value pairs, indexed by the key's bytes as Latin-1. */
+  readonly pairs: ReadonlyMap<string, Pick<StoredKeyValue, "key" | "value" | "lease">>;
+}
 
 const sliceBytes = 1024 * 1024;
 
@@ -48,12 +53,15 @@ export async function readPrefixOfBackup(
   try {
     if (!lacksChecksum(found.sizeBytes)) await checkSum(file, found.sizeBytes, signal);
     let [bytes, sliceEnd] = [0, sliceBytes];
+    let revision = 0;
     for (const [rowKey, row] of new BoltReader(file, found.sizeBytes).rows("key")) {
+      const name = rowKey.toString("latin1");
+      revision = mainOf(name);
       // A restore with a revision bump leaves an empty row.
       if (row.length === 0) continue;
       const { key, value, lease } = decodeRow(row);
       const id = keyFromBytes(key);
-      if (isTombstoneKey(rowKey.toString("latin1"))) pairs.delete(id);
+      if (isTombstoneKey(name)) pairs.delete(id);
       // Copy the bytes, so that the row's page can be freed.
       else if (id.startsWith(wanted))
         pairs.set(id, { key: Uint8Array.from(key), value: new Uint8Array(value), lease });
@@ -64,7 +72,7 @@ export async function readPrefixOfBackup(
       await nextTurn(timers);
       signal.throwIfAborted();
     }
-    return pairs;
+    return { revision, pairs };
   } finally {
     await file.close();
   }

@@ -141,9 +141,10 @@ export const keyCommands: ReadonlyArray<Node<Context>> = [
     summary: "bring back the keys with a prefix from a revision, a backup or old data",
     operands: "PREFIX",
     details:
-      "It lists the keys that differ, asks, and creates those that are missing, while the cluster serves.\n" +
-      "Keys that were written since then and keys with a lease stay as they are, unless a flag says\n" +
-      "otherwise; locks and sessions always do. It names what it leaves out, and can be repeated.\n" +
+      "It lists the keys that differ, asks, and creates those that were lost, while the cluster serves.\n" +
+      "Keys that the application has written or deleted since, as far as the history shows, and keys\n" +
+      "with a lease stay as they are, unless a flag says otherwise; locks and sessions always do.\n" +
+      "It says which deletions it undoes, names what it leaves out, and can be repeated.\n" +
       "It needs the role root. To restore a whole cluster, see recover and snapshot restore.",
     examples: [
       ["restore config/ --rev 41", "undo a deletion in revision 42"],
@@ -161,7 +162,7 @@ export const keyCommands: ReadonlyArray<Node<Context>> = [
         help: "take the keys of this folder old-SECONDS, by way of a temporary copy",
       }),
       oldWalDir: text({ placeholder: "DIR", help: "its log, if the member had --wal-dir" }),
-      overwrite: toggle({ help: "also replace keys that have another value now" }),
+      overwrite: toggle({ help: "also bring back keys that were written or deleted since" }),
       prune: toggle({ help: "also delete keys with the prefix that the source does not have" }),
       leases: choice(["skip", "attach", "drop"], {
         default: "skip",

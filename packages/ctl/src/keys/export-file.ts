@@ -24,6 +24,8 @@ export interface Pair {
 /** A parsed export file. */
 export interface Export {
   readonly prefix: Buffer;
+  /** The revision at which the keys were read; 0 if that is not known. */
+  readonly revision: number;
   /** The pairs, indexed by {@link idOf} their key. */
   readonly pairs: ReadonlyMap<string, Pair>;
 }
@@ -56,6 +58,7 @@ export function lastLine(count: number): string {
 export function parseExport(name: string, bytes: Uint8Array): Export {
   const pairs = new Map<string, Pair>();
   let prefix: Buffer | undefined;
+  let revision = 0;
   let [number, isComplete] = [0, false];
   const invalid = (problem: string): Failure =>
     new Failure("invalidInput", `${name}:${Math.max(number, 1)}: ${problem}`);
@@ -67,6 +70,8 @@ export function parseExport(name: string, bytes: Uint8Array): Export {
       prefix = fields?.["export"] === 1 ? bytesIn(fields, "prefix") : undefined;
       if (prefix === undefined)
         throw invalid('expected what quoratectl export writes, which begins with {"export":1');
+      const given = Number(fields?.["revision"]);
+      if (Number.isSafeInteger(given) && given > 0) revision = given;
     } else if (isComplete) {
       throw invalid("expected nothing after the count");
     } else if (fields === undefined) {
@@ -84,7 +89,7 @@ export function parseExport(name: string, bytes: Uint8Array): Export {
   }
   if (prefix === undefined || !isComplete)
     throw invalid('the export is cut off: expected {"count":N} as its last line');
-  return { prefix, pairs };
+  return { prefix, revision, pairs };
 }
 
 /** Reads the pair in one line; returns an error message if the line is invalid. */

@@ -26,6 +26,8 @@ export type Verdict = Pair | undefined | string;
 export interface Spared {
   readonly key: Uint8Array;
   readonly why: string;
+  /** The last revision that has the key, if it is left alone because it was deleted. */
+  readonly revision?: number;
 }
 
 /** The change that an import makes to one key. */

@@ -28,6 +28,10 @@ export interface WriteFlags extends PlanFlags, Pick<ApplyHooks, "marksOf"> {
   readonly labelOf?: (key: Uint8Array) => string;
   /** Whether a key that somebody changes meanwhile is skipped. @default false: it ends the command */
   readonly skipsChanged?: boolean;
+  /** Runs before the preview. @returns The keys whose changes are not to be made. */
+  readonly review?: (changes: readonly Change[]) => Promise<readonly Spared[]>;
+  /** Runs after the confirmation. @returns The changes that other writes have overtaken. */
+  readonly findOvertaken?: (changes: readonly Change[]) => Promise<readonly Change[]>;
   /** Runs after the last write, before the result is printed. */
   readonly finish?: () => Promise<void>;
 }
@@ -63,10 +67,11 @@ export async function writeKeys(
   const { output } = context;
   const client = await context.client();
   let compared = 0;
-  const plan = await output.withProgress(
+  const draft = await output.withProgress(
     () => `${counted(compared, "key")} compared`,
     () => planImport(client, wanted, flags, (keys) => (compared = keys)),
   );
+  const plan = sparing(draft, (await flags.review?.(draft.changes)) ?? []);
   const { changes, kept, unchanged } = plan;
   const spared = [...plan.leftOut.map((key) => ({ key, why: leftOut })), ...plan.spared];
   const counts = { ...countsOf(plan), unchanged, leftOut: spared.length, kept: kept.length };
@@ -89,7 +94,9 @@ export async function writeKeys(
       );
     failed.set(change, obstacle);
   };
-  await applyChanges(context, changes, { marksOf: flags.marksOf, onObstacle });
+  for (const change of (await flags.findOvertaken?.(changes)) ?? []) onObstacle(change, "changed");
+  const due = changes.filter((each) => !failed.has(each));
+  await applyChanges(context, due, { marksOf: flags.marksOf, onObstacle });
   await flags.finish?.();
   const made = countsOf({ ...plan, changes: changes.filter((each) => !failed.has(each)) });
   const others = [
@@ -109,15 +116,22 @@ export async function writeKeys(
     );
 }
 
+function sparing(plan: Plan, spared: readonly Spared[]): Plan {
+  const ids = new Set(spared.map(({ key }) => idOf(key)));
+  const changes = plan.changes.filter(({ key }) => !ids.has(idOf(key)));
+  return { ...plan, changes, spared: [...plan.spared, ...spared] };
+}
+
 /** Names up to `maxKeys` keys for each reason. @returns All of them, for JSON. */
 function noteSpared({ output }: Context, spared: readonly Spared[], maxKeys: number) {
   for (const why of new Set(spared.map((each) => each.why))) {
     const keys = spared.filter((each) => each.why === why);
     output.note(`Left out: ${counted(keys.length, "key")} ${why}.`);
-    for (const { key } of keys.slice(0, maxKeys)) output.note(`  ${quote(key)}`);
+    for (const { key, revision } of keys.slice(0, maxKeys))
+      output.note(`  ${quote(key)}${revision === undefined ? "" : ` --rev ${revision}`}`);
     if (keys.length > maxKeys) output.note("  ... (--output json lists all)");
   }
-  return spared.map(({ key, why }) => ({ key: readable(key), why }));
+  return spared.map((each) => ({ ...each, key: readable(each.key) }));
 }
 
 /** Reads the keys with a prefix from an export. */
@@ -136,6 +150,7 @@ export async function readExport(
   }
   return {
     prefix: Buffer.from(prefix),
+    revision: all.revision,
     pairs: new Map([...all.pairs].filter(([id]) => id.startsWith(given))),
   };
 }

@@ -1,10 +1,8 @@
 /** `quoratectl restore`: an import whose keys come from an earlier revision, a backup or old data. */
-import { join } from "node:path";
 import type { Client } from "@quorate/client";
 import { userNameOf } from "@quorate/consul-api/internal";
 import { settleDeletions } from "@quorate/operations/doctor";
-import { counted, sizeText } from "@quorate/operations/text";
-import { codeOf, messageOf } from "@quorate/platform";
+import { codeOf } from "@quorate/platform";
 import { CommandLineError } from "@quorate/program";
 import { fullStoreFailure, readDeletions } from "../maintenance/full-store.ts";
 import type { Context } from "../program/context.ts";
@@ -12,17 +10,15 @@ import { Failure } from "../program/failure.ts";
 import { type Export, idOf, type Pair } from "./export-file.ts";
 import { quote } from "./go-string.ts";
 import type { Difference } from "./import-plan.ts";
-import { readExport, type WriteFlags, writeKeys } from "./import.ts";
+import { type WriteFlags, writeKeys } from "./import.ts";
 import { bytesOf } from "./key-range.ts";
 import { judgeLiveRow } from "./live-rows.ts";
+import { Loss } from "./loss.ts";
+import { readSource, type SourceFlags } from "./restore-source.ts";
 import { RestoredAcls } from "./restored-acls.ts";
 
 /** Flags of `quoratectl restore`. */
-export interface RestoreKeysFlags {
-  readonly rev: number | undefined;
-  readonly backup: string | undefined;
-  readonly oldData: string | undefined;
-  readonly oldWalDir: string | undefined;
+export interface RestoreKeysFlags extends SourceFlags {
   readonly datacenter: string | undefined;
   readonly overwrite: boolean;
   readonly prune: boolean;
@@ -57,21 +53,15 @@ export async function restoreKeys(
     throw new Failure("error", "Cannot restore keys: expected a user with the role root", error);
   });
   const prefix = Buffer.from(bytesOf(text));
-  const source = flags.backup?.endsWith(".jsonl")
-    ? await readExport(context, flags.backup, prefix)
-    : {
-        prefix,
-        pairs: await (flags.rev
-          ? readRevision(context, prefix, flags.rev)
-          : readFiles(context, prefix, flags)),
-      };
+  const source = await readSource(context, prefix, flags);
   if (source.pairs.size === 0)
     throw new Failure(
       "error",
       `Cannot restore ${quote(prefix)}: that source has no key with this prefix`,
     );
   const own = flags.rev ? [{ revision: flags.rev + 1, range: { prefix: text } }] : [];
-  await writeSource(context, source, flags).catch(async (error: unknown) => {
+  const loss = new Loss(context, source);
+  await writeSource(context, source, loss, flags).catch(async (error: unknown) => {
     if (codeOf(error) !== "no-space") throw error;
     const others = (await readDeletions(context)).filter(
       ({ revision, range }) => range?.isBack !== true && revision - 1 !== flags.rev,
@@ -87,7 +77,8 @@ export async function restoreKeys(
   // Otherwise the doctor would miss the keys that were left out, and those that their application deletes later.
   const undone = (await readDeletions(context, source.pairs)).filter(
     ({ revision, keys, range }) =>
-      range?.isBack ?? (revision - 1 === flags.rev && source.pairs.size >= keys),
+      !loss.upheld.has(revision) &&
+      (range?.isBack ?? (revision - 1 === flags.rev && source.pairs.size >= keys)),
   );
   if (undone.length > 0)
     await settleDeletions(
@@ -99,6 +90,7 @@ export async function restoreKeys(
 async function writeSource(
   context: Context,
   source: Export,
+  loss: Loss,
   flags: RestoreKeysFlags,
 ): Promise<void> {
   const client = await context.client();
@@ -124,6 +116,13 @@ async function writeSource(
   const plan: WriteFlags = {
     ...flags,
     judge,
+    review: async (changes) => {
+      if (!flags.overwrite) return await loss.review(changes);
+      if (changes.some(({ kind }) => kind === "create"))
+        context.output.note("With --overwrite, keys that were deleted on purpose come back too.");
+      return [];
+    },
+    findOvertaken: async (changes) => (flags.overwrite ? [] : await loss.findOvertaken(changes)),
     marksOf: (batch) => acls.flatMap((each) => each.marksOf(batch)),
     finish: async () => {
       for (const each of acls) await each.finish();
@@ -178,58 +177,4 @@ function tokenIdOf({ key, value }: Pair): string {
 
 function kindOf(key: Uint8Array): string {
   return labels.find(([, pattern]) => pattern.test(idOf(key)))?.[0] ?? "key";
-}
-
-async function readRevision(
-  { client, output, signal }: Context,
-  prefix: Uint8Array,
-  revision: number,
-): Promise<Export["pairs"]> {
-  const pairs = new Map<string, Pair>();
-  const read = async (): Promise<void> => {
-    for await (const { kvs } of (await client()).pages({ prefix }, { revision, signal }))
-      for (const { key, value, lease } of kvs) pairs.set(idOf(key), { key, value, lease });
-  };
-  await output
-    .withProgress(() => `${counted(pairs.size, "key")} read`, read)
-    .catch((error: unknown) => {
-      if (codeOf(error) === "future-revision")
-        throw new Failure(
-          "error",
-          `Cannot read revision ${revision}: the store has not reached it`,
-          error,
-        );
-      if (codeOf(error) !== "compacted") throw error;
-      const message = `Cannot read revision ${revision}: it is compacted. Give a backup from before the mistake with --backup FILE.`;
-      throw new Failure("error", message, error);
-    });
-  return pairs;
-}
-
-async function readFiles(
-  { output, signal }: Context,
-  prefix: Uint8Array,
-  { backup, oldData = "", oldWalDir = join(oldData, "wal") }: RestoreKeysFlags,
-): Promise<Export["pairs"]> {
-  const { readPrefixOfBackup, readPrefixOfOldData } = await import("@quorate/snapshot/internal");
-  let state = backup ? "Checking the backup" : "Copying the data";
-  const query = {
-    prefix,
-    signal,
-    onProgress: (bytes: number) => (state = `${sizeText(bytes)} read`),
-  };
-  try {
-    return await output.withProgress(
-      () => state,
-      () =>
-        backup ? readPrefixOfBackup(backup, query) : readPrefixOfOldData(oldData, oldWalDir, query),
-    );
-  } catch (error) {
-    signal.throwIfAborted();
-    throw new Failure(
-      "invalidInput",
-      `Cannot read "${backup || oldData}": ${messageOf(error)}`,
-      error,
-    );
-  }
 }

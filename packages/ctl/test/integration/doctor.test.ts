@@ -91,8 +91,10 @@ test("doctor names what is wrong with the data, and its commands repair that", a
       await client.put("config/held", "", { lease: (await client.lease.grant(600)).id });
       const { revision } = await client.put("config/1-0", "old");
       await client.put("config/1-0", "new");
-      await client.delete({ prefix: "config/" });
-      await client.delete("/quorate/settled-deletions");
+      await client
+        .txn()
+        .then(op.delete({ prefix: "config/" }), op.delete("/quorate/settled-deletions"))
+        .commit();
       await type(cluster, "restore", "", `--rev=${revision}`, "--yes");
       assert.deepEqual((await doctor(cluster)).codes, []);
     },

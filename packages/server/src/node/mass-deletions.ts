@@ -1,4 +1,5 @@
 import {
+  isMassDeletion,
   parseSettledDeletions,
   recentEventMillis,
   settledDeletionsKey,
@@ -35,7 +36,7 @@ export class MassDeletions {
   }
 
   add({ revision, deletedKeys, keptKeys }: RangeDeletion): void {
-    if (deletedKeys < Math.max(10, Math.min(100, (deletedKeys + keptKeys) / 10))) return;
+    if (!isMassDeletion(deletedKeys, deletedKeys + keptKeys)) return;
     // A transaction may delete several ranges.
     this.#show(
       revision,

@@ -1,0 +1,125 @@
+/**
+ * Tells the keys that were lost from those that their application has deleted.
+ *
+ * The history does not say which deletion was a mistake. A key that is left out can be restored
+ * later, whereas a job that ran twice cannot be undone, so in doubt the loss is the smaller one:
+ *
+ * - It ends with the first restore, so a restore that is repeated finds the same loss.
+ * - If there are mass deletions, or deletions that the history no longer shows, it consists of
+ *   those, and of a deletion of several keys that directly follows the source.
+ * - Otherwise it consists of all deletions, as after a script that deleted key by key.
+ * - A key that existed again after its loss, and is missing now, was deleted on purpose.
+ */
+import { parseSettledDeletions, settledDeletionsKey } from "@quorate/api/internal";
+import { counted } from "@quorate/operations/text";
+import type { Context } from "../program/context.ts";
+import { type Export, idOf } from "./export-file.ts";
+import type { Change, Spared } from "./import-plan.ts";
+import { KeyHistory, unknownRevision } from "./key-history.ts";
+
+const deletedSince =
+  "deleted apart from the loss, probably on purpose. To get one back, restore it with the --rev beside it. --overwrite brings back all";
+const maxRevisionsNamed = 10;
+
+/** The loss that one restore undoes. */
+export class Loss {
+  /** The revisions whose deletions {@link Loss.review} has left in place. */
+  readonly upheld: Set<number> = new Set();
+  readonly #context: Context;
+  readonly #source: Export;
+  readonly #history: KeyHistory;
+
+  constructor(context: Context, source: Export) {
+    this.#context = context;
+    this.#source = source;
+    this.#history = new KeyHistory(context, source);
+  }
+
+  /** Says which deletions count as the loss. @returns The missing keys that are no part of it. */
+  async review(changes: readonly Change[]): Promise<readonly Spared[]> {
+    const missing = changes.filter(({ kind }) => kind === "create").map(({ key }) => key);
+    if (missing.length === 0) return [];
+    const { output, client } = this.#context;
+    await output.withProgress(
+      () => "Reading the history",
+      () => this.#history.catchUp(),
+    );
+    const row = await (await client()).get(settledDeletionsKey);
+    const settled = new Set(parseSettledDeletions(row?.text()));
+    // Whoever names the revision before a deletion wants it undone, whatever was said of it before.
+    settled.delete(this.#source.revision + 1);
+    const isLoss = this.#choose(missing);
+    const spared: Spared[] = [];
+    const lost: number[] = [];
+    for (const key of missing) {
+      const deletions = this.#deletionsOf(key);
+      const last = deletions.at(-1) ?? unknownRevision;
+      if (deletions.find(isLoss) === last && !settled.has(last)) {
+        lost.push(last);
+        continue;
+      }
+      this.upheld.add(last);
+      spared.push({ key, why: deletedSince, revision: last - 1 });
+    }
+    for (const line of this.#describe(lost)) output.note(line);
+    return spared;
+  }
+
+  /** Finds the keys that were created and deleted again since the review, as during the question. */
+  async findOvertaken(changes: readonly Change[]): Promise<readonly Change[]> {
+    const creations = changes.filter(({ kind }) => kind === "create");
+    if (creations.length === 0) return [];
+    const before = creations.map(({ key }) => this.#deletionsOf(key).at(-1));
+    await this.#history.catchUp();
+    return creations.filter(({ key }, at) => {
+      const last = this.#deletionsOf(key).at(-1);
+      return last !== unknownRevision && last !== before[at];
+    });
+  }
+
+  #deletionsOf(missingKey: Uint8Array): readonly number[] {
+    const deletions = this.#history.deletions.get(idOf(missingKey)) ?? [];
+    return deletions.length > 0 ? deletions : [unknownRevision];
+  }
+
+  /** @returns Whether the deletion in a revision belongs to the loss. */
+  #choose(missing: readonly Uint8Array[]): (revision: number) => boolean {
+    const { deletions, sizes, massSize, firstRestore } = this.#history;
+    const all = new Set([
+      ...[...deletions.values()].flat(),
+      ...missing.flatMap((key) => this.#deletionsOf(key)),
+    ]);
+    const candidates = [...all].filter((revision) => revision < firstRestore);
+    const sizeOf = (revision: number): number => sizes.get(revision) ?? 0;
+    const large = candidates.filter((each) => each === unknownRevision || sizeOf(each) >= massSize);
+    const chosen = new Set(large.length > 0 ? large : candidates);
+    const next = this.#source.revision + 1;
+    if (sizeOf(next) > 1) chosen.add(next);
+    return (revision) => chosen.has(revision);
+  }
+
+  /** @param lost - For each key that comes back, the revision that deleted it. */
+  #describe(lost: readonly number[]): readonly string[] {
+    const known = lost.filter((revision) => revision !== unknownRevision);
+    const revisions = [...new Set(known)].sort((one, other) => one - other);
+    const lines: string[] = [];
+    if (known.length < lost.length)
+      lines.push(
+        `Cannot tell why ${counted(lost.length - known.length, "key")} of the source went missing: ` +
+          "the store's history does not go back to the source. " +
+          "Any that the application has deleted on purpose come back too.",
+      );
+    if (revisions.length === 0) return lines;
+    const named =
+      revisions.length > maxRevisionsNamed
+        ? `${revisions.length} revisions from ${revisions[0]} to ${revisions.at(-1)}`
+        : `${revisions.length > 1 ? "revisions" : "revision"} ${revisions.join(", ")}`;
+    lines.push(`Taken for the loss: ${counted(known.length, "key")} deleted in ${named}.`);
+    if (revisions.length > 1)
+      lines.push(
+        "Cannot tell whether each of these deletions was a mistake: any that the application " +
+          "made on purpose are undone too. A longer PREFIX or a later --rev leaves some out.",
+      );
+    return lines;
+  }
+}

@@ -1,0 +1,82 @@
+/** Reads the keys that `restore` starts from: an earlier revision, a backup, an export or old data. */
+import { join } from "node:path";
+import { counted, sizeText } from "@quorate/operations/text";
+import { codeOf, messageOf } from "@quorate/platform";
+import type { Context } from "../program/context.ts";
+import { Failure } from "../program/failure.ts";
+import { type Export, idOf, type Pair } from "./export-file.ts";
+import { readExport } from "./import.ts";
+
+/** The flags that name a source. */
+export interface SourceFlags {
+  readonly rev: number | undefined;
+  readonly backup: string | undefined;
+  readonly oldData: string | undefined;
+  readonly oldWalDir: string | undefined;
+}
+
+/** Reads the keys with a prefix. @throws {@link Failure} if the source cannot be read. */
+export async function readSource(
+  context: Context,
+  prefix: Buffer,
+  flags: SourceFlags,
+): Promise<Export> {
+  const { rev, backup } = flags;
+  if (rev) return { prefix, revision: rev, pairs: await readRevision(context, prefix, rev) };
+  if (backup?.endsWith(".jsonl")) return await readExport(context, backup, prefix);
+  return { prefix, ...(await readFiles(context, prefix, flags)) };
+}
+
+async function readRevision(
+  { client, output, signal }: Context,
+  prefix: Uint8Array,
+  revision: number,
+): Promise<Export["pairs"]> {
+  const pairs = new Map<string, Pair>();
+  const read = async (): Promise<void> => {
+    for await (const { kvs } of (await client()).pages({ prefix }, { revision, signal }))
+      for (const { key, value, lease } of kvs) pairs.set(idOf(key), { key, value, lease });
+  };
+  await output
+    .withProgress(() => `${counted(pairs.size, "key")} read`, read)
+    .catch((error: unknown) => {
+      if (codeOf(error) === "future-revision")
+        throw new Failure(
+          "error",
+          `Cannot read revision ${revision}: the store has not reached it`,
+          error,
+        );
+      if (codeOf(error) !== "compacted") throw error;
+      const message = `Cannot read revision ${revision}: it is compacted. Give a backup from before the mistake with --backup FILE.`;
+      throw new Failure("error", message, error);
+    });
+  return pairs;
+}
+
+async function readFiles(
+  { output, signal }: Context,
+  prefix: Uint8Array,
+  { backup, oldData = "", oldWalDir = join(oldData, "wal") }: SourceFlags,
+): Promise<Omit<Export, "prefix">> {
+  const { readPrefixOfBackup, readPrefixOfOldData } = await import("@quorate/snapshot/internal");
+  let state = backup ? "Checking the backup" : "Copying the data";
+  const query = {
+    prefix,
+    signal,
+    onProgress: (bytes: number) => (state = `${sizeText(bytes)} read`),
+  };
+  try {
+    return await output.withProgress(
+      () => state,
+      () =>
+        backup ? readPrefixOfBackup(backup, query) : readPrefixOfOldData(oldData, oldWalDir, query),
+    );
+  } catch (error) {
+    signal.throwIfAborted();
+    throw new Failure(
+      "invalidInput",
+      `Cannot read "${backup || oldData}": ${messageOf(error)}`,
+      error,
+    );
+  }
+}
