@@ -2,6 +2,23 @@
 export { type AcceptedStore, acceptedStoreKey } from "./accepted-store.ts";
 export { catalogParts, deputyCount, maxGrantedLeases, maxProbeLeases } from "./catalog-parts.ts";
 export {
+  aclKeys,
+  aclNameOf,
+  aclRootOf,
+  agentPrefixOfUser,
+  defaultAgentPrefix,
+  type EntryHeader,
+  formatEntryHeader,
+  grantHashLength,
+  grantHashOfRole,
+  hasEntryMagic,
+  type Holder,
+  kvRootOf,
+  kvRowKey,
+  type KvRowKind,
+  parseEntryHeader,
+} from "./consul-rows.ts";
+export {
   formatSettledDeletions,
   isMassDeletion,
   parseSettledDeletions,

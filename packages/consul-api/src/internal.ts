@@ -14,8 +14,15 @@ export { AclRows } from "./acl/acl-rows.ts";
 export { AclWriter, type Change as AclChange } from "./acl/acl-writer.ts";
 export { parseHcl } from "./acl/hcl.ts";
 export { anonymousId, builtinPolicies, hashOfSecret, managementId } from "./acl/records.ts";
+export {
+  aclRowLabel,
+  type AclVerdict,
+  findRevokedRows,
+  RestoredAcls,
+} from "./acl/restored-acls.ts";
 export { parseRules } from "./acl/rules.ts";
 export { userNameOf } from "./acl/token-users.ts";
 export { parseWith } from "./consul-json.ts";
 export { decodeEntry, encodeEntry, maxValueBytes } from "./kv/kv-rows.ts";
+export { isPartOfLock, isSessionRow, rootOfKeyRow, unlockedRow } from "./kv/past-rows.ts";
 export { locality } from "./registration.ts";

@@ -40,6 +40,6 @@ export {
 // For other packages only. These stay because they were released; new ones go into internal.ts.
 export { createTicket } from "./ticket.ts";
 export { groupShards, type ShardGroup } from "./group-shards.ts";
-export { sentPart } from "./placement-store.ts";
+export { sentPart } from "./row-names.ts";
 export { isOwnedAt } from "./placement.ts";
 export { shardSetWriter } from "./ticket.ts";

@@ -25,3 +25,5 @@ export { upgradePlacement } from "./change-placement.ts";
 export { splitHistogramsWarning } from "./placement.ts";
 export { otherWorkersProblem, workerPlacement, workerShardSets, workersOf } from "./workers.ts";
 export { redactStatus } from "./redact-status.ts";
+export { isKeptByAggregators, isShardSetState } from "./past-rows.ts";
+export { inSyncPart, leaderPart } from "./row-names.ts";

@@ -30,6 +30,7 @@ import {
 } from "./errors.ts";
 import { settle, type NewInstance, type Placement } from "./placement.ts";
 import { routerPrefix } from "./presence.ts";
+import { defaultAggregatorPrefix, inSyncPart, placementPart, sentPart } from "./row-names.ts";
 import { decodePlacement, encodePlacement } from "./stored-form.ts";
 
 /** Options of {@link PlacementStore}. */
@@ -89,9 +90,6 @@ export function shardSetPrefix(prefix: string, shardSet: number): string {
   return `${prefix}shard-sets/${shardSet}/`;
 }
 
-/** The prefix, below a shard set's own, of the keys that record which windows it has sent. */
-export const sentPart = "sent/";
-
 /**
  * Reads, changes and watches the placement in Quorate or etcd.
  *
@@ -119,10 +117,10 @@ export class PlacementStore {
   readonly #times: Omit<SwitchOptions, "nowMillis">;
 
   constructor(client: Client, options: PlacementStoreOptions = {}) {
-    const { prefix = "quorate-aggregator/", clock = client.runtime.clock, ...times } = options;
+    const { prefix = defaultAggregatorPrefix, clock = client.runtime.clock, ...times } = options;
     this.client = client;
     this.prefix = prefix;
-    this.#key = `${prefix}placement`;
+    this.#key = prefix + placementPart;
     this.#times = times;
     this.#clock = clock;
   }
@@ -417,7 +415,7 @@ export class PlacementStore {
         .then(...copies)
         .commit(options);
     }
-    const key = `${from}in-sync`;
+    const key = from + inSyncPart;
     return compare.modRevision(key, "==", all.find((kv) => kv.keyText() === key)?.modRevision ?? 0);
   }
 

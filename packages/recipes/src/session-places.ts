@@ -107,3 +107,11 @@ export class SessionPlaces {
     return claim;
   }
 }
+
+/** Whether a key with this lease is a place in the queue of a lock or an election, of any client. */
+export function isPlaceInQueue(key: string, lease: bigint): boolean {
+  if (lease === 0n) return false;
+  const name = key.split(/[/@]/).at(-1);
+  // Go's client writes a negative id with its sign, and a member's lock service without.
+  return [lease, BigInt.asUintN(64, lease)].some((id) => id.toString(16) === name);
+}

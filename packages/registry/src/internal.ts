@@ -13,6 +13,12 @@ export {
   type ProgramRowsOptions,
   setProgramMaintenance,
 } from "./program-rows.ts";
+export {
+  agentPrefixOfAliveRow,
+  aliveKeyOfRow,
+  catalogRowLabel,
+  isDiscoveryRow,
+} from "./past-rows.ts";
 export { isProgram } from "./programs.ts";
 export { updateRegistryCopies } from "./registry-copies.ts";
 export { findProblem, unescape } from "./rows.ts";

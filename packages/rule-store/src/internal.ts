@@ -2,3 +2,4 @@
 export { authorize } from "./http/authorize.ts";
 export { maxYamlBytes, readDocument } from "./http/read-document.ts";
 export { inSlice } from "./in-slice.ts";
+export { isRulesKey } from "./keys.ts";

@@ -53,3 +53,11 @@ export function noteKey(keys: RuleKeys, namespace: string, version: number): str
 export function documentKey(keys: RuleKeys, namespace: string): string {
   return `${keys.notesPrefix}${encodeURIComponent(namespace)}/document`;
 }
+
+/** Whether a key holds a namespace's rule set or its options, in any environment of M3. */
+export function isRulesKey(key: string): boolean {
+  const keys = m3Keys("");
+  const root = keys.namespaces.slice(0, keys.namespaces.indexOf("/") + 1);
+  const folders = [keys.ruleSetPrefix, optionsPrefix(keys)].map((each) => each.slice(root.length));
+  return key.startsWith(root) && folders.some((folder) => key.includes(folder, root.length));
+}

@@ -1,5 +1,5 @@
 import { type Client, EtcdError } from "@quorate/client";
-import { encodeCandidate } from "@quorate/placement/internal";
+import { encodeCandidate, leaderPart } from "@quorate/placement/internal";
 import { LinkedSignal, type Logger, messageOf, redactUrl, sleep } from "@quorate/platform";
 import { openSession } from "@quorate/recipes";
 import { retryMillis, tickMillis } from "../model/times.ts";
@@ -68,7 +68,7 @@ export class Candidacy {
     await using session = await openSession(client, { ttlSeconds });
     using over = new LinkedSignal(closed, session.lost);
     const { signal } = over;
-    const key = (this.#key = `${keys.prefix}leader/${session.leaseId.toString(16)}`);
+    const key = (this.#key = `${keys.prefix}${leaderPart}${session.leaseId.toString(16)}`);
     while (!signal.aborted) {
       if (this.own === undefined) {
         const value = encodeCandidate(id, url, replica());

@@ -12,6 +12,7 @@
  */
 import { type Client, compare, type KeyValue, Mirror, op, type Txn } from "@quorate/client";
 import { sentPart, shardSetPrefix } from "@quorate/placement";
+import { inSyncPart, leaderPart } from "@quorate/placement/internal";
 import { parseFields } from "@quorate/platform";
 import type { KeptFields } from "../storage/kept-fields.ts";
 
@@ -68,7 +69,7 @@ export async function candidateUrls(
   signal: AbortSignal,
 ): Promise<readonly string[]> {
   const sort = { by: "create-revision" } as const;
-  const { kvs } = await client.range({ prefix: `${prefix}leader/` }, { signal, sort });
+  const { kvs } = await client.range({ prefix: prefix + leaderPart }, { signal, sort });
   return kvs.map((kv) => String(parseFields(kv.text())["url"]));
 }
 
@@ -122,7 +123,7 @@ export class SetKeys {
 
   /** The running instances, oldest first. */
   get candidates(): readonly Candidate[] {
-    return this.#below("leader/")
+    return this.#below(leaderPart)
       .flatMap(([key, kv]) => {
         const { id, url, replica } = parseFields(kv.text());
         if (typeof id !== "string" || typeof url !== "string") return [];
@@ -212,7 +213,7 @@ export class SetKeys {
 }
 
 function keyOf(prefix: string, shardSet: number): string {
-  return `${shardSetPrefix(prefix, shardSet)}in-sync`;
+  return shardSetPrefix(prefix, shardSet) + inSyncPart;
 }
 
 /** Parses the key; undefined if it is missing, or another program has written it. */

@@ -12,6 +12,7 @@
  * <root>default-policy          allow or deny, for agents without the flag
  * ```
  */
+import { aclRootOf, defaultAgentPrefix } from "@quorate/api/internal";
 import type { Client, KeyValue } from "@quorate/client";
 import type { DefaultPolicy } from "./authorizer.ts";
 import { HeldRows, type RowChange } from "./held-rows.ts";
@@ -34,7 +35,7 @@ import {
 import { parseRules, type Rule, rulesForAll } from "./rules.ts";
 
 /** The default prefix of the rows. Whoever may write below it can make any token. */
-export const defaultAclRoot = "/quorate/acl/";
+export const defaultAclRoot: string = aclRootOf(defaultAgentPrefix);
 
 /** The value of the row `version` if every token has its rows below `secrets/` and `expiries/`. */
 export const indexedVersion = "indexed";

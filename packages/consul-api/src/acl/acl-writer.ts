@@ -14,6 +14,7 @@
  */
 import { randomBytes } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
+import { aclKeys } from "@quorate/api/internal";
 import { type Client, compare, op, type Operation } from "@quorate/client";
 import { HttpError } from "@quorate/http";
 import { codeOf, sleep } from "@quorate/platform";
@@ -110,8 +111,8 @@ export class AclWriter {
       .txn()
       .if(compare.createRevision(key, "==", token.createRevision))
       .then(
-        op.put(`${rows.root}version`, "", { ignoreValue: rows.version > 0 }),
-        op.put(`${rows.root}pending/tokens/${id}`, ""),
+        op.put(aclKeys.version(rows.root), "", { ignoreValue: rows.version > 0 }),
+        op.put(aclKeys.pending(rows.root, `tokens/${id}`), ""),
         ...[key, ...this.#indexOf(token).keys()].map((each) => op.delete(each)),
       )
       .commit()
@@ -176,7 +177,7 @@ export class AclWriter {
       change = allowed();
       isNew = rows.mirror.get(`${change.kind}/${change.id}`) === undefined;
       marks = this.#marksOf(change);
-      const pending = marks.map((name) => op.put(`${rows.root}pending/${name}`, ""));
+      const pending = marks.map((name) => op.put(aclKeys.pending(rows.root, name), ""));
       return [...this.#writesOf(change), ...pending];
     });
     if (change.kind === "tokens") {
@@ -203,12 +204,12 @@ export class AclWriter {
   async #commit(store: Client, plan: () => readonly Operation<unknown>[]): Promise<void> {
     const rows = this.#rows;
     const { timers, random } = store.runtime;
-    const key = `${rows.root}version`;
+    const key = aclKeys.version(rows.root);
     for (let attempt = 1; attempt <= maxAttempts; attempt += 1) {
       await rows.sync();
       const { version, isIndexed } = rows;
       if (!isIndexed) await this.#index(store);
-      const marks = isIndexed ? [] : [op.put(`${rows.root}pending/all`, "")];
+      const marks = isIndexed ? [] : [op.put(aclKeys.pending(rows.root, "all"), "")];
       const writes = await rows.read(plan);
       const { succeeded } = await store
         .txn()
@@ -320,7 +321,7 @@ export class AclWriter {
     const rows = this.#rows;
     const marks = await rows.read(() =>
       names.map((name) => ({
-        key: `${rows.root}pending/${name}`,
+        key: aclKeys.pending(rows.root, name),
         revision: rows.mirror.get(`pending/${name}`)?.modRevision ?? 0,
       })),
     );
@@ -359,7 +360,7 @@ export class AclWriter {
     const row = await rows.read(() => rows.mirror.get(`grants/${hash}`));
     if (row?.text() !== JSON.stringify(grant))
       await this.#commit(store, () => [
-        op.put(`${rows.root}grants/${hash}`, JSON.stringify(grant)),
+        op.put(aclKeys.grant(rows.root, hash), JSON.stringify(grant)),
       ]);
     else if (aligned.has(hash)) return;
     await this.#align(

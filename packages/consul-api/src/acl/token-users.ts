@@ -9,6 +9,7 @@
  * role stands for a whole set of policies and roles, a grant, and all tokens with that set share it.
  */
 import { createHash, createHmac } from "node:crypto";
+import { aclNameOf, grantHashLength } from "@quorate/api/internal";
 import type { AuthOptions, Client } from "@quorate/client";
 import { HttpError } from "@quorate/http";
 import { codeOf } from "@quorate/platform";
@@ -24,9 +25,9 @@ interface Permission {
   readonly rangeEnd: Uint8Array;
 }
 
-/** The name of a token's user, or of a grant's role. Its colon keeps any `NAME:PASSWORD` from naming it. */
+/** The name of a token's user, or of a grant's role. */
 export function userNameOf(rows: Pick<AclRows, "root">, id: string): string {
-  return `token:${rows.root}${id}`;
+  return aclNameOf(rows.root, id);
 }
 
 /** How to sign in for a token. */
@@ -67,7 +68,7 @@ export function grantOf(rows: AclRows, token: Token): Grant | undefined {
 /** The name of a grant. It is as long as an accessor id, but can never equal one. */
 export function hashOfGrant({ policies, roles }: Grant): string {
   const text = JSON.stringify([policies, roles]);
-  return createHash("sha256").update(text).digest("hex").slice(0, 36);
+  return createHash("sha256").update(text).digest("hex").slice(0, grantHashLength);
 }
 
 /** What rules permit in the store. @throws HttpError 409 if that depends on a datacenter that is not known. */

@@ -8,25 +8,26 @@
  * <root>held/<id>/<key>   empty: the session may hold the key; only a hint, which some locks lack
  * ```
  *
- * So a plain value reads and writes the same through etcd's API.
+ * So a plain value reads and writes the same through etcd's API. Members read these rows too, so the
+ * keys and the header are defined in `consul-rows.ts` of `@quorate/api`.
  */
+import {
+  defaultAgentPrefix,
+  type EntryHeader,
+  formatEntryHeader,
+  hasEntryMagic,
+  kvRootOf,
+  kvRowKey,
+  type KvRowKind,
+  parseEntryHeader,
+} from "@quorate/api/internal";
 import type { KeyValue } from "@quorate/client";
-import { z } from "zod";
 
-/** The session that has locked a key, with what must happen at its end, when its row is gone. */
-export interface Holder {
-  readonly id: string;
-  readonly behavior: "release" | "delete";
-  readonly lockDelayMillis: number;
-}
+export type { Holder } from "@quorate/api/internal";
 
 /** A key's content. */
-export interface Entry {
+export interface Entry extends EntryHeader {
   readonly value: Uint8Array;
-  /** 64 bits, in decimal. */
-  readonly flags: string;
-  readonly lockIndex: number;
-  readonly holder?: Holder | undefined;
 }
 
 /** An entry with the revisions of its row. */
@@ -36,32 +37,16 @@ export interface StoredEntry extends Entry {
 }
 
 /** The default prefix of the rows. */
-export const defaultKvRoot = "/quorate/consul/";
+export const defaultKvRoot: string = kvRootOf(defaultAgentPrefix);
 
 /** The largest value that an agent accepts, which is Consul's default. */
 export const maxValueBytes: number = 512 * 1024;
 
-const magic = Buffer.from("\0quorate-kv");
-const header = z.object({
-  flags: z.string().regex(/^\d{1,20}$/),
-  lockIndex: z.int(),
-  holder: z
-    .object({
-      id: z.string(),
-      behavior: z.enum(["release", "delete"]),
-      lockDelayMillis: z.number(),
-    })
-    .optional(),
-});
-
 /** The value of an entry's row. */
-export function encodeEntry({ value, flags, lockIndex, holder }: Entry): Uint8Array {
-  if (flags === "0" && lockIndex === 0 && !hasMagic(value)) return value;
-  return Buffer.concat([
-    magic,
-    Buffer.from(`${JSON.stringify({ flags, lockIndex, holder })}\n`),
-    value,
-  ]);
+export function encodeEntry(entry: Entry): Uint8Array {
+  const { value, flags, lockIndex } = entry;
+  if (flags === "0" && lockIndex === 0 && !hasEntryMagic(value)) return value;
+  return Buffer.concat([Buffer.from(formatEntryHeader(entry)), value]);
 }
 
 /** Reads a row. One whose header cannot be read is a plain value. */
@@ -71,20 +56,8 @@ export function decodeEntry({
   modRevision,
 }: Pick<KeyValue, "value" | "createRevision" | "modRevision">): StoredEntry {
   const plain = { value, flags: "0", lockIndex: 0, createRevision, modRevision };
-  if (!hasMagic(value)) return plain;
-  const end = value.indexOf(0x0a);
-  try {
-    const fields = header.parse(
-      JSON.parse(Buffer.from(value.subarray(magic.length, end)).toString()),
-    );
-    return { ...plain, ...fields, value: value.subarray(end + 1) };
-  } catch {
-    return plain;
-  }
-}
-
-function hasMagic(value: Uint8Array): boolean {
-  return magic.equals(value.subarray(0, magic.length));
+  const parts = parseEntryHeader(value);
+  return parts === undefined ? plain : { ...plain, ...parts.header, value: parts.value };
 }
 
 /** The keys of the rows below a root. */
@@ -95,8 +68,8 @@ export class KvRows {
     this.root = root;
   }
 
-  keyOf(kind: "kv" | "sessions" | "delays" | "held", name: string): string {
-    return `${this.root}${kind}/${name}`;
+  keyOf(kind: KvRowKind, name: string): string {
+    return kvRowKey(this.root, kind, name);
   }
 
   /** Consul's name for a row of `kv/`. */

@@ -1,21 +1,27 @@
 /** `quoratectl restore`: an import whose keys come from an earlier revision, a backup or old data. */
-import type { Client } from "@quorate/client";
-import { userNameOf } from "@quorate/consul-api/internal";
+import { agentPrefixOfUser, defaultAgentPrefix } from "@quorate/api/internal";
+import {
+  aclRowLabel,
+  type AclVerdict,
+  findRevokedRows,
+  RestoredAcls,
+} from "@quorate/consul-api/internal";
 import { settleDeletions } from "@quorate/operations/doctor";
 import { codeOf } from "@quorate/platform";
 import { CommandLineError } from "@quorate/program";
+import { agentPrefixOfAliveRow, catalogRowLabel } from "@quorate/registry/internal";
+import { isRulesKey } from "@quorate/rule-store/internal";
 import { fullStoreFailure, readDeletions } from "../maintenance/full-store.ts";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
-import { type Export, idOf, type Pair } from "./export-file.ts";
+import { type Export, idOf } from "./export-file.ts";
 import { quote } from "./go-string.ts";
-import type { Difference } from "./import-plan.ts";
+import type { Difference, Verdict } from "./import-plan.ts";
 import { type WriteFlags, writeKeys } from "./import.ts";
 import { bytesOf } from "./key-range.ts";
 import { judgeLiveRow } from "./live-rows.ts";
 import { Loss } from "./loss.ts";
 import { readSource, type SourceFlags } from "./restore-source.ts";
-import { RestoredAcls } from "./restored-acls.ts";
 
 /** Flags of `quoratectl restore`. */
 export interface RestoreKeysFlags extends SourceFlags {
@@ -27,15 +33,12 @@ export interface RestoreKeysFlags extends SourceFlags {
   readonly yes: boolean;
 }
 
-/** What Quorate's own keys stand for, below any `--prefix`. */
-const labels = [
-  ["service", /\/(catalog\/services|registry)\//],
-  ["node", /\/catalog\/nodes\//],
-  ["token", /\/acl\/tokens\//],
-  ["policy", /\/acl\/policies\//],
-  ["role", /\/acl\/roles\//],
-  ["rules", /^_kv\/.*\/(ruleset|namespaces-options)\//],
-] as const;
+/** Why a row of the ACLs is left alone, in words that follow "3 keys". */
+const aclReasons: Readonly<Record<Exclude<AclVerdict, "restore" | "derived">, string>> = {
+  "opens-agents": "whose past could open the agents to anybody",
+  "created-anew": "of a token that was created anew since",
+  "name-taken": "of a policy, role or token whose name or secret another one has now",
+};
 
 /** Restores the keys under a prefix. */
 export async function restoreKeys(
@@ -96,7 +99,7 @@ async function writeSource(
   const client = await context.client();
   // Tokens may have been deleted while the source was read.
   const { users } = await client.auth.userList({});
-  const revoked = await findRevokedTokens(client, source.pairs, new Set(users));
+  const revoked = await findRevokedRows(client, source.pairs, new Set(users));
   const prefixes = findAgentPrefixes(source, users);
   const prefixIds = prefixes.map((each) => idOf(Buffer.from(each)));
   const start = idOf(source.prefix);
@@ -104,14 +107,26 @@ async function writeSource(
     .map((each) => new RestoredAcls(client, each, flags.datacenter))
     .filter(({ root }) => root.startsWith(start) || start.startsWith(root));
   using _following = { [Symbol.dispose]: () => acls.forEach((each) => each[Symbol.dispose]()) };
-  for (const each of acls) await each.load(source);
+  for (const each of acls) {
+    await each.load();
+    const local = flags.datacenter ? undefined : each.findLocalPolicy(source.pairs);
+    if (local !== undefined)
+      throw new Failure(
+        "invalidInput",
+        `The policy "${local}" applies only in some datacenters: name that of the agents with --datacenter`,
+      );
+  }
   const isPruned = (id: string): boolean =>
     flags.prune && id.startsWith(start) && !source.pairs.has(id);
-  const judge = (difference: Difference) => {
-    if (difference.wanted && revoked.has(tokenIdOf(difference.wanted)))
+  const judge = async (difference: Difference): Promise<Verdict> => {
+    const { id, wanted, present } = difference;
+    if (revoked.has(id))
       return 'of a token whose user is gone, as after "token delete". To have it back, create it again with its secret';
-    const acl = acls.find(({ root }) => difference.id.startsWith(root));
-    return acl ? acl.judge(difference, isPruned) : judgeLiveRow(client, prefixIds, difference);
+    const acl = acls.find(({ root }) => id.startsWith(root));
+    if (acl === undefined) return await judgeLiveRow(client, prefixIds, difference);
+    const verdict = acl.judge(id, wanted, present, isPruned);
+    if (verdict === "restore") return wanted;
+    return verdict === "derived" ? present : aclReasons[verdict];
   };
   const plan: WriteFlags = {
     ...flags,
@@ -123,7 +138,13 @@ async function writeSource(
       return [];
     },
     findOvertaken: async (changes) => (flags.overwrite ? [] : await loss.findOvertaken(changes)),
-    marksOf: (batch) => acls.flatMap((each) => each.marksOf(batch)),
+    marksOf: (batch) => {
+      const changes = batch.map(({ key, kind }) => ({
+        key: idOf(key),
+        isDeletion: kind === "delete",
+      }));
+      return acls.flatMap((each) => each.marksOf(changes));
+    },
     finish: async () => {
       for (const each of acls) await each.finish();
     },
@@ -131,7 +152,7 @@ async function writeSource(
     keepExisting: !flags.overwrite,
     withoutLeases: flags.leases === "drop",
     sparesLeases: flags.leases === "skip",
-    labelOf: (key: Uint8Array) => kindOf(key).padEnd(8),
+    labelOf: (key: Uint8Array) => labelOf(idOf(key)).padEnd(8),
   };
   const leftOut =
     flags.leases === "skip"
@@ -142,39 +163,14 @@ async function writeSource(
 
 /** The default `--prefix` of agents, and those that show in the users of tokens or in the rows of living nodes. */
 function findAgentPrefixes({ pairs }: Export, users: readonly string[]): readonly string[] {
-  const ofTokens = users.flatMap((name) => /^token:(.*)acl\/[^/]+$/.exec(name)?.[1] ?? []);
+  const ofTokens = users.flatMap((name) => agentPrefixOfUser(name) ?? []);
   const ofNodes = [...pairs.values()]
     .filter(({ lease }) => lease !== 0n)
-    .flatMap(
-      ({ key }) => /^(.*)catalog\/alive\/[^/]+$/.exec(Buffer.from(key).toString())?.[1] ?? [],
-    );
-  return [...new Set(["/quorate/", ...ofTokens, ...ofNodes])];
+    .flatMap(({ key }) => agentPrefixOfAliveRow(Buffer.from(key).toString()) ?? []);
+  return [...new Set([defaultAgentPrefix, ...ofTokens, ...ofNodes])];
 }
 
-/**
- * Finds the deleted tokens whose user is gone too. The user cannot be recreated without the token's secret,
- * so a restored token would only partly work.
- */
-async function findRevokedTokens(
-  client: Client,
-  pairs: Export["pairs"],
-  users: ReadonlySet<string>,
-): Promise<ReadonlySet<string>> {
-  const revoked = new Set<string>();
-  for (const [name, { key }] of pairs) {
-    const [, root, id = ""] = /^(.*\/acl\/)tokens\/([\da-f-]{36})$/i.exec(name) ?? [];
-    if (root === undefined || users.has(userNameOf({ root }, id))) continue;
-    if ((await client.get(key)) === undefined) revoked.add(id);
-  }
-  return revoked;
-}
-
-/** The accessor id of the token that a row holds or indexes; empty for any other key. */
-function tokenIdOf({ key, value }: Pair): string {
-  if (/\/acl\/secrets\//.test(idOf(key))) return idOf(value);
-  return /\/acl\/(?:tokens|expiries\/\d+)\/([^/]+)$/.exec(idOf(key))?.[1] ?? "";
-}
-
-function kindOf(key: Uint8Array): string {
-  return labels.find(([, pattern]) => pattern.test(idOf(key)))?.[0] ?? "key";
+/** What a key stands for, in the preview. */
+function labelOf(id: string): string {
+  return catalogRowLabel(id) ?? aclRowLabel(id) ?? (isRulesKey(id) ? "rules" : "key");
 }

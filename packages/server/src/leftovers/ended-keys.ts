@@ -1,32 +1,31 @@
 /**
  * Deletes Consul's keys that have ended with their session. Readers already see them as missing. A key stays
- * for its lock delay, because a contender learns of that delay from it. `kv-rows.ts` of consul-api shows the rows.
+ * for its lock delay, because a contender learns of that delay from it.
  */
 import { decodeKeyValue } from "@quorate/api";
+import { kvRowKey, parseEntryHeader } from "@quorate/api/internal";
 import type { Member } from "@quorate/member";
 import { type Key, keyFromBytes, keyToBytes, prefixRangeEnd } from "@quorate/mvcc";
 import { anyAuthRevision } from "../services/auth/user-proposal.ts";
 import { deletion } from "../services/concurrency/owner-queue.ts";
-import { proposeAsRoot, txnIf } from "./root-requests.ts";
+import { keyOf, proposeAsRoot, txnIf } from "./root-requests.ts";
 
 const perStep = { reads: 500, bytes: 256 * 1024, deletions: 200 };
 /** The search pauses while this many keys wait for their deletion. */
 const maxFound = 10_000;
 const maxDelayMillis = 60_000;
-const magic = "\0quorate-kv";
-const header =
-  /^\{"flags":"\d+","lockIndex":\d+,"holder":\{"id":"([\w-]+)","behavior":"delete","lockDelayMillis":([\d.e-]+)\}\}\n/;
 
 /** Goes round and round the keys below one prefix, a page at a time. */
 export class EndedKeys {
   readonly #member: Member;
-  readonly #root: Key;
+  readonly #root: string;
   readonly #found = new Map<Key, { session: Key; modRevision: number; dueMillis: number }>();
   #next: Key | undefined;
 
   /** @param root - The prefix of `kv/` and `sessions/`. */
-  constructor(member: Member, root: Key) {
-    [this.#member, this.#root] = [member, root];
+  constructor(member: Member, root: string) {
+    this.#member = member;
+    this.#root = root;
   }
 
   /** Reads the next page, and deletes keys that are due. A key whose deletion fails is found again. */
@@ -49,17 +48,17 @@ export class EndedKeys {
 
   #search(nowMillis: number): void {
     const { store } = this.#member.state;
-    const prefix = `${this.#root}kv/`;
+    const prefix = keyOf(kvRowKey(this.#root, "kv", ""));
     const cursor = store.openRange({ key: this.#next ?? prefix, rangeEnd: prefixRangeEnd(prefix) });
     for (const bytes of cursor.next(perStep.reads, perStep.bytes)) {
       const { key: name, value, modRevision } = decodeKeyValue(bytes);
-      const [key, start] = [keyFromBytes(name), keyFromBytes(value.subarray(0, 256))];
+      const key = keyFromBytes(name);
       this.#next = `${key}\0`;
-      if (!start.startsWith(magic) || this.#found.has(key)) continue;
-      const [, id, delay] = header.exec(start.slice(magic.length)) ?? [];
-      const session = `${this.#root}sessions/${id}`;
-      if (id === undefined || store.versionOf(session) !== undefined) continue;
-      const dueMillis = nowMillis + Math.min(Number(delay) || 0, maxDelayMillis);
+      const holder = parseEntryHeader(value)?.header.holder;
+      if (holder?.behavior !== "delete" || this.#found.has(key)) continue;
+      const session = keyOf(kvRowKey(this.#root, "sessions", holder.id));
+      if (store.versionOf(session) !== undefined) continue;
+      const dueMillis = nowMillis + Math.min(holder.lockDelayMillis, maxDelayMillis);
       this.#found.set(key, { session, modRevision, dueMillis });
     }
     if (cursor.isDone) this.#next = undefined;

@@ -1,8 +1,13 @@
 /** Requests that a member makes as root. They are ordinary entries of the log, which every release applies. */
 import { CompareCompareTarget, encodeTxnRequest, type RequestOpInit } from "@quorate/api";
 import { type Member, toProposal } from "@quorate/member";
-import { type Key, keyToBytes } from "@quorate/mvcc";
+import { type Key, keyFromBytes, keyToBytes } from "@quorate/mvcc";
 import { decodeRequest, encodeUserRequest, rootName } from "@quorate/state-machine";
+
+/** The store's key for a text, which clients send in UTF-8. */
+export function keyOf(text: string): Key {
+  return keyFromBytes(Buffer.from(text));
+}
 
 /** Resolves when the request has ended in any way. It is refused if users or roles are newer than `authRevision`. */
 export function proposeAsRoot(

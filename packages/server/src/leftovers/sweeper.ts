@@ -3,8 +3,8 @@
  * right to keys or roles, and the token that had it may be gone.
  */
 import { AlarmType } from "@quorate/api";
+import { aclRootOf, agentPrefixOfUser, defaultAgentPrefix, kvRootOf } from "@quorate/api/internal";
 import type { Member } from "@quorate/member";
-import { keyFromBytes } from "@quorate/mvcc";
 import { type Runtime, sleep } from "@quorate/platform";
 import { EndedKeys } from "./ended-keys.ts";
 import { removeUnusedRoles } from "./unused-roles.ts";
@@ -16,7 +16,9 @@ export async function sweepLeftovers(
 ): Promise<void> {
   const { auth, alarms } = member.state;
   /** The keys by the `--prefix` of agents, which the names of their tokens' users contain. */
-  const prefixes = new Map([["/quorate/", new EndedKeys(member, "/quorate/consul/")]]);
+  const prefixes = new Map([
+    [defaultAgentPrefix, new EndedKeys(member, kvRootOf(defaultAgentPrefix))],
+  ]);
   const maySweep = (): boolean =>
     auth.isEnabled && member.isLeader && !member.isRestoring && !member.isQuarantined;
   /** An auth revision at which no role was unused. */
@@ -28,13 +30,13 @@ export async function sweepLeftovers(
     const areRolesDue = tidyRevision !== auth.revision && hasSpace;
     if (areRolesDue) tidyRevision = auth.revision;
     for (const name of areRolesDue ? auth.users.keys() : []) {
-      const prefix = /^token:(.*)acl\/[^/]+$/.exec(name)?.[1];
+      const prefix = agentPrefixOfUser(name);
       if (prefix !== undefined && !prefixes.has(prefix))
-        prefixes.set(prefix, new EndedKeys(member, keyFromBytes(Buffer.from(`${prefix}consul/`))));
+        prefixes.set(prefix, new EndedKeys(member, kvRootOf(prefix)));
     }
     try {
       for (const [prefix, keys] of prefixes) {
-        if (areRolesDue && (!maySweep() || (await removeUnusedRoles(member, `${prefix}acl/`))))
+        if (areRolesDue && (!maySweep() || (await removeUnusedRoles(member, aclRootOf(prefix)))))
           tidyRevision = 0;
         if (maySweep()) await keys.step(clock.monotonicMillis());
       }

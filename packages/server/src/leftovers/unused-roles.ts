@@ -5,36 +5,37 @@
  * A writer of ACLs (`acl-writer.ts` of consul-api) has a row below `pending/` while it works, and writes a grant's
  * row before it uses the role. So rows go while nothing is pending, and a role goes while it has no row.
  */
+import { aclKeys, aclNameOf, grantHashOfRole } from "@quorate/api/internal";
 import type { Member } from "@quorate/member";
-import { type Key, keyFromBytes, keyToBytes, prefixRangeEnd } from "@quorate/mvcc";
+import { type Key, keyToBytes, prefixRangeEnd } from "@quorate/mvcc";
 import { encodeAuthChange } from "@quorate/state-machine";
 import { deletion } from "../services/concurrency/owner-queue.ts";
-import { changeAcls, proposeAsRoot } from "./root-requests.ts";
+import { changeAcls, keyOf, proposeAsRoot } from "./root-requests.ts";
 
 const maxRolesPerStep = 20;
 
 /** Deletes a few. O(users + roles). @param root - The prefix of the ACLs. @returns Whether there were any. */
 export async function removeUnusedRoles(member: Member, root: string): Promise<boolean> {
   const { auth, store } = member.state;
-  const start = `token:${root}`;
-  const keyOf = (name: string): Key => keyFromBytes(Buffer.from(root + name));
-  const rowOf = (role: string): Key => keyOf(`grants/${role.slice(start.length)}`);
+  const rowOf = (hash: string): Key => keyOf(aclKeys.grant(root, hash));
   const held = new Set([...auth.users.values()].flatMap(({ roles }) => roles));
   const unused: string[] = [];
   for (const role of auth.roles.keys()) {
-    const isOfGrant = role.startsWith(start) && /^[\da-f]{36}$/.test(role.slice(start.length));
-    if (isOfGrant && !held.has(role) && unused.push(role) === maxRolesPerStep) break;
+    const hash = grantHashOfRole(root, role);
+    if (hash !== undefined && !held.has(role)) unused.push(hash);
+    if (unused.length === maxRolesPerStep) break;
   }
   if (unused.length === 0) return false;
-  const [pending, version] = [keyOf("pending/"), keyOf("version")];
+  const pending = keyOf(aclKeys.pending(root, ""));
   if (store.range({ key: pending, rangeEnd: prefixRangeEnd(pending), countOnly: true }).count > 0)
     return true;
-  const steps = unused.map((role) => deletion(keyToBytes(rowOf(role))));
-  await changeAcls(member, version, steps);
-  for (const role of unused) {
+  const steps = unused.map((hash) => deletion(keyToBytes(rowOf(hash))));
+  await changeAcls(member, keyOf(aclKeys.version(root)), steps);
+  for (const hash of unused) {
+    const role = aclNameOf(root, hash);
     if (member.isRestoring || !member.isLeader) break;
     const isHeld = [...auth.users.values()].some(({ roles }) => roles.includes(role));
-    if (isHeld || store.versionOf(rowOf(role)) !== undefined) continue;
+    if (isHeld || store.versionOf(rowOf(hash)) !== undefined) continue;
     const bytes = encodeAuthChange({ method: "roleDelete", request: { role } });
     await proposeAsRoot(member, auth.revision, { kind: "auth", bytes });
   }
