@@ -307,7 +307,11 @@ test("an agent hears only of its own rows, and unknown secrets add few", async (
   let isAway = false;
   const range: Client["range"] = (...given) =>
     isAway ? Promise.reject(new Error("away")) : store.range(...given);
-  const agent = await startAgent(replacing(store, { watch, range }));
+  // The test says when unused rows are forgotten. With a running clock the agent would do so too,
+  // and two rounds in a row leave no time in which to use a row.
+  const clock = replacing(store.runtime.clock, { monotonicMillis: () => 0 });
+  const runtime = { ...store.runtime, clock };
+  const agent = await startAgent(replacing(store, { watch, range, runtime }));
   const { mirror, root } = agent.rows;
   const eventually = (what: string, isSo: () => Promise<boolean> | boolean) =>
     until(60_000, what, async () => (await isSo()) || undefined);
@@ -332,6 +336,35 @@ test("an agent hears only of its own rows, and unknown secrets add few", async (
   await writer.revoke({ store, user: "" }, "a");
   await eventually("the revocation", () => agent.rows.get("tokens", "a") === undefined);
   mirror.close();
+});
+
+test("rows that are forgotten during a reload do not come back with it", async () => {
+  const { apply, rows: ofWriter } = open();
+  await apply(token("a", []));
+  const reached = deferred<void>();
+  const released = deferred<void>();
+  let isSlow = false;
+  const range: Client["range"] = async (...given) => {
+    if (isSlow) {
+      reached.resolve();
+      await released.promise;
+    }
+    return await store.range(...given);
+  };
+  const rows = new AclRows(replacing(store, { range }), ofWriter.root, "", { isPartial: true });
+  using _following = rows.mirror;
+  rows.start();
+  await rows.sync();
+  await rows.read(() => rows.get("tokens", "a"));
+  await apply(token("b", []));
+  isSlow = true;
+  const synced = rows.sync();
+  await reached.promise;
+  rows.mirror.forgetUnused();
+  rows.mirror.forgetUnused();
+  released.resolve();
+  await synced;
+  assert.throws(() => rows.get("tokens", "a"), NotHeld);
 });
 
 test("a store that goes away in the middle of a comparison is an outage, and no refusal", async () => {

@@ -240,7 +240,8 @@ export class HeldRows implements Disposable {
     const client = this.#client;
     const outdated = (this.#outdated = deferred());
     outdated.promise.catch(() => undefined);
-    const names = [...new Set([...this.#held, ...this.#fetches.keys()])];
+    const fetching = new Set(this.#fetches.keys());
+    const names = [...new Set([...this.#held, ...fetching])];
     const revocations = this.#revocations;
     const serializable = this.#isStale();
     const { revision } = await client.range(`${this.#root}version`, { signal, serializable });
@@ -260,15 +261,18 @@ export class HeldRows implements Disposable {
     if (epoch !== client.clusterChoice.epoch) return;
     // The read could bring back a token that has been revoked since.
     if (revocations !== this.#revocations) return;
-    this.#held = new Set(names);
+    // What has been forgotten during the read stays forgotten.
+    this.#held = new Set(names.filter((name) => this.#held.has(name) || fetching.has(name)));
     this.#reloads += 1;
     this.#revision = revision;
     this.#isWide = this.#needsAll();
     this.#unwatch((name, since) => this.#isWide || since > revision || !this.#held.has(name));
-    if (!this.#isWide) for (const name of names) void this.#watchRow(name, revision);
+    if (!this.#isWide) for (const name of this.#held) void this.#watchRow(name, revision);
     this.#apply([
       ...Array.from(this.#rows.keys(), (name) => ({ name, row: undefined })),
-      ...pages.flatMap(({ kvs }) => kvs.map((kv) => this.#changeOf(kv))),
+      ...pages
+        .flatMap(({ kvs }) => kvs.map((kv) => this.#changeOf(kv)))
+        .filter(({ name }) => this.#holds(name)),
     ]);
     if (!this.#isWide) return await outdated.promise;
     const watching = { startRevision: revision + 1, signal };
