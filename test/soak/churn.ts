@@ -120,7 +120,7 @@ export const rareLives: Readonly<Record<string, Life>> = {
     const Policies = [{ ID: (await create("policy", { Name, Rules })).ID }];
     const Roles = [{ ID: (await create("role", { Name, Policies })).ID }];
     const way = count % ways;
-    const { AccessorID, SecretID } = await create("token", {
+    const { AccessorID, SecretID, ExpirationTime } = await create("token", {
       Policies,
       ...(way === 0 && { ExpirationTTL: "45s" }),
     });
@@ -132,5 +132,9 @@ export const rareLives: Readonly<Record<string, Life>> = {
     await remove(`role/${Roles[0]?.ID}`);
     await remove(`policy/${Policies[0]?.ID}`);
     if (way === 3) await remove(`token/${AccessorID}`);
+    if (way !== 0) return;
+    // An expired token goes with the next change of ACLs, which the last job has to make itself.
+    await sleep(Date.parse(ExpirationTime) - Date.now() + 100);
+    await remove(`policy/${(await create("policy", { Name, Rules })).ID}`);
   },
 };
