@@ -200,6 +200,48 @@ test("quoratectl recover", async (t) => {
   });
 });
 
+test("a bumped restore of a file from before a recovery serves no lower revisions", async () => {
+  await using cluster = await ClusterProcesses.create(1, { isJoining: true });
+  const member = cluster.member(0);
+  const backups = join(cluster.directory, "backups");
+  const file = join(cluster.directory, "old.db");
+  const launch = (): void => member.launch({ flags: ["--backup-dir", backups] });
+  const recover = () =>
+    quoratectl(["recover", "--data-dir", member.dataDirectory, "--backup", file, "--yes"]);
+  const write = async (): Promise<number> => {
+    await using client = connect({ endpoints: cluster.endpoints, defaultDeadlineMillis: 5_000 });
+    const put = () => client.put("key", "").catch(() => undefined);
+    return (await until(waitMillis, "a write", put)).revision;
+  };
+  launch();
+  await write();
+  await quoratectl(["snapshot", "save", file, "--endpoints", member.endpoint]);
+  assert.equal((await recover()).code, 0);
+  const token = await write();
+  await until(waitMillis, "a backup of the recovered cluster", async () => {
+    const last = await readFile(join(backups, ".m0.last"), "utf8").catch(() => "");
+    return Number(last.split(" ")[1]) >= token - 1 || undefined;
+  });
+
+  await member.kill();
+  await rm(member.dataDirectory, { recursive: true });
+  const peerUrl = `http://${member.host}:${member.peerPort}`;
+  await quoratectl([
+    ...["snapshot", "restore", file, "--data-dir", member.dataDirectory],
+    ...["--name", "m0", "--initial-advertise-peer-urls", peerUrl],
+    ...["--bump-revision", "1000000000", "--mark-compacted"],
+  ]);
+  launch();
+  const isServing = await until(waitMillis, "the member to serve or to refuse", async () => {
+    const response = await fetchFrom(member, "/readyz");
+    if (response?.ok === true) return true;
+    return /quoratectl recover --backup/.test((await response?.text()) ?? "") ? false : undefined;
+  });
+  if (!isServing) assert.equal((await recover()).code, 0);
+  const next = await write();
+  assert.ok(next > token, `fencing tokens have fallen from ${token} to ${next}`);
+});
+
 test("quoratectl recover changes nothing while a member is cut off from a majority that serves", async () => {
   const schemes = { clientScheme: "https", peerScheme: "https" } as const;
   await using cluster = await ClusterProcesses.create(3, { isJoining: true, ...schemes });
