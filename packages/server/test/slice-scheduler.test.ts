@@ -136,14 +136,3 @@ test("responses that clients are slow to read delay the others, for 30 s at most
   bench.now += 30_000;
   assert.equal(bench.turn().length, 2, "nobody waits for this caller any more");
 });
-
-test("a member that stops finishes one long read of each client, and refuses the others", () => {
-  const bench = new Bench();
-  let refused = "";
-  for (const [name, peer] of Object.entries({ a: "job:1", b: "job:2", c: "job:3", d: "proxy:1" })) {
-    const task = new Task(bench, name, { slices: 2, millis: 1 });
-    bench.slices.add(Object.assign(task, { peer, refuse: () => (refused += name) }));
-  }
-  bench.slices.stop();
-  assert.deepEqual([refused, bench.turn() + bench.turn()], ["bc", "adad"]);
-});

@@ -30,8 +30,6 @@ export interface SlicedTask {
   waitForTurn?(resume: () => void): boolean;
   /** Runs the next slice. Must not throw. Returns whether there is more to do. */
   runSlice(): boolean;
-  /** Fails the call because the member stops. Only a read that its client can repeat has it. */
-  refuse?(): void;
 }
 
 /** Time for slices in one turn of the event loop. The last slice may exceed it. */
@@ -106,16 +104,6 @@ export class SliceScheduler {
     this.#schedule();
   }
 
-  /** Refuses all long reads but the next of each client, so that a member that stops is back sooner. */
-  stop(): void {
-    this.clients.stop();
-    for (const tasks of this.#rotation.values())
-      for (const task of [...tasks].filter((each) => each.refuse !== undefined).slice(1)) {
-        this.#drop(task);
-        task.refuse?.();
-      }
-  }
-
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
@@ -171,7 +159,8 @@ export class SliceScheduler {
       tasks.delete(task);
       tasks.add(task);
       if (task.isCancelled) {
-        this.#drop(task);
+        this.#heldBytes -= task.heldBytes ?? 0;
+        this.#remove(task);
       } else if (task.waitForTurn?.(() => this.add(task)) === true) {
         this.#remove(task);
       } else if (this.#mayContinue(task, nowMillis)) {
@@ -197,11 +186,6 @@ export class SliceScheduler {
     const hasMore = task.runSlice();
     this.#heldBytes += (hasMore ? (task.heldBytes ?? 0) : 0) - before;
     return hasMore;
-  }
-
-  #drop(task: SlicedTask): void {
-    this.#heldBytes -= task.heldBytes ?? 0;
-    this.#remove(task);
   }
 
   #remove(task: SlicedTask): void {

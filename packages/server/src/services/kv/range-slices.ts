@@ -1,5 +1,5 @@
 import type { RangeRequest } from "@quorate/api";
-import { RangeRequestSortTarget, wireErrors } from "@quorate/api";
+import { RangeRequestSortTarget } from "@quorate/api";
 import type { UnaryCall } from "@quorate/grpc";
 import { CompactedError, type RangeCursor } from "@quorate/mvcc";
 import { ReadTooLargeError, smallReadBytes } from "@quorate/platform/internal";
@@ -91,10 +91,6 @@ class SlicedRange implements SlicedTask {
 
   waitForTurn(resume: () => void): boolean {
     return this.#call.waitForTurn?.(resume) ?? false;
-  }
-
-  refuse(): void {
-    this.#call.fail(wireErrors.stopped);
   }
 
   runSlice(): boolean {
