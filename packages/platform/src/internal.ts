@@ -9,8 +9,10 @@ export { startWithSmallHeap } from "./node/v8-settings.ts";
 export { memoryLimitBytes, nodeMemory } from "./node/node-memory.ts";
 export {
   type Memory,
+  countListBytes,
   ReadBudget,
   ReadTooLargeError,
+  shortListBytes,
   smallReadBytes,
   unlimitedMemory,
 } from "./read-budget.ts";

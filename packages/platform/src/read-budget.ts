@@ -1,5 +1,12 @@
-/** Small buffers, which can reuse what the process has freed but still holds; one large buffer; or V8's heap. */
-export type MemoryForm = "pieces" | "whole" | "objects";
+/**
+ * What memory is wanted for:
+ *
+ * - `pieces`: small buffers, which can reuse what the process has freed but still holds
+ * - `reserve`: the same, for a response that may use part of what large reads have to leave free
+ * - `whole`: one large buffer
+ * - `objects`: V8's heap
+ */
+export type MemoryForm = "pieces" | "reserve" | "whole" | "objects";
 
 /** The memory that a process may use. */
 export interface Memory {
@@ -22,10 +29,32 @@ export class ReadTooLargeError extends Error {
   }
 }
 
-/** Smaller reads are never refused. Larger ones look at the memory each time that they have grown by so much. */
+/** A read looks at the memory each time that it has grown by so much. So do all lists together. */
 export const smallReadBytes: number = 8 * 1024 * 1024;
 /** The objects that hold one pair. */
 const pairBytes = 200;
+
+/** A shorter list is never refused, and waits for no other. */
+export const shortListBytes: number = 256 * 1024;
+/** What the lists of a process have taken since they last found room. */
+const uncheckedListBytes = new WeakMap<Memory, number>();
+
+/**
+ * Counts a part of a list. A response stays in memory until its client has read it, so many lists
+ * can use up the memory, although each is too small to look at it.
+ *
+ * @param heldBytes - The size of the list's earlier parts, if it still has them.
+ * @throws ReadTooLargeError
+ */
+export function countListBytes(memory: Memory, bytes: number, heldBytes: number = 0): void {
+  if (heldBytes + bytes < shortListBytes) return;
+  const unchecked = (uncheckedListBytes.get(memory) ?? 0) + bytes;
+  uncheckedListBytes.set(memory, unchecked);
+  if (unchecked < smallReadBytes) return;
+  if (memory.room(bytes, "reserve") < bytes)
+    throw new ReadTooLargeError(heldBytes, "this member has memory for beside other responses");
+  uncheckedListBytes.set(memory, 0);
+}
 
 /** Counts the pairs of one read, and ends it before the memory does. */
 export class ReadBudget {

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type RangeRequestInit, type RequestOpInit, services } from "@quorate/api";
+import type { Memory } from "@quorate/platform/internal";
 import { ServiceSetting } from "./support/service-setting.ts";
 
 const { kv, watch } = services;
@@ -11,6 +12,11 @@ const keys = Array.from({ length: 16 }, (_, at) => Buffer.of(1, at));
 const all = { key: Buffer.of(1), rangeEnd: Buffer.of(3) };
 const puts = (fields: object): RequestOpInit[] =>
   keys.map((key) => ({ request: { case: "requestPut", value: { key, ...fields } } }));
+
+/** A memory that has so much for large reads, and its reserve. */
+const withRoom = (bytes: number): Memory => ({
+  room: (_, form) => (form === "reserve" ? bytes + 25 * mebibyte : bytes),
+});
 
 /** Each member has 16 large values, and then many small ones. */
 async function start(roomBytes: number) {
@@ -24,7 +30,7 @@ async function start(roomBytes: number) {
     store.backend.endUnit();
   }
   const { store } = setting.member.state;
-  store.memory = { room: () => roomBytes };
+  store.memory = withRoom(roomBytes);
   const call = async <Request>(
     method: { readonly path: string; readonly encodeRequest: (request: Request) => Uint8Array },
     request: NoInfer<Request>,
@@ -56,12 +62,25 @@ test("reads that do not fit are refused, and others are served", async () => {
   assert.equal(store.currentRevision, 2, "that write was not proposed");
   const byValue = { ...all, sortTarget: 4, sortOrder: 1, keysOnly: true } as const;
   assert.match(await call(kv.range, byValue), refused, "a sort leaves as much as it takes");
-  store.memory = { room: () => 10 * mebibyte };
+  store.memory = withRoom(10 * mebibyte);
   assert.equal(await call(kv.range, all), "ok", "its first pairs suggest 116 MiB");
-  store.memory = { room: () => -1 };
+  store.memory = withRoom(-1);
   assert.match(await call(kv.range, { ...all, sortTarget: 4, sortOrder: 1, limit: 1 }), refused);
   assert.equal(await call(kv.range, { ...all, limit: 7 }), "ok");
   assert.equal(await call(kv.rangeStream, all), "ok");
+});
+
+test("when unread responses have used up the reserve, only short lists are served", async () => {
+  const { call, store } = await start(-1);
+  const some = { ...all, limit: 7 };
+  assert.equal(await call(kv.range, some), "ok");
+  store.memory = { room: () => -1 };
+  const inTxn = { success: [{ request: { case: "requestRange", value: some } }] } as const;
+  assert.equal(await call(kv.range, { ...some, limit: 6 }), "ok", "it looks after each 8 MiB");
+  assert.match(await call(kv.range, some), refused);
+  assert.match(await call(kv.txn, inTxn), refused);
+  assert.match(await call(kv.rangeStream, some), refused);
+  assert.equal(await call(kv.range, { ...all, key: Buffer.of(2) }), "ok");
 });
 
 for (const kind of ["deletion", "transaction"])

@@ -3,6 +3,8 @@ import { test } from "node:test";
 import type { Clock, Timers } from "@quorate/platform";
 import { SliceScheduler, type SlicedTask } from "../src/services/slice-scheduler.ts";
 
+const sliceBytes = 1_000_000;
+
 /** Simulates slices that take time, and an event loop that the test advances. */
 class Bench {
   readonly slices: SliceScheduler;
@@ -19,13 +21,7 @@ class Bench {
         this.#immediates.push(callback);
         return timer;
       },
-      setTimer: (delayMillis, callback) => {
-        this.#immediates.push(() => {
-          this.now += delayMillis;
-          callback();
-        });
-        return timer;
-      },
+      setTimer: () => assert.fail("no task waits for a time"),
     };
     this.slices = new SliceScheduler(clock, timers, maxHeldBytes);
   }
@@ -47,12 +43,14 @@ class Task implements SlicedTask {
   readonly #bench: Bench;
   readonly #name: string;
   readonly #millis: number;
+  readonly #bytes: number;
   #left: number;
 
-  constructor(bench: Bench, name: string, { slices = 3, millis = 4, isHolding = false } = {}) {
+  constructor(bench: Bench, name: string, { slices = 3, millis = 4, isHolding = false, bytes = sliceBytes } = {}) {
     this.#bench = bench;
     this.#name = name;
     this.#millis = millis;
+    this.#bytes = bytes;
     this.#left = slices;
     if (isHolding) this.heldBytes = 0;
   }
@@ -62,7 +60,7 @@ class Task implements SlicedTask {
     this.#bench.log += this.#name;
     this.#bench.now += this.#millis;
     this.#left -= 1;
-    if (this.heldBytes !== undefined) this.heldBytes += 100;
+    if (this.heldBytes !== undefined) this.heldBytes += this.#bytes;
     return this.#left > 0;
   }
 }
@@ -93,7 +91,7 @@ test("a task that is added again while it waits does not run twice", () => {
 });
 
 test("a task of a cancelled call is removed, and its memory is no longer counted", () => {
-  const bench = new Bench(100);
+  const bench = new Bench(sliceBytes);
   const task = new Task(bench, "a", { isHolding: true });
   bench.slices.begin(task);
   assert.ok(bench.slices.isFull);
@@ -103,7 +101,7 @@ test("a task of a cancelled call is removed, and its memory is no longer counted
 });
 
 test("while responses hold too much, only one task continues, and those that hold nothing", () => {
-  const bench = new Bench(300);
+  const bench = new Bench(3 * sliceBytes);
   const options = { millis: 0, isHolding: true };
   for (const name of "abc") bench.slices.add(new Task(bench, name, options));
   bench.slices.add(new Task(bench, "x", { millis: 0, slices: 5 }));
@@ -113,26 +111,10 @@ test("while responses hold too much, only one task continues, and those that hol
   assert.ok(!bench.slices.isFull);
 });
 
-test("responses that clients are slow to read delay the others, for 30 s at most", () => {
-  const bench = new Bench(1_000_000);
-  const slow = { bufferedBytes: 2_000_000 };
-  bench.slices.trackResponse({ bufferedBytes: 1_000 });
-  assert.ok(!bench.slices.isFull);
-  bench.slices.trackResponse(slow);
-  assert.ok(bench.slices.isFull);
-  const options = { millis: 0, isHolding: true, slices: 10_000 };
-  for (const name of "ab") bench.slices.add(new Task(bench, name, options));
-  for (let slices = 1; slices <= 10; slices += 1) {
-    while (bench.turn() === "");
-    assert.equal(bench.log, "a", "one goes on");
-    assert.ok(bench.now >= (slices - 1) * 50);
-  }
-  slow.bufferedBytes = 0;
-  assert.equal(bench.turn().length, 2, "the caller has taken it");
-  slow.bufferedBytes = 2_000_000;
-  bench.slices.trackResponse(slow);
-  while (bench.turn() === "");
-  assert.equal(bench.log.length, 1);
-  bench.now += 30_000;
-  assert.equal(bench.turn().length, 2, "nobody waits for this caller any more");
+test("a short list waits for no long one", () => {
+  const bench = new Bench(sliceBytes);
+  const options = { millis: 0, isHolding: true };
+  for (const name of "ab") bench.slices.begin(new Task(bench, name, options));
+  bench.slices.begin(new Task(bench, "s", { ...options, bytes: 100_000 }));
+  assert.deepEqual([bench.turn(), bench.turn()], ["as", "abs"]);
 });

@@ -73,6 +73,7 @@ function measureRoom(form: MemoryForm, caution: number): number {
   const limit = memoryLimitBytes();
   const reserve = caution * reserveOf(limit);
   const used = nativeBytes + managedBytes();
+  if (form === "reserve") return limit - reserve / 2 - used;
   const whole = limit - reserve / 4 - Math.max(used, anonymousBytes());
   // The allocator seldom gives pieces back, so they must leave the heap room to grow.
   const pieces = limit - reserve - used;

@@ -13,8 +13,8 @@
  */
 import type { RpcCall } from "@quorate/grpc";
 import type { Clock, Timers } from "@quorate/platform";
+import { shortListBytes } from "@quorate/platform/internal";
 import { ClientQueues } from "./client-queues.ts";
-import { UnsentResponses } from "./kv/unsent-responses.ts";
 
 /** Work that is done in slices of a few milliseconds. */
 export interface SlicedTask {
@@ -34,10 +34,11 @@ export interface SlicedTask {
 
 /** Time for slices in one turn of the event loop. The last slice may exceed it. */
 const loopBudgetMillis = 10;
-/** When responses in memory, unfinished or unsent, reach this size, all but one of them wait. */
+/**
+ * When unfinished responses reach this size, all long ones but one wait. Otherwise they would grow
+ * side by side, and none might fit.
+ */
 export const defaultMaxHeldBytes: number = 256 * 1024 * 1024;
-/** Pause between slices of that one while clients are slow to read what was sent. */
-const pauseMillis = 50;
 
 export class SliceScheduler {
   /** Decides when the requests of each client begin. */
@@ -51,13 +52,10 @@ export class SliceScheduler {
   readonly #rotation = new Map<object, Set<SlicedTask>>();
   #heldBytes = 0;
   /**
-   * The one task that continues while too much memory is held: only a finished response frees any.
+   * The one long task that continues while too much memory is held: only a finished response frees any.
    */
   #favoured: SlicedTask | undefined;
   #isScheduled = false;
-  readonly #unsent = new UnsentResponses();
-  /** When the favoured task may run its next slice although clients are slow. */
-  #resumeMillis = 0;
 
   /** @param userOf - Tells the clients at one address apart. */
   constructor(
@@ -72,22 +70,16 @@ export class SliceScheduler {
     this.clients = new ClientQueues(clock, timers, (task) => this.add(task), userOf);
   }
 
-  /** Whether responses hold so much memory that a new one should begin with a small slice. */
+  /** Whether unfinished responses hold so much memory that a new one should begin with a small slice. */
   get isFull(): boolean {
-    if (!this.#isFull) return false;
-    this.#unsent.count(this.#clock.monotonicMillis());
-    return this.#isFull;
+    return this.#heldBytes >= this.#maxHeldBytes;
   }
 
-  /** Counts a response that was sent: its memory is free only when the client has read it. */
-  trackResponse(call: Pick<RpcCall, "bufferedBytes">): void {
-    this.#unsent.add(call, this.#now);
-  }
+  /** @deprecated Has no effect: a response that was sent holds back no other. */
+  trackResponse(_call: Pick<RpcCall, "bufferedBytes">): void {}
 
-  /** @deprecated Use {@link SliceScheduler.trackResponse}. */
-  noteAnswer(call: Pick<RpcCall, "bufferedBytes">): void {
-    this.trackResponse(call);
-  }
+  /** @deprecated Has no effect: a response that was sent holds back no other. */
+  noteAnswer(_call: Pick<RpcCall, "bufferedBytes">): void {}
 
   /** Runs the first slice now, which completes most tasks, and the others in later turns. */
   begin(task: SlicedTask): void {
@@ -112,50 +104,32 @@ export class SliceScheduler {
 
   readonly #runTasks = (): void => {
     this.#isScheduled = false;
-    const hasRun = this.#run();
-    if (this.#tasks.size === 0) return;
-    if (hasRun) {
-      this.#schedule();
-    } else {
-      this.#isScheduled = true;
-      this.#timers.setTimer(pauseMillis, this.#runTasks);
-    }
+    this.#run();
+    if (this.#tasks.size > 0) this.#schedule();
   };
-
-  readonly #now = (): number => this.#clock.monotonicMillis();
-
-  /** Whether held and unsent responses have reached their limit, as of the last count of unsent ones. */
-  get #isFull(): boolean {
-    return this.#heldBytes + this.#unsent.bytes >= this.#maxHeldBytes;
-  }
 
   /**
    * Runs slices until the time is up, and no more than there are tasks: in a simulation the clock may stand
    * still.
-   *
-   * @returns false if all remaining tasks must wait for clients.
    */
-  #run(): boolean {
+  #run(): void {
     const beginMillis = this.#clock.monotonicMillis();
-    this.#unsent.count(beginMillis);
-    let hasRun = false;
     let left = this.#tasks.size;
     // The iterator of a map also visits what is added meanwhile, so this goes round.
     for (const [owner, tasks] of this.#rotation) {
-      if (--left < 0) break;
+      if (--left < 0) return;
       this.#rotation.delete(owner);
       this.#rotation.set(owner, tasks);
-      if (this.#takeTurn(tasks, beginMillis)) hasRun = true;
-      if (this.#clock.monotonicMillis() >= beginMillis + loopBudgetMillis) return true;
+      this.#takeTurn(tasks);
+      if (this.#clock.monotonicMillis() >= beginMillis + loopBudgetMillis) return;
     }
-    return hasRun;
   }
 
-  /** Runs a slice of the first task that may continue. @returns Whether there was one. */
-  #takeTurn(tasks: Set<SlicedTask>, nowMillis: number): boolean {
+  /** Runs a slice of the first task that may continue. */
+  #takeTurn(tasks: Set<SlicedTask>): void {
     let left = tasks.size;
     for (const task of tasks) {
-      if (--left < 0) break;
+      if (--left < 0) return;
       tasks.delete(task);
       tasks.add(task);
       if (task.isCancelled) {
@@ -163,22 +137,17 @@ export class SliceScheduler {
         this.#remove(task);
       } else if (task.waitForTurn?.(() => this.add(task)) === true) {
         this.#remove(task);
-      } else if (this.#mayContinue(task, nowMillis)) {
+      } else if (this.#mayContinue(task)) {
         if (!this.#runSlice(task)) this.#remove(task);
-        return true;
+        return;
       }
     }
-    return false;
   }
 
-  #mayContinue(task: SlicedTask, nowMillis: number): boolean {
-    if (task.heldBytes === undefined || !this.#isFull) return true;
+  #mayContinue(task: SlicedTask): boolean {
+    if (!this.isFull || (task.heldBytes ?? 0) < shortListBytes) return true;
     this.#favoured ??= task;
-    if (task !== this.#favoured) return false;
-    if (this.#unsent.bytes < this.#maxHeldBytes) return true;
-    if (nowMillis < this.#resumeMillis) return false;
-    this.#resumeMillis = nowMillis + pauseMillis;
-    return true;
+    return task === this.#favoured;
   }
 
   #runSlice(task: SlicedTask): boolean {

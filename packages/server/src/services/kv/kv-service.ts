@@ -2,7 +2,7 @@
 import { services, type TxnRequest } from "@quorate/api";
 import type { RpcMethod, UnaryCall } from "@quorate/grpc";
 import { type Key, keyFromBytes } from "@quorate/mvcc";
-import { ReadBudget, smallReadBytes } from "@quorate/platform/internal";
+import { countListBytes, ReadBudget, smallReadBytes } from "@quorate/platform/internal";
 import {
   checkDeleteRangeRequest,
   checkPut,
@@ -97,7 +97,9 @@ function readTxn(context: ServiceContext, request: TxnRequest, call: UnaryCall):
     context.access.checkTxn(call, request);
     const applied = member.state.readTxn(request);
     if (applied.cutBy) throw applied.cutBy;
-    call.respond([composeTxnResponse(headers, applied, member.term)]);
+    const response = composeTxnResponse(headers, applied, member.term);
+    countListBytes(member.state.store.memory, response.length);
+    call.respond([response]);
   };
   const fail = (error: unknown): void => call.fail(toStatus(error));
   const admit = (): void => admitRead(context, call, read);

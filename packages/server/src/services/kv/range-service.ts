@@ -169,11 +169,10 @@ class RangeRead implements QueuedRead {
     try {
       checkRangePermission(context, call, this.#request);
       const bytes = keyFromPart(this.#bytes, 0, this.#bytes.length);
-      const shared = context.slices.isFull ? undefined : this.#lists.find(bytes, this.#request);
+      const shared = this.#lists.find(bytes, this.#request);
       if (shared !== undefined) {
         const { headers, member } = context;
         call.respond([headers.field(member.state.store.currentRevision, member.term), ...shared]);
-        context.slices.trackResponse(call);
         recordRange(context, beganMillis, true);
         return;
       }

@@ -2,7 +2,12 @@ import type { RangeRequest } from "@quorate/api";
 import { RangeRequestSortTarget } from "@quorate/api";
 import type { UnaryCall } from "@quorate/grpc";
 import { CompactedError, type RangeCursor } from "@quorate/mvcc";
-import { ReadTooLargeError, smallReadBytes } from "@quorate/platform/internal";
+import {
+  countListBytes,
+  ReadTooLargeError,
+  shortListBytes,
+  smallReadBytes,
+} from "@quorate/platform/internal";
 import { failCall } from "../calls.ts";
 import { composeRangeResponse } from "./range-response.ts";
 import type { ServiceContext } from "../service-context.ts";
@@ -16,11 +21,6 @@ const keysPerSlice = 1_000;
 /** Pages of at most this many pairs are read in one slice if their values are small. */
 const maxPageKeys = 2_000;
 const bytesPerSlice = 4 * 1024 * 1024;
-/**
- * Size of the first slice while other responses hold too much memory. Small responses fit into it,
- * so they need not wait for large ones.
- */
-const firstBytesWhenFull = 64 * 1024;
 /** Keys examined in one slice, without their values and with them. */
 const scannedKeysPerSlice = 20_000;
 const scannedValuesPerSlice = 3_000;
@@ -60,7 +60,6 @@ class SlicedRange implements SlicedTask {
   readonly #call: UnaryCall;
   readonly #scannedKeys: number;
   readonly #keys: number;
-  #bytes: number;
   readonly #beganMillis: number;
   #cursor: RangeCursor;
   #chunks: Uint8Array[] = [];
@@ -80,7 +79,6 @@ class SlicedRange implements SlicedTask {
     this.peer = call.peer;
     this.#scannedKeys = scannedKeysPerSliceOf(request);
     this.#keys = isPage ? maxPageKeys : keysPerSlice;
-    this.#bytes = context.slices.isFull ? firstBytesWhenFull : bytesPerSlice;
     this.#beganMillis = context.clock.monotonicMillis();
     this.#cursor = context.member.state.openRange(request);
   }
@@ -99,8 +97,7 @@ class SlicedRange implements SlicedTask {
       if (!this.#hasRoom()) return true;
       const cursor = this.#cursor;
       if (!cursor.step(this.#scannedKeys)) return true;
-      const kvs = cursor.next(this.#keys, this.#bytes);
-      this.#bytes = bytesPerSlice;
+      const kvs = this.#readSlice();
       if (!cursor.isDone) {
         this.#append(kvs);
         return true;
@@ -110,6 +107,19 @@ class SlicedRange implements SlicedTask {
     } catch (error) {
       return this.#handleError(error);
     }
+  }
+
+  /** @throws ReadTooLargeError */
+  #readSlice(): readonly Uint8Array[] {
+    const { slices, member } = this.#context;
+    // A list that may have to wait for others should hold little meanwhile.
+    const isCautious = slices.isFull && this.heldBytes < shortListBytes;
+    const maxBytes = isCautious ? shortListBytes - this.heldBytes : bytesPerSlice;
+    const kvs = this.#cursor.next(this.#keys, maxBytes);
+    let bytes = 0;
+    for (const { length } of kvs) bytes += length;
+    countListBytes(member.state.store.memory, bytes, this.heldBytes);
+    return kvs;
   }
 
   /**
@@ -164,7 +174,6 @@ class SlicedRange implements SlicedTask {
       const head = composeRangeResponse(headers, { header, kvs: [], more, count });
       this.#call.respond(head.concat(this.#chunks));
     }
-    this.#context.slices.trackResponse(this.#call);
     recordRange(this.#context, this.#beganMillis, true);
   }
 

@@ -6,6 +6,7 @@ import {
 } from "@quorate/api";
 import type { RpcMethod, RpcStream } from "@quorate/grpc";
 import type { RangeCursor } from "@quorate/mvcc";
+import { countListBytes } from "@quorate/platform/internal";
 import { checkRangeRequest } from "@quorate/state-machine";
 import { checkCall, checkRangePermission, whenLinearizable, whenSerializable } from "../calls.ts";
 import { composeRangeResponse } from "./range-response.ts";
@@ -113,6 +114,7 @@ class ChunkWriter implements SlicedTask {
     const response = { header, kvs, more: isLast && more, count: isLast ? count : 0 };
     const range = composeRangeResponse(this.#context.headers, response);
     const size = range.reduce((sum, chunk) => sum + chunk.length, 0);
+    countListBytes(this.#context.member.state.store.memory, size);
     this.#adapt(size);
     const hasRoom = this.#stream.write([streamHead(size), ...range]);
     if (isLast) {
