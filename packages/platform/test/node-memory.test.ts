@@ -9,6 +9,7 @@ test("memoryLimitBytes finds the lowest limit above the process", () => {
     ["no cgroups", "", {}, totalmem()],
     ["no limit", "0::/\n", { "memory.max": "max\n" }, totalmem()],
     ["a container", "0::/\n", { "memory.max": "512\n" }, 512],
+    ["MemoryHigh", "0::/\n", { "memory.max": "512\n", "memory.high": "400\n" }, 400],
     ["a parent", "0::/a/b\n", { "a/memory.max": "300\n", "a/b/memory.max": "512\n" }, 300],
     ["version 1", "4:memory:/docker/a\n0::/\n", { "memory/memory.limit_in_bytes": "512\n" }, 512],
   ];

@@ -10,15 +10,16 @@ const maxReserveBytes = 256 * 1024 * 1024;
 
 /**
  * The lowest limit of this process's cgroups and their parents, or else the machine's memory.
+ * `memory.high` counts too: above it the kernel throttles a process until it all but stands still.
  * `process.constrainedMemory` misses the parents, and takes a mere reservation for a limit.
  */
 export function memoryLimitBytes(read: (path: string) => string = readOrNothing): number {
   const groups = read("/proc/self/cgroup").matchAll(/^\d+:(memory|):(.*)$/gm);
   const limits = [...groups].flatMap(([, controller, path = ""]) => {
-    const file = controller === "" ? "memory.max" : "memory.limit_in_bytes";
-    return path.split("/").map((_, at, names) => {
+    const files = controller === "" ? ["memory.max", "memory.high"] : ["memory.limit_in_bytes"];
+    return path.split("/").flatMap((_, at, names) => {
       const folder = `/sys/fs/cgroup/${controller}${names.slice(0, at + 1).join("/")}`;
-      return Number(read(`${folder}/${file}`)) || Infinity;
+      return files.map((file) => Number(read(`${folder}/${file}`)) || Infinity);
     });
   });
   return Math.min(totalmem(), ...limits);
