@@ -76,6 +76,17 @@ test("a client's writes wait neither for its own reads nor for another's large w
   assert.equal(begun.length - before, 50);
 });
 
+test("behind one proxy, each connection's writes get the same weight in turn", () => {
+  const { scheduler, clients, begun, writers, ask } = createMember();
+  ask("proxy:1", 1_000, { weight: 8 });
+  ask("proxy:2", 100, { weight: 1 });
+  begun.length = 0;
+  for (const client of writers.splice(0, 4)) clients.release(client, 8, 0);
+  scheduler.advance(1);
+  const counts = ["proxy:1", "proxy:2"].map((peer) => begun.filter((each) => each === peer).length);
+  assert.deepEqual(counts, [2, 16]);
+});
+
 test("a member that stops refuses the reads that wait, but not the writes", () => {
   const { scheduler, clients, begun, refused, writers, ask } = createMember();
   ask("reader", 10);

@@ -11,16 +11,17 @@
  * b: 1     c: 1
  * ```
  *
- * A client has one queue for its writes, so that they never wait for its lists. Its reads have a queue for each
- * connection, because they also wait while that connection is slow to take its responses.
+ * A client's writes have turns of their own, so that they never wait for its lists. Its connections
+ * share its turns, because behind a proxy they belong to different programs. So each connection has
+ * one queue for reads and one for writes.
  *
- * A request is dropped when its caller has gone, and refused when most of its deadline has passed or its
- * queue is full. Once the oldest request in a queue has used a quarter of its deadline, the newest goes
- * first; otherwise all would start too late.
+ * A request is dropped when its caller has gone, and refused when most of its deadline has passed or
+ * its queue is full.
  */
 import { wireErrors } from "@quorate/api";
 import type { RpcCall } from "@quorate/grpc";
 import type { Clock, Timers } from "@quorate/platform";
+import { Backlog, isWantedAt, type Waiting } from "./backlog.ts";
 
 /** A request that may have to wait. */
 export interface QueuedRequest {
@@ -38,12 +39,13 @@ export interface GreedyClient {
   readonly requests: number;
 }
 
-interface Waiting {
-  readonly call: RpcCall;
-  readonly request: QueuedRequest;
-  readonly sinceMillis: number;
-  /** A quarter of the time that the caller had left. */
-  readonly quarterMillis: number;
+/** The turns of a connection's reads, or of a client's writes, as a `SlicedTask`. */
+interface Turns {
+  readonly heldBytes: undefined;
+  readonly isCancelled: false;
+  /** The client whose turns these share. */
+  readonly owner?: Client;
+  runSlice(): boolean;
 }
 
 /** The time per event-loop turn for long reads that start without queueing. */
@@ -62,7 +64,7 @@ const windowParts = 16;
 /** A member whose own delay exceeds this is busy. */
 const busyMillis = 100;
 /**
- * A queue is full when its weight plus that of all queues reaches this, so a new client always has room.
+ * A queue is full when its weight plus that of all queues reaches this, so a new queue always has room.
  */
 const maxWaitingWeight = 100_000;
 /**
@@ -79,7 +81,9 @@ export function weightOf(bytes: Uint8Array): number {
 
 /** A user at an address. */
 export class Client {
-  readonly writes: RequestQueue;
+  /** Its connections' waiting writes, by peer. The first queue is next. */
+  readonly writes: Map<string, WriteQueue> = new Map();
+  readonly writeTurns: Turns;
   /** The number of requests in its queues. */
   waitingCount = 0;
   /** The weight of its writes in progress. */
@@ -90,32 +94,35 @@ export class Client {
   lateTurns = 0;
   greed: (GreedyClient & { readonly untilMillis: number }) | undefined;
 
-  constructor(run: (queue: RequestQueue) => boolean) {
-    this.writes = new RequestQueue(this, run);
-    this.writes.owner = this.writes;
+  constructor(runWrites: (client: Client) => boolean) {
+    this.writeTurns = { heldBytes: undefined, isCancelled: false, runSlice: () => runWrites(this) };
   }
 }
 
-/** The writes of a client, or the reads of a connection. It takes turns as a `SlicedTask`. */
-class RequestQueue {
-  readonly heldBytes = undefined;
-  readonly isCancelled = false;
+/** The waiting writes of a connection. */
+class WriteQueue extends Backlog<QueuedRequest> {
+  /** The rounds for which it has waited. A write needs as many as its weight. */
+  rounds = 0;
+}
+
+/** A connection, with its waiting reads. */
+class Connection {
   readonly client: Client;
-  /** The reads of a client share its turns. Its writes have turns of their own. */
-  owner: object;
-  readonly runSlice: () => boolean;
-  /** The requests in order of arrival. Those before `first` have been dequeued. */
-  readonly waiting: (Waiting | undefined)[] = [];
-  first = 0;
-  waitingWeight = 0;
-  /** The number of the connection's long reads in progress. */
+  readonly reads = new Backlog<QueuedRequest>();
+  readonly readTurns: Turns;
+  /** The number of its long reads in progress. */
   tasks = 0;
-  /** The token or the certificate's name by which the connection's client was found. */
+  /** The token or the certificate's name by which its client was found. */
   credential: string | undefined;
 
-  constructor(client: Client, run: (queue: RequestQueue) => boolean) {
-    this.owner = this.client = client;
-    this.runSlice = () => run(this);
+  constructor(client: Client, runReads: (connection: Connection) => boolean) {
+    this.client = client;
+    const runSlice = (): boolean => runReads(this);
+    this.readTurns = { heldBytes: undefined, isCancelled: false, owner: client, runSlice };
+  }
+
+  get isIdle(): boolean {
+    return this.reads.weight + this.tasks === 0;
   }
 }
 
@@ -125,11 +132,11 @@ export class ClientQueues {
   refusedCount = 0;
   readonly #clock: Clock;
   readonly #timers: Timers;
-  readonly #schedule: (queue: RequestQueue) => void;
+  readonly #schedule: (turns: Turns) => void;
   readonly #userOf: (call: RpcCall) => string;
   readonly #clients = new Map<string, Client>();
-  /** The queue of each connection's reads, by its peer. */
-  readonly #connections = new Map<string, RequestQueue>();
+  /** The connections, by peer. */
+  readonly #connections = new Map<string, Connection>();
   /** The number of connections and clients at which the idle ones are dropped. */
   #sweepSize = 1_024;
   #waitingWeight = 0;
@@ -142,7 +149,7 @@ export class ClientQueues {
   constructor(
     clock: Clock,
     timers: Timers,
-    schedule: (queue: RequestQueue) => void,
+    schedule: (turns: Turns) => void,
     userOf: (call: RpcCall) => string,
   ) {
     this.#clock = clock;
@@ -157,9 +164,8 @@ export class ClientQueues {
     const connection = this.#connectionOf(call);
     const { client } = connection;
     if (request.weight === 0) this.#admitRead(connection, call, request);
-    else if (client.writes.waitingWeight === 0 && this.#hasRoom(client.writes, request))
-      this.#begin(client, request);
-    else this.#enqueue(client.writes, call, request);
+    else if (client.writes.size === 0 && this.#mayWrite(client)) this.#begin(client, request);
+    else this.#enqueueWrite(client, call, request);
   }
 
   /**
@@ -172,7 +178,7 @@ export class ClientQueues {
     this.#writingWeight -= weight;
     const window = this.#window + (delayMillis > busyMillis ? -0.75 * windowParts : 1) * weight;
     this.#window = Math.min(Math.max(window, writeWindow.least), writeWindow.most);
-    if (client.writes.waitingWeight > 0) this.#schedule(client.writes);
+    if (client.writes.size > 0) this.#schedule(client.writeTurns);
   }
 
   /**
@@ -181,11 +187,11 @@ export class ClientQueues {
    * @returns The connection's client.
    */
   countTask(peer: string, change: 1 | -1): Client {
-    const queue = this.#connections.get(peer) ?? this.#connect(peer, "");
-    queue.tasks += change;
-    queue.client.tasks += change;
-    if (queue.waitingWeight > 0) this.#schedule(queue);
-    return queue.client;
+    const connection = this.#connections.get(peer) ?? this.#connect(peer, "");
+    connection.tasks += change;
+    connection.client.tasks += change;
+    if (connection.reads.weight > 0) this.#schedule(connection.readTurns);
+    return connection.client;
   }
 
   /** Refuses the reads that wait, so that a member that stops is back sooner. Clients repeat them. */
@@ -201,8 +207,7 @@ export class ClientQueues {
     );
   }
 
-  #hasRoom({ tasks, client: { writingWeight } }: RequestQueue, { weight }: QueuedRequest): boolean {
-    if (weight === 0) return tasks < maxTasks;
+  #mayWrite({ writingWeight }: Client): boolean {
     const claimed = this.#writingWeight + (windowParts - 1) * writingWeight;
     return writingWeight === 0 || claimed < this.#window;
   }
@@ -213,59 +218,100 @@ export class ClientQueues {
     request.begin(client);
   }
 
-  #admitRead(queue: RequestQueue, call: RpcCall, request: QueuedRequest): void {
-    const { client } = queue;
+  #admitRead(connection: Connection, call: RpcCall, request: QueuedRequest): void {
+    const { client } = connection;
     // Otherwise each connection of a client would get time beside that client's turns.
     const isIdle = client.tasks + client.waitingCount === 0;
-    if (!isIdle || this.#spentMillis >= directMillis) return this.#enqueue(queue, call, request);
+    if (!isIdle || this.#spentMillis >= directMillis) {
+      this.#enqueue(client, connection.reads, call, request);
+      return this.#schedule(connection.readTurns);
+    }
     const beginMillis = this.#clock.monotonicMillis();
     request.begin(client);
     this.#spentMillis += this.#clock.monotonicMillis() - beginMillis;
     if (this.#spentMillis >= directMillis) this.#timers.setImmediate(() => (this.#spentMillis = 0));
   }
 
-  #enqueue(queue: RequestQueue, call: RpcCall, request: QueuedRequest): void {
-    if (queue.waitingWeight + this.#waitingWeight >= maxWaitingWeight && queue.waitingWeight > 0)
-      return this.#refuse(call);
-    const sinceMillis = this.#clock.monotonicMillis();
-    const quarterMillis = (call.remainingMillis() ?? Infinity) / 4;
-    queue.waiting.push({ call, request, sinceMillis, quarterMillis });
-    this.#countWaiting(queue, request, 1);
-    this.#schedule(queue);
+  #enqueueWrite(client: Client, call: RpcCall, request: QueuedRequest): void {
+    const queue = client.writes.get(call.peer) ?? new WriteQueue();
+    client.writes.set(call.peer, queue);
+    this.#enqueue(client, queue, call, request);
+    this.#schedule(client.writeTurns);
   }
 
-  /** Starts a queue's requests for one turn. @returns False if the queue is empty or waits for room. */
-  readonly #run = (queue: RequestQueue): boolean => {
+  #enqueue(
+    client: Client,
+    queue: Backlog<QueuedRequest>,
+    call: RpcCall,
+    request: QueuedRequest,
+  ): void {
+    if (queue.weight + this.#waitingWeight >= maxWaitingWeight && queue.weight > 0)
+      return this.#refuse(call);
+    queue.add(call, request, this.#clock.monotonicMillis());
+    this.#countWaiting(client, request, 1);
+  }
+
+  /** Starts a connection's reads for one turn. @returns False if none is left, or they wait for room. */
+  readonly #runReads = (connection: Connection): boolean => {
+    const { client, reads } = connection;
     let nowMillis = this.#clock.monotonicMillis();
     const endMillis = nowMillis + turnMillis;
-    noteGreed(queue, nowMillis);
-    for (let oldest; (oldest = queue.waiting[queue.first]) !== undefined;) {
-      const isLate = nowMillis - oldest.sinceMillis > oldest.quarterMillis;
-      const next =
-        (isLate && isWantedAt(nowMillis, oldest) ? queue.waiting.at(-1) : oldest) ?? oldest;
-      const [{ call, request }, isWanted] = [next, isWantedAt(nowMillis, next)];
-      if (nowMillis >= endMillis || (isWanted && !this.#hasRoom(queue, request))) break;
-      if (next === oldest) queue.waiting[queue.first++] = undefined;
-      else queue.waiting.pop();
-      this.#countWaiting(queue, request, -1);
-      if (this.#isStopping && request.weight === 0) call.fail(wireErrors.stopped);
-      else if (isWanted) this.#begin(queue.client, request);
-      else if (!call.isCancelled) this.#refuse(call);
+    noteGreed(client, reads.oldest, nowMillis);
+    for (let next; (next = reads.next(nowMillis)) !== undefined;) {
+      if (nowMillis >= endMillis) return true;
+      if (isWantedAt(nowMillis, next) && connection.tasks >= maxTasks) return false;
+      reads.remove(next);
+      this.#settle(client, next, nowMillis);
       nowMillis = this.#clock.monotonicMillis();
     }
-    // Remove dequeued requests in bulk, since removing each one would shift all the others.
-    if (2 * queue.first >= queue.waiting.length) {
-      queue.waiting.splice(0, queue.first);
-      queue.first = 0;
-    }
-    return nowMillis >= endMillis && queue.waitingWeight > 0;
+    return false;
   };
 
-  #countWaiting(queue: RequestQueue, { weight }: QueuedRequest, change: 1 | -1): void {
-    queue.waitingWeight += change * Math.max(weight, 1);
+  /**
+   * Starts a client's writes for one turn, with the same weight from each of its connections.
+   *
+   * @returns False if none is left, or they wait for room.
+   */
+  readonly #runWrites = (client: Client): boolean => {
+    const { writes } = client;
+    let nowMillis = this.#clock.monotonicMillis();
+    const endMillis = nowMillis + turnMillis;
+    noteGreed(client, writes.values().next().value?.oldest, nowMillis);
+    // The iterator of a map also visits what is added meanwhile, so this goes round.
+    for (const [peer, queue] of writes) {
+      const next = queue.next(nowMillis);
+      if (next === undefined) {
+        writes.delete(peer);
+        continue;
+      }
+      const isWanted = isWantedAt(nowMillis, next);
+      if (nowMillis >= endMillis) return true;
+      if (isWanted && !this.#mayWrite(client)) return false;
+      writes.delete(peer);
+      if (!isWanted || ++queue.rounds >= next.request.weight) {
+        queue.rounds = 0;
+        queue.remove(next);
+        this.#settle(client, next, nowMillis);
+        nowMillis = this.#clock.monotonicMillis();
+      }
+      if (queue.weight > 0) writes.set(peer, queue);
+    }
+    return false;
+  };
+
+  /** Begins, refuses or drops a request that has left its queue. */
+  #settle(client: Client, waiting: Waiting<QueuedRequest>, nowMillis: number): void {
+    const { call, request } = waiting;
+    this.#countWaiting(client, request, -1);
+    if (this.#isStopping && request.weight === 0) call.fail(wireErrors.stopped);
+    else if (isWantedAt(nowMillis, waiting)) this.#begin(client, request);
+    else if (!call.isCancelled) this.#refuse(call);
+  }
+
+  #countWaiting(client: Client, { weight }: QueuedRequest, change: 1 | -1): void {
     this.#waitingWeight += change * Math.max(weight, 1);
-    queue.client.waitingCount += change;
-    if (queue.client.waitingCount === 0) queue.client.lateTurns = 0;
+    client.waitingCount += change;
+    if (client.waitingCount === 0) client.lateTurns = 0;
   }
 
   #refuse(call: RpcCall): void {
@@ -274,30 +320,28 @@ export class ClientQueues {
   }
 
   /** A connection changes its user only while it has no long reads. */
-  #connectionOf(call: RpcCall): RequestQueue {
+  #connectionOf(call: RpcCall): Connection {
     const credential = call.header("token") ?? call.header("authorization") ?? call.peerCommonName;
     const known = this.#connections.get(call.peer);
-    if (known && (known.credential === credential || known.waitingWeight + known.tasks > 0))
-      return known;
-    const queue = this.#connect(call.peer, this.#userOf(call));
-    queue.credential = credential;
-    return queue;
+    if (known && (known.credential === credential || !known.isIdle)) return known;
+    const connection = this.#connect(call.peer, this.#userOf(call));
+    connection.credential = credential;
+    return connection;
   }
 
-  #connect(peer: string, user: string): RequestQueue {
+  #connect(peer: string, user: string): Connection {
     if (this.#connections.size + this.#clients.size >= this.#sweepSize) this.#sweep();
     const key = `${addressOf(peer)} ${user}`;
-    const client = this.#clients.get(key) ?? new Client(this.#run);
-    const queue = new RequestQueue(client, this.#run);
+    const client = this.#clients.get(key) ?? new Client(this.#runWrites);
+    const connection = new Connection(client, this.#runReads);
     this.#clients.set(key, client);
-    this.#connections.set(peer, queue);
-    return queue;
+    this.#connections.set(peer, connection);
+    return connection;
   }
 
   #sweep(): void {
     const nowMillis = this.#clock.monotonicMillis();
-    for (const [peer, { waitingWeight, tasks }] of this.#connections)
-      if (waitingWeight + tasks === 0) this.#connections.delete(peer);
+    for (const [peer, { isIdle }] of this.#connections) if (isIdle) this.#connections.delete(peer);
     for (const [key, client] of this.#clients) {
       const isInUse = client.waitingCount + client.writingWeight + client.tasks > 0;
       if (!isInUse && nowMillis >= (client.greed?.untilMillis ?? 0)) this.#clients.delete(key);
@@ -311,16 +355,11 @@ export function addressOf(peer: string): string {
   return peer.replace(/:\d+$/, "");
 }
 
-function noteGreed({ client, waiting, first }: RequestQueue, nowMillis: number): void {
-  const oldest = waiting[first];
+function noteGreed(client: Client, oldest: Waiting<unknown> | undefined, nowMillis: number): void {
   if (oldest === undefined || client.waitingCount < greed.requests) return;
   if (nowMillis < oldest.sinceMillis + Math.min(greed.waitMillis, 2 * oldest.quarterMillis)) return;
   if (++client.lateTurns < greed.turns) return;
   const known = client.greed !== undefined && nowMillis < client.greed.untilMillis;
   const requests = Math.max(client.waitingCount, known ? (client.greed?.requests ?? 0) : 0);
   client.greed = { call: oldest.call, requests, untilMillis: nowMillis + greed.keptMillis };
-}
-
-function isWantedAt(nowMillis: number, { call, sinceMillis, quarterMillis }: Waiting): boolean {
-  return !call.isCancelled && nowMillis < sinceMillis + 3 * quarterMillis;
 }
