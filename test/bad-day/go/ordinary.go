@@ -17,19 +17,21 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
 	"go.uber.org/zap"
+	"google.golang.org/grpc"
 )
 
 type part struct {
 	Key, Fault                                                   string
 	Reads, Writes, PerSecond, DeadlineSeconds                    float64
 	Keys, ValueBytes, Workers, TtlSeconds, PauseMillis, ListKeys int
+	BytesPerSecond                                               int
 	SharesConnection                                             bool
 }
 
 func init() {
 	for name, run := range map[string]func(part){
 		"fill": fill, "ask": ask, "batch": batch, "keep-lock": keepLock, "observe": observe,
-		"instance": instance, "misconfigured": misconfigured, "back-up": backUp,
+		"instance": instance, "misconfigured": misconfigured, "back-up": backUp, "read-slowly": readSlowly,
 	} {
 		commands[name] = func(args []string) {
 			var given part
@@ -118,6 +120,35 @@ func batch(given part) {
 				}
 			}
 		}(client)
+	}
+	select {}
+}
+
+// slowLink is a connection that receives only so many bytes in a second.
+type slowLink struct {
+	net.Conn
+	bytesPerSecond int
+}
+
+func (link slowLink) Read(buffer []byte) (int, error) {
+	count, err := link.Conn.Read(buffer)
+	time.Sleep(time.Duration(count) * time.Second / time.Duration(link.bytesPerSecond))
+	return count, err
+}
+
+// readSlowly has workers that list the filled keys again and again, each over a slow link of its own.
+func readSlowly(given part) {
+	dialer := grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
+		connection, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+		return slowLink{connection, given.BytesPerSecond}, err
+	})
+	config := clientv3.Config{Endpoints: endpoints, TLS: tlsOfFiles(), Logger: zap.NewNop(), DialOptions: []grpc.DialOption{dialer}}
+	for range given.Workers {
+		go func() {
+			for client := must(clientv3.New(config)); ; time.Sleep(pace) {
+				record("works", fields{}, list(context.Background(), client, given.Key, given.Keys))
+			}
+		}()
 	}
 	select {}
 }

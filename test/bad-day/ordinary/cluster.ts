@@ -3,11 +3,11 @@ import { spawn } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { AttachedStrace } from "../../support/strace.ts";
 import type { Day } from "../day.ts";
-import { addressOf, clientUrlOf, operator, peerUrlOf } from "../hosts.ts";
+import { addressOf, clientUrlOf, operator, peerUrlOf, siteOf } from "../hosts.ts";
 import { backupsOf, configFlagOf, dataOf, initialCluster } from "../platform.ts";
 import { goProgram } from "../prepare.ts";
 import type { Program } from "../program.ts";
-import { type Client, type Members, roles } from "./plan.ts";
+import { type Client, type Members, proxyHost, roles } from "./plan.ts";
 
 export interface Store {
   /** The directory of Quorate's commands. */
@@ -31,9 +31,11 @@ export class Cluster {
   readonly store: Store;
   readonly #members = new Map<string, Program>();
   readonly #handicaps = new Map<string, Handicap>();
+  readonly #isProxied: boolean;
   #byRole: readonly string[] = [];
 
-  constructor(day: Day, store: Store) {
+  constructor(day: Day, store: Store, isProxied: boolean) {
+    this.#isProxied = isProxied;
     this.day = day;
     this.store = store;
   }
@@ -44,7 +46,8 @@ export class Cluster {
     const { members, clients } = day.hosts;
     const describe = (host: string, role: string, more = {}) => {
       const settings = { [role]: { "data-dir": dataOf(day, host), ...more } };
-      return [host, { address: addressOf(host), roles: [role], settings }] as const;
+      const names = role === "member" && this.#isProxied ? [addressOf(proxyHost)] : [];
+      return [host, { address: addressOf(host), names, roles: [role], settings }] as const;
     };
     const hosts = [
       ...members.map((host) => describe(host, "member", { "backup-dir": backupsOf(day, host) })),
@@ -55,6 +58,7 @@ export class Cluster {
       const [command, started] = [() => this.#commandOf(host), () => this.#slowDown(host)];
       this.#members.set(host, day.run({ host, name: "member", command, environment: {}, started }));
     }
+    if (this.#isProxied) this.#runProxy();
     await Promise.all(members.map((host) => this.#ready(host)));
     await using root = day.connect();
     await day.credentials.enableUsers(root);
@@ -95,7 +99,7 @@ export class Cluster {
   runAgent({ host, knows }: Client): Program {
     const command = [
       ...[`${this.store.release}/quorate-agent`, configFlagOf(this.day, host, "agent")],
-      `--endpoints=${this.hostsOf(knows).map(clientUrlOf).join()}`,
+      `--endpoints=${this.#endpointsOf(knows, host)}`,
     ];
     const check = { http: "http://127.0.0.1:8080/", interval: "10s", status: "passing" };
     const file = this.day.credentials.file(`cluster/hosts/${host}/services/web.json`);
@@ -106,20 +110,35 @@ export class Cluster {
   /** Starts a command of `go/ordinary.go`. */
   runClient(verb: string, { name, host, knows }: Client, part: object, user?: User): Program {
     const command = (): string[] => [goProgram, verb, JSON.stringify(part)];
-    return this.day.run({ host, name, command, environment: this.#variablesOf(knows, user) });
+    return this.day.run({ host, name, command, environment: this.#variablesOf(knows, host, user) });
   }
 
   /** Writes keys that clients list. */
   async fill(part: object): Promise<void> {
-    const variables = Object.entries(this.#variablesOf("the leader", "root"));
+    const variables = Object.entries(this.#variablesOf("the leader", operator, "root"));
     const words = [...variables.map((each) => each.join("=")), goProgram, "fill"];
     await this.day.execute(operator, ["env", ...words, JSON.stringify(part)]);
   }
 
-  #variablesOf(knows: Members, user: User = "witness"): Record<string, string> {
+  /** The proxy has a port for each member, so that a client still knows one member or all. */
+  #runProxy(): void {
+    const routes = this.day.hosts.members.map((member) => {
+      return [proxiedUrlOf(member), clientUrlOf(member)].map((url) => new URL(url).host).join("=");
+    });
+    const command = (): string[] => [goProgram, "proxy", ...routes];
+    this.day.run({ host: proxyHost, name: "tcp-proxy", command, environment: {} });
+  }
+
+  /** The operator needs no proxy. */
+  #endpointsOf(knows: Members, host: string): string {
+    const urlOf = this.#isProxied && host !== operator ? proxiedUrlOf : clientUrlOf;
+    return this.hostsOf(knows).map(urlOf).join();
+  }
+
+  #variablesOf(knows: Members, host: string, user: User = "witness"): Record<string, string> {
     const { credentials } = this.day;
     return {
-      ETCDCTL_ENDPOINTS: this.hostsOf(knows).map(clientUrlOf).join(),
+      ETCDCTL_ENDPOINTS: this.#endpointsOf(knows, host),
       ETCDCTL_CACERT: credentials.file("client-ca.crt"),
       ETCDCTL_CERT: credentials.file(`${user}.crt`),
       ETCDCTL_KEY: credentials.file(`${user}.key`),
@@ -171,4 +190,8 @@ export class Cluster {
       ...["--peer-client-cert-auth", `--peer-trusted-ca-file=${folder}/peer-ca.crt`],
     ];
   }
+}
+
+function proxiedUrlOf(member: string): string {
+  return `https://${addressOf(proxyHost)}:${2400 + Number(siteOf(member))}`;
 }

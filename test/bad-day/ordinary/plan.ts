@@ -38,24 +38,42 @@ interface Job extends Client {
   readonly memberCores: number;
 }
 
+/** A client far away, whose workers list all of a large prefix. */
+interface SlowReader extends Client {
+  readonly workers: number;
+  readonly keys: number;
+  readonly valueBytes: number;
+  /** The speed of each worker's link. */
+  readonly bytesPerSecond: number;
+}
+
 export interface Plan {
   readonly modest: readonly ModestClient[];
   readonly holders: readonly (Mortal & { readonly ttlSeconds: number })[];
   readonly instances: readonly Mortal[];
   readonly job: Job | undefined;
+  readonly slowReader: SlowReader | undefined;
+  /** Whether all clients reach the members through {@link proxyHost}, and the job has their user. */
+  readonly isProxied: boolean;
   readonly troubles: readonly Trouble[];
 }
 
+type Clients = Omit<Plan, "troubles">;
+
 /** The hosts of modest clients and holders. Nothing else runs there, so an address says who is meant. */
 export const modestHosts = ["c1", "c2", "c3"];
+
+export const proxyHost = "l1";
 
 /** @param only - The names of the troubles, in place of drawn ones. */
 export function drawPlan(seed: number, only?: readonly string[]): Plan {
   const random = new SeededRandom(BigInt(seed));
   const choice = random.split("troubles");
   const names = only ?? choice.shuffle([...usualTroubles]).slice(0, choice.between(1, 2));
+  const clients = drawClients(random.split("clients"));
+  const proxied = drawProxy(random.split("proxy"), clients);
   return {
-    ...drawClients(random.split("clients")),
+    ...drawSlowReader(random.split("slow reader"), proxied),
     troubles: [...new Set(names)].map((name) => {
       const draw = troubles[name];
       if (draw !== undefined) return draw(random.split(name));
@@ -64,7 +82,7 @@ export function drawPlan(seed: number, only?: readonly string[]): Plan {
   };
 }
 
-function drawClients(random: SeededRandom): Omit<Plan, "troubles"> {
+function drawClients(random: SeededRandom): Clients {
   const drawKnown = (): Members => (random.chance(0.4) ? "all members" : random.pick(roles));
   const client = (name: string, knows = drawKnown()) => {
     return { name, knows, host: random.pick(modestHosts) };
@@ -95,7 +113,44 @@ function drawClients(random: SeededRandom): Omit<Plan, "troubles"> {
       { name: "instance-3", host: "h3", knows: drawKnown(), ...death(random.chance(0.3)) },
     ],
     job: random.chance(0.4) ? drawJob(random, drawKnown()) : undefined,
+    slowReader: undefined,
+    isProxied: false,
   };
+}
+
+/** Behind a proxy, half of the days have a job that sends a thousand writes at once. */
+function drawProxy(random: SeededRandom, clients: Clients): Clients {
+  if (!random.chance(0.3)) return clients;
+  if (!random.chance(0.5)) return { ...clients, isProxied: true };
+  const workers = 1_000;
+  const valueBytes = 1_024 * random.between(32, 96);
+  const job = {
+    ...drawJob(random, random.pick(roles)),
+    ...{ workers, sharesConnection: true, keys: 0, valueBytes },
+    pauseMillis: writersPauseMillis(workers, valueBytes),
+  };
+  return { ...clients, job, isProxied: true };
+}
+
+/** Beside a slow reader, one more modest client asks the same member for lists of 100 to 150 kB. */
+function drawSlowReader(random: SeededRandom, clients: Clients): Clients {
+  if (!random.chance(0.25)) return clients;
+  const knows = random.pick(roles);
+  const slowReader = {
+    ...{ name: "slow-reader", host: "s1", knows, workers: random.between(7, 12) },
+    ...{ keys: 100 * random.between(30, 50), valueBytes: 10_000 },
+    bytesPerSecond: 1_000 * random.between(100, 400),
+  };
+  const lister = {
+    ...{ name: "lister", host: random.pick(modestHosts), knows, deadlineSeconds: 5 },
+    ...{ reads: random.between(20, 40), listKeys: random.between(300, 450), writes: 1 },
+  };
+  return { ...clients, slowReader, modest: [...clients.modest, lister] };
+}
+
+/** Writers keep below 2 MB a second, which the disks can hold. */
+function writersPauseMillis(workers: number, valueBytes: number): number {
+  return Math.round((workers * valueBytes) / 2_000);
 }
 
 function drawJob(random: SeededRandom, knows: Members): Job {
@@ -104,13 +159,13 @@ function drawJob(random: SeededRandom, knows: Members): Job {
   return {
     ...{ name: "job", host: "j1", knows, workers, sharesConnection: random.chance(0.3) },
     ...{ keys: lists ? 100 * random.between(10, 30) : 0, valueBytes },
-    // Writers keep below 2 MB a second, which the disks can hold.
-    pauseMillis: lists ? 0 : Math.round((workers * valueBytes) / 2_000),
+    pauseMillis: lists ? 0 : writersPauseMillis(workers, valueBytes),
     memberCores: random.between(15, 25) / 100,
   };
 }
 
-export function describePlan({ modest, holders, instances, job, troubles }: Plan): string {
+export function describePlan(plan: Plan): string {
+  const { modest, holders, instances, job, slowReader, troubles } = plan;
   const who = ({ name, host, knows }: Client): string => `${name} on ${host} knows ${knows}`;
   const fate = ({ diesAfter }: Mortal) => (diesAfter ? `dies after ${diesAfter} s` : "lives");
   const lines = [
@@ -128,5 +183,12 @@ export function describePlan({ modest, holders, instances, job, troubles }: Plan
       `${who(job)}: ${job.workers} workers with ${connections} ${work} of ${job.valueBytes} bytes; each member has ${job.memberCores} of a core`,
     );
   }
+  if (slowReader !== undefined) {
+    const { workers, keys, valueBytes, bytesPerSecond } = slowReader;
+    lines.push(
+      `${who(slowReader)}: ${workers} workers list ${(keys * valueBytes) / 1e6} MB, each at ${bytesPerSecond / 1_000} kB a second`,
+    );
+  }
+  if (plan.isProxied) lines.push(`all clients come through a proxy on ${proxyHost}`);
   return lines.map((line) => `  ${line}`).join("\n");
 }

@@ -8,7 +8,7 @@ import type { Program } from "../program.ts";
 import { wait } from "../troubles/trouble.ts";
 import { Cluster, type Store } from "./cluster.ts";
 import type { Outcome } from "./compare.ts";
-import { drawPlan, modestHosts, type Mortal } from "./plan.ts";
+import { drawPlan, modestHosts, type Mortal, proxyHost } from "./plan.ts";
 import { measure, offersOf, watched } from "./witnesses.ts";
 
 export interface PlayOptions {
@@ -26,13 +26,17 @@ process.stdin.resume().once("end", () => process.exit(1));
 const plan = drawPlan(seed, only);
 const journal = new Journal(`${logFolder}/journal.jsonl`);
 const { members, clients } = hostsOf(3);
-const all = [...members, ...clients, ...modestHosts, "j1", "x1"];
+const all = [...members, ...clients, ...modestHosts, proxyHost, "j1", "s1", "x1"];
 const hosts = { members, clients, aggregators: [], routers: [], balanced: [], all };
 const network = await Network.create(all);
 mkdirSync((process.env["TMPDIR"] = "/run/day"));
 const releases = { release: store.release, initRelease: store.release };
 const day = new Day({ hosts, network, journal, logFolder, ...releases, facesDisasters: false });
-const cluster = new Cluster(day, store);
+const cluster = new Cluster(day, store, plan.isProxied);
+/** Behind a proxy the job has the others' user, so that only its connections tell it from them. */
+const jobUser = plan.isProxied ? "witness" : "guest";
+const jobPrefix = plan.isProxied ? "day/job/" : "guest/";
+const largePrefix = "day/large/";
 
 const outcome = await play().catch((error: unknown): Outcome => ({ stuck: String(error) }));
 writeFileSync(`${logFolder}/outcome.json`, JSON.stringify(outcome));
@@ -45,8 +49,10 @@ async function play(): Promise<Outcome> {
   journal.note(operator, "the troubles begin");
   if (plan.job !== undefined) {
     cluster.handicap("all members", { cores: plan.job.memberCores });
-    cluster.runClient("batch", plan.job, { ...plan.job, key: "guest/" }, "guest");
+    cluster.runClient("batch", plan.job, { ...plan.job, key: jobPrefix }, jobUser);
   }
+  if (plan.slowReader !== undefined)
+    cluster.runClient("read-slowly", plan.slowReader, { ...plan.slowReader, key: largePrefix });
   const troubles = plan.troubles.map((trouble) => trouble.begin(cluster));
   cluster.applyHandicaps();
   for (const [mortal, programs] of mortals) void kill(mortal, programs);
@@ -64,12 +70,14 @@ async function play(): Promise<Outcome> {
 
 /** Returns when all clients are served, with the programs of those that can die. */
 async function startClients(): Promise<Map<Mortal, Program[]>> {
-  const { job, modest, holders, instances } = plan;
+  const { job, slowReader, modest, holders, instances } = plan;
   const mortals = new Map<Mortal, Program[]>();
   for (const each of instances)
     mortals.set(each, [cluster.runClient("instance", each, {}), cluster.runAgent(each)]);
-  await cluster.fill({ key: "day/small/", keys: 100, valueBytes: 300 });
-  if (job !== undefined && job.keys > 0) await cluster.fill({ ...job, key: "guest/" });
+  const keys = Math.max(100, ...modest.map(({ listKeys }) => listKeys));
+  await cluster.fill({ key: "day/small/", keys, valueBytes: 300 });
+  if (slowReader !== undefined) await cluster.fill({ ...slowReader, key: largePrefix });
+  if (job !== undefined && job.keys > 0) await cluster.fill({ ...job, key: jobPrefix });
   const observer = { name: "observer", host: operator, knows: "all members" } as const;
   cluster.runClient("observe", observer, { key: watched });
   for (const each of holders)
