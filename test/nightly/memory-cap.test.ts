@@ -1,6 +1,11 @@
-/** In a container of 512 MiB, no single request ends a member, and what fits is served. */
+/**
+ * In a container of 512 MiB, no single request ends a member, and what fits is served. In one of
+ * 256 MiB, no number of lists does.
+ */
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { type ClientHttp2Session, connect, constants } from "node:http2";
+import { createConnection } from "node:net";
 import { test } from "node:test";
 import { type RangeRequestInit, type RequestOpInit, services } from "@quorate/api";
 import { ClusterProcesses } from "../support/cluster-processes.ts";
@@ -19,19 +24,31 @@ const read = (value: RangeRequestInit): RequestOpInit => ({
   request: { case: "requestRange", value },
 });
 
+interface Method<Request> {
+  readonly path: string;
+  readonly encodeRequest: (request: Request) => Uint8Array;
+}
+
+function send<Request>(
+  session: ClientHttp2Session,
+  method: Method<Request>,
+  request: NoInfer<Request>,
+) {
+  const headers = { ":method": "POST", "content-type": "application/grpc", te: "trailers" };
+  const message = Buffer.concat([Buffer.alloc(5), method.encodeRequest(request)]);
+  message.writeUInt32BE(message.length - 5, 1);
+  return session.request({ ...headers, ":path": method.path }).end(message);
+}
+
 /** Discards the response. @returns "ok" at its end or after `enoughBytes`; else the error. */
 function callAt<Request>(
   session: ClientHttp2Session,
-  method: { readonly path: string; readonly encodeRequest: (request: Request) => Uint8Array },
+  method: Method<Request>,
   request: NoInfer<Request>,
   enoughBytes = Infinity,
 ): Promise<string> {
-  const headers = { ":method": "POST", "content-type": "application/grpc", te: "trailers" };
-  const stream = session.request({ ...headers, ":path": method.path });
+  const stream = send(session, method, request);
   return new Promise<string>((resolve) => {
-    const message = Buffer.concat([Buffer.alloc(5), method.encodeRequest(request)]);
-    message.writeUInt32BE(message.length - 5, 1);
-    stream.end(message);
     const onStatus = (fields: Record<string, unknown>): void => {
       if (fields["grpc-status"] === "0") resolve("ok");
       else if ("grpc-status" in fields) resolve(decodeURIComponent(String(fields["grpc-message"])));
@@ -148,3 +165,92 @@ for (const [count, valueBytes] of [
     await expect("a write", ok, callAt(at, kv.put, { key: keyOf(0) }));
     assert.equal((await member.stop()).signal, "SIGTERM");
   });
+
+/** Asks over a connection of its own, and reads no more than the beginning of the response. */
+type Stall = (
+  endpoint: string,
+  range: ReturnType<typeof first>,
+  held: { destroy(): void }[],
+) => unknown;
+
+function stallOn<Request>(
+  method: Method<Request>,
+  toRequest: (range: RangeRequestInit) => NoInfer<Request>,
+): Stall {
+  return (endpoint, range, held) => {
+    const session = connect(`http://${endpoint}`).on("error", () => undefined);
+    held.push(session);
+    const stream = send(session, method, toRequest(range)).on("error", () => undefined);
+    return new Promise((resolve) => stream.on("response", resolve).on("close", resolve));
+  };
+}
+
+const stalls: Readonly<Record<string, Stall>> = {
+  ranges: stallOn(kv.range, (range) => range),
+  "sorted ranges": stallOn(
+    kv.range,
+    (range) => ({ ...range, sortTarget: 4, sortOrder: 2 }) as const,
+  ),
+  streams: stallOn(kv.rangeStream, (range) => range),
+  transactions: stallOn(kv.txn, (range) => ({ success: [read(range)] })),
+  JSON: (endpoint, { key, rangeEnd }, held) => {
+    const { hostname, port } = new URL(`http://${endpoint}`);
+    const socket = createConnection(Number(port), hostname).on("error", () => undefined);
+    held.push(socket);
+    const body = JSON.stringify({
+      key: key.toString("base64"),
+      rangeEnd: rangeEnd.toString("base64"),
+    });
+    socket.write(`POST /v3/kv/range HTTP/1.1\r\nHost: ${endpoint}\r\n`);
+    socket.write(`Content-Length: ${body.length}\r\n\r\n${body}`);
+    return once(socket, "readable").catch(() => undefined);
+  },
+};
+
+test(
+  "lists that nobody reads end no member of 256 MiB, and fail no short list",
+  { skip },
+  async (context) => {
+    using cap = new MemoryCap(256 * 2 ** 20);
+    await using cluster = await ClusterProcesses.start(1, { wrapper: () => cap.wrapper });
+    const member = cluster.member(0);
+    const at = connect(`http://${member.endpoint}`).on("error", () => undefined);
+    const keysPerMegabyte = 100;
+    for (let from = 0; from < 300 * keysPerMegabyte; from += keysPerMegabyte) {
+      const success = Array.from({ length: keysPerMegabyte }, (_, index): RequestOpInit => {
+        const value = { key: keyOf(from + index), value: Buffer.alloc(10_000, from) };
+        return { request: { case: "requestPut", value } };
+      });
+      assert.equal(await callAt(at, kv.txn, { success }), "ok");
+    }
+    const expect = async (what: string, keys: number): Promise<void> => {
+      const text = await within(60_000, what, callAt(at, kv.range, first(keys)));
+      assert.equal(text, "ok", `${what}: ${text}\n${member.log.slice(-10).join("\n")}`);
+    };
+    for (const [kind, stall] of Object.entries(stalls)) {
+      for (const [megabytes, clients] of [
+        [300, 2],
+        [40, 20],
+        [7, 60],
+        [1, 300],
+      ] as const) {
+        const what = `${clients} ${kind} of ${megabytes} MB`;
+        const held: { destroy(): void }[] = [];
+        // The ranges differ, since equal ones would share their bytes.
+        const asked = Array.from({ length: clients }, (_, client) => {
+          const range = {
+            key: keyOf(client),
+            rangeEnd: keyOf(client + megabytes * keysPerMegabyte),
+          };
+          return stall(member.endpoint, range, held);
+        });
+        await within(300_000, what, Promise.all(asked));
+        await expect(`a short list beside ${what}`, 10);
+        context.diagnostic(`${what}: holds ${Math.round(member.heldMebibytes)} MiB`);
+        for (const connection of held) connection.destroy();
+      }
+    }
+    await expect("a long list afterwards", 20 * keysPerMegabyte);
+    assert.equal((await member.stop()).signal, "SIGTERM");
+  },
+);

@@ -2,3 +2,4 @@
 export { pageGuardOf } from "./guard.ts";
 export { decodePath } from "./paths.ts";
 export { targetOf } from "./route.ts";
+export { toSendable } from "./respond.ts";

@@ -10,7 +10,15 @@ export function respondWithText(
   if ((status === 503 || status === 429) && !response.hasHeader("Retry-After"))
     response.setHeader("Retry-After", "1");
   response.writeHead(status, { "Content-Type": type, "Content-Length": Buffer.byteLength(text) });
-  response.end(text);
+  response.end(toSendable(text));
+}
+
+/**
+ * A long text as bytes. Until its client has read it, Node would keep both the text and a copy that
+ * the process cannot count.
+ */
+export function toSendable(text: string): string | Buffer {
+  return text.length < 65_536 ? text : Buffer.from(text);
 }
 
 /** Ends a response with a value in JSON. */

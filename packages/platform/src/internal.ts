@@ -10,6 +10,7 @@ export { memoryLimitBytes, nodeMemory } from "./node/node-memory.ts";
 export {
   type Memory,
   countListBytes,
+  hasRoomForList,
   ReadBudget,
   ReadTooLargeError,
   shortListBytes,

@@ -39,21 +39,30 @@ export const shortListBytes: number = 256 * 1024;
 /** What the lists of a process have taken since they last found room. */
 const uncheckedListBytes = new WeakMap<Memory, number>();
 
+const noRoomForLists =
+  "this member has no memory for another list, as when clients are slow to read theirs; try again later, or ask for fewer keys";
+
 /**
- * Counts a part of a list. A response stays in memory until its client has read it, so many lists
- * can use up the memory, although each is too small to look at it.
+ * Counts memory that a list takes. A response stays in memory until its client has read it, so many
+ * lists can use up the memory, although each is too small to look at it.
+ */
+export function hasRoomForList(memory: Memory, bytes: number): boolean {
+  const unchecked = (uncheckedListBytes.get(memory) ?? 0) + bytes;
+  const isDue = unchecked >= smallReadBytes;
+  const hasRoom = !isDue || memory.room(bytes, "reserve") >= bytes;
+  uncheckedListBytes.set(memory, isDue && hasRoom ? 0 : unchecked);
+  return hasRoom;
+}
+
+/**
+ * Counts pairs that were read, and their copy in the response.
  *
- * @param heldBytes - The size of the list's earlier parts, if it still has them.
+ * @param listBytes - The size of the whole list, as far as it is known.
  * @throws ReadTooLargeError
  */
-export function countListBytes(memory: Memory, bytes: number, heldBytes: number = 0): void {
-  if (heldBytes + bytes < shortListBytes) return;
-  const unchecked = (uncheckedListBytes.get(memory) ?? 0) + bytes;
-  uncheckedListBytes.set(memory, unchecked);
-  if (unchecked < smallReadBytes) return;
-  if (memory.room(bytes, "reserve") < bytes)
-    throw new ReadTooLargeError(heldBytes, "this member has memory for beside other responses");
-  uncheckedListBytes.set(memory, 0);
+export function countListBytes(memory: Memory, bytes: number, listBytes: number = bytes): void {
+  if (listBytes < shortListBytes || hasRoomForList(memory, 2 * bytes)) return;
+  throw Object.assign(new ReadTooLargeError(0), { message: noRoomForLists });
 }
 
 /** Counts the pairs of one read, and ends it before the memory does. */

@@ -76,10 +76,9 @@ test("when unread responses have used up the reserve, only short lists are serve
   assert.equal(await call(kv.range, some), "ok");
   store.memory = { room: () => -1 };
   const inTxn = { success: [{ request: { case: "requestRange", value: some } }] } as const;
-  assert.equal(await call(kv.range, { ...some, limit: 6 }), "ok", "it looks after each 8 MiB");
-  assert.match(await call(kv.range, some), refused);
-  assert.match(await call(kv.txn, inTxn), refused);
-  assert.match(await call(kv.rangeStream, some), refused);
+  assert.match(await call(kv.range, some), /no memory for another list/);
+  assert.match(await call(kv.txn, inTxn), /no memory for another list/);
+  assert.match(await call(kv.rangeStream, some), /no memory for another list/);
   assert.equal(await call(kv.range, { ...all, key: Buffer.of(2) }), "ok");
 });
 

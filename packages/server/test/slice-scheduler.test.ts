@@ -46,7 +46,11 @@ class Task implements SlicedTask {
   readonly #bytes: number;
   #left: number;
 
-  constructor(bench: Bench, name: string, { slices = 3, millis = 4, isHolding = false, bytes = sliceBytes } = {}) {
+  constructor(
+    bench: Bench,
+    name: string,
+    { slices = 3, millis = 4, isHolding = false, bytes = sliceBytes } = {},
+  ) {
     this.#bench = bench;
     this.#name = name;
     this.#millis = millis;

@@ -12,6 +12,7 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from "node:http";
 import { toHttpStatus, toWireError, type WireError } from "@quorate/api";
 import { respondWithText } from "@quorate/http";
+import { toSendable } from "@quorate/http/internal";
 import { HttpCaller } from "./http-caller.ts";
 import {
   findMethod,
@@ -60,7 +61,7 @@ class HttpExchange implements JsonConnection {
     if (!this.#response.headersSent) {
       this.#response.writeHead(statusOf(error), { "Content-Type": "application/json" });
     }
-    return this.#response.write(`${json}\n`);
+    return this.#response.write(toSendable(`${json}\n`));
   }
 
   end(): void {

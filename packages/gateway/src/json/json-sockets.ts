@@ -12,6 +12,7 @@
 import { type IncomingMessage, type Server, ServerResponse } from "node:http";
 import { toWireError } from "@quorate/api";
 import { type GuardOptions, admitRequest } from "@quorate/http";
+import { toSendable } from "@quorate/http/internal";
 import type { WebSocket, WebSocketServer } from "ws";
 import { HttpCaller } from "./http-caller.ts";
 import {
@@ -127,7 +128,7 @@ class SocketConnection implements JsonConnection {
   }
 
   write(json: string): boolean {
-    this.#webSocket.send(json);
+    this.#webSocket.send(toSendable(json), { binary: false });
     return !this.#request.socket.writableNeedDrain;
   }
 

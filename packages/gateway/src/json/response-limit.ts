@@ -4,14 +4,17 @@
  */
 import { getHeapStatistics } from "node:v8";
 import { messageFields, Reader, type WireError } from "@quorate/api";
-import { nodeMemory, smallReadBytes } from "@quorate/platform/internal";
+import {
+  hasRoomForList,
+  nodeMemory,
+  shortListBytes,
+  smallReadBytes,
+} from "@quorate/platform/internal";
 
 /** Bytes of heap that each key of a response takes on its way, apart from its content. */
 export const heapPerKey = { json: 400, directories: 1_200 } as const;
 /** Base64, the JSON text, and a copy of it. */
 const heapPerByte = 4;
-/** Fits into any heap in which a member runs. */
-const smallBytes = 2 ** 18;
 
 /** The error for an encoded response that is too large; else undefined. */
 export function checkResponse(
@@ -19,7 +22,7 @@ export function checkResponse(
   message: Uint8Array,
   perKey: number,
 ): WireError | undefined {
-  if (message.length <= smallBytes) return undefined;
+  if (message.length <= shortListBytes) return undefined;
   return checkHeap(message.length, countMessages(typeName, new Reader(message)) * perKey);
 }
 
@@ -27,12 +30,17 @@ export function checkResponse(
 export function checkHeap(contentBytes: number, objectBytes: number): WireError | undefined {
   const bytes = heapPerByte * contentBytes + objectBytes;
   const half = getHeapStatistics().heap_size_limit / 2;
-  const room = bytes < smallReadBytes || bytes > half ? half : nodeMemory.room(bytes, "whole");
+  const room = bytes > half || bytes <= heapPerByte * shortListBytes ? half : roomFor(bytes);
   const needed = Math.ceil(bytes / 2 ** 20);
   const allowed = Math.floor(Math.max(0, Math.min(half, room)) / 2 ** 20);
-  if (needed <= allowed) return undefined;
+  if (bytes <= Math.min(half, room)) return undefined;
   const limit = `it needs ${needed} MiB of memory, and may have ${allowed}`;
   return { code: 8, message: `the response is too large for JSON: ${limit}; read fewer keys` };
+}
+
+function roomFor(bytes: number): number {
+  if (bytes >= smallReadBytes) return nodeMemory.room(bytes, "whole");
+  return hasRoomForList(nodeMemory, bytes) ? bytes : 0;
 }
 
 function countMessages(typeName: string, reader: Reader): number {

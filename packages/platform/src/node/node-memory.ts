@@ -29,7 +29,8 @@ export function memoryLimitBytes(read: (path: string) => string = readOrNothing)
 export const nodeMemory: Memory = {
   room(wanted, form) {
     const room = measureRoom(form, 1);
-    if (room >= wanted && !mustReuseGarbage()) return room;
+    // Ordinary lists ask for the reserve all day, and must not cause a collection while they fit.
+    if (room >= wanted && (form === "reserve" || !mustReuseGarbage())) return room;
     collectGarbage(isNear(memoryLimitBytes()) ? "last-resort" : "regular");
     liveBytes = managedBytes();
     // With the same reserves, a read near the limit would collect garbage at every step.
@@ -69,12 +70,27 @@ function anonymousBytes(): number {
   return 1024 * Number(/RssAnon:\s+(\d+)/.exec(readOrNothing("/proc/self/status"))?.[1] ?? 0);
 }
 
+/** The most that {@link occupiedBytes} has seen of the process, and of its heap and buffers. */
+const peaks = { anonymousBytes: 0, managedBytes: 0 };
+
+/**
+ * What the process holds, less what buffers can reuse. The allocator keeps freed memory, but some
+ * of it only for other threads, such as the database's. Buffers can count on what they once had.
+ */
+function occupiedBytes(): number {
+  const anonymous = anonymousBytes();
+  const managed = managedBytes();
+  peaks.anonymousBytes = Math.max(peaks.anonymousBytes, anonymous);
+  peaks.managedBytes = Math.max(peaks.managedBytes, managed);
+  return Math.min(anonymous, peaks.anonymousBytes - (peaks.managedBytes - managed));
+}
+
 function measureRoom(form: MemoryForm, caution: number): number {
   const heap = getHeapStatistics();
   const limit = memoryLimitBytes();
   const reserve = caution * reserveOf(limit);
   const used = nativeBytes + managedBytes();
-  if (form === "reserve") return limit - reserve / 2 - used;
+  if (form === "reserve") return limit - 0.75 * reserve - Math.max(used, occupiedBytes());
   const whole = limit - reserve / 4 - Math.max(used, anonymousBytes());
   // The allocator seldom gives pieces back, so they must leave the heap room to grow.
   const pieces = limit - reserve - used;

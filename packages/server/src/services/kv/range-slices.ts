@@ -118,7 +118,7 @@ class SlicedRange implements SlicedTask {
     const kvs = this.#cursor.next(this.#keys, maxBytes);
     let bytes = 0;
     for (const { length } of kvs) bytes += length;
-    countListBytes(member.state.store.memory, bytes, this.heldBytes);
+    countListBytes(member.state.store.memory, bytes, this.heldBytes + bytes);
     return kvs;
   }
 

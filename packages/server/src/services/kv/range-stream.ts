@@ -114,7 +114,8 @@ class ChunkWriter implements SlicedTask {
     const response = { header, kvs, more: isLast && more, count: isLast ? count : 0 };
     const range = composeRangeResponse(this.#context.headers, response);
     const size = range.reduce((sum, chunk) => sum + chunk.length, 0);
-    countListBytes(this.#context.member.state.store.memory, size);
+    const listBytes = isLast ? size : (size / Math.max(kvs.length, 1)) * count;
+    countListBytes(this.#context.member.state.store.memory, size, listBytes);
     this.#adapt(size);
     const hasRoom = this.#stream.write([streamHead(size), ...range]);
     if (isLast) {
