@@ -123,7 +123,7 @@ function drawProxy(random: SeededRandom, clients: Clients): Clients {
   if (!random.chance(0.3)) return clients;
   if (!random.chance(0.5)) return { ...clients, isProxied: true };
   const workers = 1_000;
-  const valueBytes = 1_024 * random.between(32, 96);
+  const valueBytes = 1_024 * random.between(128, 256);
   const job = {
     ...drawJob(random, random.pick(roles)),
     ...{ workers, sharesConnection: true, keys: 0, valueBytes },
