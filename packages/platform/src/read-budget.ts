@@ -49,7 +49,7 @@ const noRoomForLists =
 export function hasRoomForList(memory: Memory, bytes: number): boolean {
   const unchecked = (uncheckedListBytes.get(memory) ?? 0) + bytes;
   const isDue = unchecked >= smallReadBytes;
-  const hasRoom = !isDue || memory.room(bytes, "reserve") >= bytes;
+  const hasRoom = !isDue || memory.room(0, "reserve") >= 0;
   uncheckedListBytes.set(memory, isDue && hasRoom ? 0 : unchecked);
   return hasRoom;
 }
