@@ -116,7 +116,7 @@ export async function openClientListeners(
       await pages.close();
       http.sockets?.close();
       streams.close();
-      context.slices.clients.stop();
+      context.slices.stop();
       await rpc.close(drainMillis);
       http.server.closeAllConnections();
       http.metricsServer.closeAllConnections();

@@ -96,6 +96,11 @@ export class SliceScheduler {
     this.#schedule();
   }
 
+  /** Refuses the reads that still wait for their turn. Those that have begun are finished. */
+  stop(): void {
+    this.clients.stop();
+  }
+
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
