@@ -33,7 +33,7 @@ mkdirSync((process.env["TMPDIR"] = "/run/day"));
 const releases = { release: store.release, initRelease: store.release };
 const day = new Day({ hosts, network, journal, logFolder, ...releases, facesDisasters: false });
 const cluster = new Cluster(day, store, plan.isProxied);
-/** Behind a proxy the job has the others' user, so that only its connections tell it from them. */
+/** The job's user. Behind a proxy it is the others', so that only connections tell them apart. */
 const jobUser = plan.isProxied ? "witness" : "guest";
 const jobPrefix = plan.isProxied ? "day/job/" : "guest/";
 const largePrefix = "day/large/";

@@ -81,7 +81,7 @@ export function weightOf(bytes: Uint8Array): number {
 
 /** A user at an address. */
 export class Client {
-  /** Its connections' waiting writes, by peer. The first queue is next. */
+  /** The waiting writes of its connections, by peer. The first queue is next. */
   readonly writes: Map<string, WriteQueue> = new Map();
   readonly writeTurns: Turns;
   /** The number of requests in its queues. */
