@@ -132,6 +132,6 @@ test("a client gets a part of the writes in progress, and fewer begin while the 
   assert.equal(begun.length, 1_024);
   ask("modest", 1, { weight: 1 });
   assert.equal(begun.at(-1), "modest");
-  assert.deepEqual([finish(500), finish(500), finish(500)], [256, 64, 64]);
+  assert.deepEqual([500, 500, 500, 500, 500].map(finish), [512, 256, 128, 64, 64]);
   assert.ok(finish(0) > 64);
 });

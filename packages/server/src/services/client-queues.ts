@@ -55,8 +55,7 @@ const turnMillis = 10;
 /** The maximum number of concurrent long reads per connection. */
 const maxTasks = 4;
 /**
- * Bounds for the total weight of writes in progress. Like a TCP window, it shrinks while the member is busy:
- * to a quarter with each round of a client's writes.
+ * Bounds for the total weight of writes in progress. Like a TCP window, it halves while the member is busy.
  */
 const writeWindow = { least: 1_024, most: 16_384 } as const;
 /** One client gets at most `1 / windowParts` of the window. */
@@ -74,9 +73,9 @@ const maxWaitingWeight = 100_000;
  */
 const greed = { requests: 16, waitMillis: 1_000, turns: 200, keptMillis: 30_000 } as const;
 
-/** The weight of a write: 1, and one more for every 4 KiB. */
+/** The weight of a write: 1, and one more for every 8 KiB. */
 export function weightOf(bytes: Uint8Array): number {
-  return 1 + (bytes.length >>> 12);
+  return 1 + (bytes.length >>> 13);
 }
 
 /** A user at an address. */
@@ -176,7 +175,7 @@ export class ClientQueues {
   release(client: Client, weight: number, delayMillis: number): void {
     client.writingWeight -= weight;
     this.#writingWeight -= weight;
-    const window = this.#window + (delayMillis > busyMillis ? -0.75 * windowParts : 1) * weight;
+    const window = this.#window + (delayMillis > busyMillis ? -windowParts / 2 : 1) * weight;
     this.#window = Math.min(Math.max(window, writeWindow.least), writeWindow.most);
     if (client.writes.size > 0) this.#schedule(client.writeTurns);
   }
