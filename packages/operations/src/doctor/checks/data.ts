@@ -21,8 +21,8 @@ const keepCompacted = step(
 );
 const awaitRecovery = step(
   "Or wait, if old versions take the space. The members defragment and lift the alarm by themselves " +
-    "once automatic compaction has left less than half of the quota in use, and no deletion is a " +
-    "finding. Their logs say what they wait for.",
+    "once automatic compaction has left less than half of the quota in use, and the doctor reports " +
+    "no large deletion. Their logs say what they wait for.",
 );
 
 /** Findings about alarms, the quota, compaction and fragmentation. */
@@ -200,16 +200,21 @@ export function checkDeletions(facts: Facts): readonly Finding[] {
         details: range
           ? [`from ${JSON.stringify(range.firstKey)} to ${JSON.stringify(range.lastKey)}`]
           : [],
-        steps:
-          isFull && deletion.isInHistory
-            ? [
-                step(
-                  "If that was a mistake, save them before you compact, as the finding about the quota says.",
-                ),
-              ]
-            : undelete(deletion),
+        steps: isFull ? undeleteWhenFull(deletion) : undelete(deletion),
       };
     });
+}
+
+/** A full store takes no write, so neither `restore` nor `--meant` works before there is room. */
+function undeleteWhenFull(deletion: DeletionFacts): readonly Step[] {
+  if (!deletion.isInHistory)
+    return [step("First make room, as the finding about the quota says."), ...undelete(deletion)];
+  return [
+    step(
+      "If that was a mistake, save them before you compact, as the finding about the quota says. " +
+        "Do not wait: automatic compaction would discard them.",
+    ),
+  ];
 }
 
 function undelete({ revision, isInHistory, range }: DeletionFacts): readonly Step[] {
@@ -217,7 +222,7 @@ function undelete({ revision, isInHistory, range }: DeletionFacts): readonly Ste
   return [
     isInHistory
       ? step(
-          `If that was a mistake, do not compact: revision ${revision - 1} still has them. To put them back:`,
+          `If that was a mistake, revision ${revision - 1} has them until the next compaction, which may be automatic. To put them back:`,
           `${restore} --rev ${revision - 1}`,
         )
       : step(

@@ -56,7 +56,9 @@ export async function settleDeletions(client: Client, revisions: readonly number
       if (codeOf(error) !== "no-space") throw error;
       throw new OperationError(
         "conflict",
-        `Cannot note that in a full store: to give up the deleted keys, run "quoratectl compact ${revision} --physical"`,
+        "Cannot note that in a full store. To give up the deleted keys and make room, run " +
+          `"quoratectl compact ${revision} --physical" unless that is compacted already, ` +
+          'then "quoratectl defrag --cluster" and "quoratectl alarm disarm"',
       );
     });
   if (!succeeded) await settleDeletions(client, revisions);
