@@ -59,11 +59,30 @@ export function testLosses(client: Client, { run, ok }: AtStore, directory: stri
       const notes = await restore([...numbers(2, 29), ...numbers(32, 40)]);
       assert.match(notes, new RegExp(`the loss: 27 keys deleted in revision ${accident}\\.`));
       assert.match(notes, /Left out: 5 keys deleted apart from the loss/);
-      assert.doesNotMatch(notes, /Cannot tell/);
+      assert.match(notes, /Cannot tell whether that deletion was the mistake/);
+      assert.doesNotMatch(notes, /older than the loss/);
       await deleteEach(2, 4);
-      await deleteRange(10, 40);
-      await restore(numbers(4, 10));
+      const later = await deleteRange(10, 40);
+      assert.match(await restore(numbers(4, 10)), RegExp(`It stays; --rev ${later - 1} undoes it`));
     });
+
+  test("the deletion right after the revision is undone without a doubt", async () => {
+    const { deleteEach, deleteRange, restore } = await openQueue();
+    await deleteRange(0, 30);
+    await deleteEach(30, 32);
+    assert.doesNotMatch(await restore([...numbers(0, 30), ...numbers(32, 40)]), /Cannot tell/);
+  });
+
+  test("restore says before it writes that the history has newer values than the backup", async () => {
+    const { key, line, deleteRange, orders } = await openQueue("backup");
+    for (const order of [0, 1, 40]) await client.put(key(order), "paid");
+    const accident = await deleteRange(0, 41);
+    const warning = RegExp(
+      `3 keys had been changed or created.*--rev ${accident - 1} [^]*add --yes`,
+    );
+    assert.match((await run(line)).stderr, warning);
+    assert.deepEqual(await orders(), []);
+  });
 
   test("what is left out comes back with the revision beside it, or with --overwrite", async () => {
     const { key, line, deleteEach, deleteRange, restore, orders } = await openQueue();

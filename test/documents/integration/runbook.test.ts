@@ -306,9 +306,11 @@ test("keys are deleted by mistake at the quota: the page, the doctor and the com
     assert.deepEqual(text.match(/(?<=\$ ).*/g)?.slice(0, way.length), way, text);
   const meant = await shell(`quoratectl doctor --meant ${revision}`, one);
   assert.ok(meant.stderr.includes(`"${way[1]}"`), meant.stderr);
+  assert.match(meant.stderr, /defrag.*alarm disarm/, "a compaction alone leaves the alarm");
   await follow("The disk is full 2", values);
   assert.equal((await client.range({ prefix: "config/" })).count, keys.length);
-  await shell(`quoratectl doctor --meant ${revision}`, one);
+  const { stdout } = await shell(doctorLine, one);
+  assert.doesNotMatch(stdout, /One request deleted/, "the restore has settled the deletion");
 });
 
 test("the disk is full", { skip: tmpfsMissing }, async () => {

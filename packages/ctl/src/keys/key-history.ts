@@ -20,6 +20,8 @@ export class KeyHistory {
   readonly deletions: Map<string, number[]> = new Map();
   /** How many keys below the prefix each revision deleted. Keys with a lease end by themselves. */
   readonly sizes: Map<number, number> = new Map();
+  /** How many of those keys the source lacks, or has with an older value. */
+  readonly newerSizes: Map<number, number> = new Map();
   /** The size of the smallest deletion that was a mass deletion among the keys below the prefix. */
   massSize: number = Infinity;
   /** The first revision that did nothing but put several deleted keys of the source back. */
@@ -27,6 +29,8 @@ export class KeyHistory {
   readonly #context: Context;
   readonly #source: Export;
   readonly #leased = new Set<string>();
+  /** The keys of the source that were last written with another value. */
+  readonly #changed = new Set<string>();
   /** The number of keys below the prefix; an estimate if the history does not reach the source. */
   #count: number;
   #nextRevision: number | undefined;
@@ -51,6 +55,7 @@ export class KeyHistory {
         // What was read so far may be followed by a gap.
         this.deletions.clear();
         this.sizes.clear();
+        this.newerSizes.clear();
         this.#nextRevision = error.compactRevision + 1;
       }
     }
@@ -102,19 +107,29 @@ export class KeyHistory {
   /** @param events - All that this revision has changed below the prefix. */
   #add(revision: number, events: readonly WatchEvent[]): void {
     let size = 0;
+    let newerSize = 0;
     for (const { type, kv, isCreation } of events) {
       const id = idOf(kv.key);
       // A key of the source that is created must have been deleted before.
       if (this.#source.pairs.has(id) && !this.deletions.has(id))
         this.deletions.set(id, isCreation ? [unknownRevision] : []);
+      const old = this.#source.pairs.get(id);
       if (type === "delete") {
         this.deletions.get(id)?.push(revision);
-        if (!this.#leased.has(id)) size += 1;
+        if (!this.#leased.has(id)) {
+          size += 1;
+          if (old === undefined || this.#changed.has(id)) newerSize += 1;
+        }
+      } else if (old !== undefined && Buffer.compare(old.value, kv.value) !== 0) {
+        this.#changed.add(id);
+      } else {
+        this.#changed.delete(id);
       }
       if (kv.lease === 0n) this.#leased.delete(id);
       else this.#leased.add(id);
     }
     if (size > 0) this.sizes.set(revision, size);
+    if (newerSize > 0) this.newerSizes.set(revision, newerSize);
     if (isMassDeletion(size, this.#count)) this.massSize = Math.min(this.massSize, size);
     const creations = events.filter(({ isCreation }) => isCreation).length;
     this.#count += creations - events.filter(({ type }) => type === "delete").length;

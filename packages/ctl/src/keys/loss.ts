@@ -18,7 +18,7 @@ import type { Change, Spared } from "./import-plan.ts";
 import { KeyHistory, unknownRevision } from "./key-history.ts";
 
 const deletedSince =
-  "deleted apart from the loss, probably on purpose. To get one back, restore it with the --rev beside it. --overwrite brings back all";
+  "deleted apart from the loss. The --rev beside each still has it, and --overwrite brings back all";
 const maxRevisionsNamed = 10;
 
 /** The loss that one restore undoes. */
@@ -61,7 +61,15 @@ export class Loss {
       this.upheld.add(last);
       spared.push({ key, why: deletedSince, revision: last - 1 });
     }
-    for (const line of this.#describe(lost)) output.note(line);
+    const revisions = [...new Set(lost)].filter((each) => each !== unknownRevision);
+    revisions.sort((one, other) => one - other);
+    const doubtful = [...this.upheld].filter((revision) => !settled.has(revision));
+    const lines = [
+      ...describeLoss(lost, revisions),
+      ...this.#describeDoubts(revisions, doubtful),
+      ...this.#describeNewerKeys(revisions),
+    ];
+    for (const line of lines) output.note(line);
     return spared;
   }
 
@@ -98,28 +106,67 @@ export class Loss {
     return (revision) => chosen.has(revision);
   }
 
-  /** @param lost - For each key that comes back, the revision that deleted it. */
-  #describe(lost: readonly number[]): readonly string[] {
-    const known = lost.filter((revision) => revision !== unknownRevision);
-    const revisions = [...new Set(known)].sort((one, other) => one - other);
+  /**
+   * Says where the choice of the loss was a guess.
+   *
+   * @param undone - The revisions that count as the loss.
+   * @param doubtful - Those that do not, although nobody has called them meant.
+   */
+  #describeDoubts(undone: readonly number[], doubtful: readonly number[]): readonly string[] {
+    const { sizes, massSize } = this.#history;
     const lines: string[] = [];
-    if (known.length < lost.length)
-      lines.push(
-        `Cannot tell why ${counted(lost.length - known.length, "key")} of the source went missing: ` +
-          "the store's history does not go back to the source. " +
-          "Any that the application has deleted on purpose come back too.",
-      );
-    if (revisions.length === 0) return lines;
-    const named =
-      revisions.length > maxRevisionsNamed
-        ? `${revisions.length} revisions from ${revisions[0]} to ${revisions.at(-1)}`
-        : `${revisions.length > 1 ? "revisions" : "revision"} ${revisions.join(", ")}`;
-    lines.push(`Taken for the loss: ${counted(known.length, "key")} deleted in ${named}.`);
-    if (revisions.length > 1)
+    const [first] = undone;
+    const isNamed = first === this.#source.revision + 1;
+    if (undone.length > 1)
       lines.push(
         "Cannot tell whether each of these deletions was a mistake: any that the application " +
           "made on purpose are undone too. A longer PREFIX or a later --rev leaves some out.",
       );
+    else if (first !== undefined && !isNamed && doubtful.length > 0)
+      lines.push(
+        "Cannot tell whether that deletion was the mistake. If the keys that are left out are " +
+          "the lost ones instead, give a longer PREFIX that fits only them.",
+      );
+    const large = doubtful.filter((revision) => (sizes.get(revision) ?? 0) >= massSize);
+    for (const revision of large.slice(0, maxRevisionsNamed))
+      lines.push(
+        `Cannot tell whether the deletion of ${counted(sizes.get(revision) ?? 0, "key")} in ` +
+          `revision ${revision} was a mistake too. It stays; --rev ${revision - 1} undoes it.`,
+      );
     return lines;
   }
+
+  /** Warns if the history has a newer state of the lost keys than the source. */
+  #describeNewerKeys(undone: readonly number[]): readonly string[] {
+    const { newerSizes } = this.#history;
+    const revisions = undone.filter((revision) => newerSizes.has(revision));
+    const [first] = revisions;
+    if (first === undefined) return [];
+    const count = revisions.reduce((sum, revision) => sum + (newerSizes.get(revision) ?? 0), 0);
+    return [
+      `The source is older than the loss: ${counted(count, "key")} had been changed or created ` +
+        `in between. To get the last values, restore with --rev ${first - 1} instead.`,
+    ];
+  }
+}
+
+/**
+ * @param lost - For each key that comes back, the revision that deleted it.
+ * @param revisions - The known ones among those, in order.
+ */
+function describeLoss(lost: readonly number[], revisions: readonly number[]): readonly string[] {
+  const known = lost.filter((revision) => revision !== unknownRevision).length;
+  const lines: string[] = [];
+  if (known < lost.length)
+    lines.push(
+      `Cannot tell why ${counted(lost.length - known, "key")} of the source went missing: ` +
+        "the store's history does not go back to the source. " +
+        "Any that the application has deleted on purpose come back too.",
+    );
+  if (revisions.length === 0) return lines;
+  const named =
+    revisions.length > maxRevisionsNamed
+      ? `${revisions.length} revisions from ${revisions[0]} to ${revisions.at(-1)}`
+      : `${revisions.length > 1 ? "revisions" : "revision"} ${revisions.join(", ")}`;
+  return [...lines, `Taken for the loss: ${counted(known, "key")} deleted in ${named}.`];
 }

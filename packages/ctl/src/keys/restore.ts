@@ -67,7 +67,8 @@ export async function restoreKeys(
   await writeSource(context, source, loss, flags).catch(async (error: unknown) => {
     if (codeOf(error) !== "no-space") throw error;
     const others = (await readDeletions(context)).filter(
-      ({ revision, range }) => range?.isBack !== true && revision - 1 !== flags.rev,
+      ({ revision, isInHistory, range }) =>
+        isInHistory && range?.isBack !== true && revision - 1 !== flags.rev,
     );
     const { header } = await client.maintenance.status({});
     throw fullStoreFailure(
@@ -76,12 +77,12 @@ export async function restoreKeys(
       header?.revision ?? 0,
     );
   });
-  if (flags.dryRun || !flags.rev) return;
+  if (flags.dryRun) return;
   // Otherwise the doctor would miss the keys that were left out, and those that their application deletes later.
   const undone = (await readDeletions(context, source.pairs)).filter(
     ({ revision, keys, range }) =>
       !loss.upheld.has(revision) &&
-      (range?.isBack ?? (revision - 1 === flags.rev && source.pairs.size >= keys)),
+      (range?.isBack ?? (revision - 1 === source.revision && source.pairs.size >= keys)),
   );
   if (undone.length > 0)
     await settleDeletions(

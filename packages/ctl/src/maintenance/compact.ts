@@ -45,7 +45,9 @@ export async function compact(
 async function checkDeletions(context: Context, present: number): Promise<void> {
   const { alarms } = await (await context.client()).maintenance.alarm({});
   if (!alarms.some(({ alarm }) => alarm === AlarmType.NOSPACE)) return;
-  const open = (await readDeletions(context)).filter(({ range }) => range?.isBack !== true);
+  const open = (await readDeletions(context)).filter(
+    ({ isInHistory, range }) => isInHistory && range?.isBack !== true,
+  );
   if (open.length === 0) return;
   const problem =
     "Cannot compact without REVISION: that would discard deleted keys, which a full store cannot restore.";

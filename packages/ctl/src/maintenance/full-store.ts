@@ -5,15 +5,14 @@ import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { tlsOf } from "../program/tls.ts";
 
-/** The mass deletions that are still in the history, and that nobody has settled. */
+/** The mass deletions that nobody has settled. */
 export async function readDeletions(
   { client, globals, signal }: Context,
   restored?: Pick<ReadonlySet<string>, "has">,
 ): Promise<readonly DeletionFacts[]> {
   const options = { tls: await tlsOf(globals), timeoutMillis: globals["command-timeout"], signal };
   const cluster = await readMemberFacts(await client(), options);
-  const all = await readDeletionFacts(await client(), cluster, Infinity, options, restored);
-  return all.filter(({ isInHistory }) => isInHistory);
+  return await readDeletionFacts(await client(), cluster, Infinity, options, restored);
 }
 
 /** A problem, followed by the doctor's way to make room and keep the deleted keys. */
