@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { RpcCall } from "@quorate/grpc";
 import { SimScheduler, SimTimers } from "@quorate/platform/sim";
-import type { Client } from "../src/services/client-queues.ts";
+import { type Client, weightOf } from "../src/services/client-queues.ts";
 import { SliceScheduler } from "../src/services/slice-scheduler.ts";
 
 /** A member on which a read takes 5 ms, and a write lasts until it is released. */
@@ -85,6 +85,12 @@ test("behind one proxy, each connection's writes get the same weight in turn", (
   scheduler.advance(1);
   const counts = ["proxy:1", "proxy:2"].map((peer) => begun.filter((each) => each === peer).length);
   assert.deepEqual(counts, [2, 16]);
+});
+
+test("a client has about 4 MiB of writes in progress, which a slow disk takes seconds for", () => {
+  const { begun, ask } = createMember();
+  ask("job", 1_000, { weight: weightOf(new Uint8Array(256 * 1024)) });
+  assert.equal(begun.length, 16);
 });
 
 test("a member that stops refuses the reads that wait, but not the writes", () => {

@@ -73,9 +73,9 @@ const maxWaitingWeight = 100_000;
  */
 const greed = { requests: 16, waitMillis: 1_000, turns: 200, keptMillis: 30_000 } as const;
 
-/** The weight of a write: 1, and one more for every 8 KiB. */
+/** The weight of a write: 1, and one more for every 4 KiB. */
 export function weightOf(bytes: Uint8Array): number {
-  return 1 + (bytes.length >>> 13);
+  return 1 + (bytes.length >>> 12);
 }
 
 /** A user at an address. */
