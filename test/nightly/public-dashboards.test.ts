@@ -244,7 +244,7 @@ async function verify(
   const results = [];
   for (const flags of runs) {
     const { code, stdout, stderr } = await quoratectl([...command, ...flags], { input });
-    assert.ok(code <= 1 && stdout !== "", stderr);
+    assert.ok([0, 1, 3].includes(code) && stdout !== "", stderr);
     const { queries } = JSON.parse(stdout) as { queries: VerifiedQuery[] };
     for (const verdict of new Set(queries.map((each) => each.verdict)))
       context.diagnostic(

@@ -1,4 +1,4 @@
-/** `quoratectl rules verify` on two mocks; rule-tools has the tests of the comparison. */
+/** `quoratectl rules verify` on two mocks; `interop` has the verdicts, and rule-tools the comparison. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -17,7 +17,12 @@ after(() => rmSync(folder, { recursive: true }));
 /** A status, or one steady series, or no series. */
 type Reply = number | { value: number; labels?: object; fromSeconds?: number } | undefined;
 
-/** Verifies the first hour of 1970. The expressions are loaded rules, and alerts if they have a `>`. */
+const metrics = "a b c d e f g carts gone same x".split(" ");
+
+/**
+ * Verifies the first hour of 1970. The expressions are loaded rules, and alerts if they have a `>`.
+ * Each metric has two series on the raw side, and one on the other.
+ */
 async function verify(
   expressions: readonly string[],
   reply: (query: string, isRaw: boolean) => Reply,
@@ -35,6 +40,13 @@ async function verify(
     const side = pathname.split("/")[1];
     seen.add(`${method} ${side} ${String(headers["x-scope-orgid"])}`);
     const query = searchParams.get("query")?.split("\n")[1];
+    const succeed = (data: unknown) =>
+      void response.end(JSON.stringify({ status: "success", data }));
+    if (pathname.endsWith("/values")) return succeed(metrics);
+    if (query?.startsWith("count by (__name__)")) {
+      const values = [[searchParams.get("end"), side === "raw" ? "2" : "1"]];
+      return succeed({ result: metrics.map((__name__) => ({ metric: { __name__ }, values })) });
+    }
     const own = query === undefined ? undefined : reply(query, side === "raw");
     if (typeof own === "number")
       return void response
@@ -48,12 +60,11 @@ async function verify(
     )
       if (at >= (own?.fromSeconds ?? 0)) values.push([at, String(own?.value)]);
     const metric = { ...own?.labels, ...(side !== "raw" && { site: "eu" }) };
-    const data = {
+    succeed({
       result: own ? [{ metric, values }] : [],
       groups: [{ name: "g", rules }],
       yaml: "global: { external_labels: { site: eu } }",
-    };
-    response.end(JSON.stringify({ status: "success", data }));
+    });
   }).listen(0, "127.0.0.1");
   await once(server, "listening");
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
@@ -66,7 +77,7 @@ async function verify(
       "--rate=9999",
       ...flags.map((each) => each.replace("URL", url)),
     ],
-    { nowMillis: 3_600_000, input: "rules: [{ match: carts, without: [pod] }]" },
+    { nowMillis: 3_600_000 },
   );
   return { ...outcome, seen: [...seen] };
 }
@@ -84,11 +95,17 @@ test("rules verify lists what differs, worst first, and what it could not compar
       const value = values[query]?.[isRaw ? 0 : 1];
       return value === undefined ? undefined : { value };
     },
-    "--file=-",
     "--tenant=a",
   );
+  const text = stdout.replaceAll(/1970-01-01 | \(loaded by Prometheus\)/g, "");
+  assert.match(
+    text,
+    /^22 series become 11: 11 fewer \(50 %\)\.\n11 changed metrics: 8 proved, 2 h/,
+  );
+  assert.match(text, /g, r4 is not judged: it needs more than 364m of data/);
+  assert.match(text, /Unproved:\n {2}gone: .*\n {4}g, r3 is not judged: it has no data to compare/);
   assert.equal(
-    stdout.replaceAll(/1970-01-01 | \(loaded by Prometheus\)/g, ""),
+    text.slice(text.indexOf("Different:")),
     `Different:
   g, r2
     max(carts) > 150
@@ -98,16 +115,11 @@ test("rules verify lists what differs, worst first, and what it could not compar
   g, r1
     unparsed(x) default 0
     raw 10, aggregated 8 (20 %): {} from 00:02:00Z to 00:58:00Z
+    rule: x
 
-Not run:
-  g, r4: it needs more than 364m of data
-  g, r5: it names no metric
-
-No data on either side:
-  g, r3
-
-6 expressions from 00:00:00Z to 01:00:00Z:
-1 in agreement, 2 different, 1 without data, 2 not run, 0 failed.
+5 expressions from 00:00:00Z to 01:00:00Z:
+1 in agreement, 2 different, 1 without data, 1 not run, 0 failed.
+Not run, and no evidence: 1 expression that no rule concerns.
 `,
   );
   assert.equal(code, 1);
@@ -127,11 +139,11 @@ test("rules verify finds a lost label that only a variable selects", async () =>
   assert.deepEqual([verdict, query], ["differs", 'sum(x{pod="a"})']);
 });
 
-test("rules verify passes only if something was compared and nothing failed", async () => {
+test("rules verify passes only if every reader was compared and nothing failed", async () => {
   const one = { value: 1 };
   const young = (_: string, isRaw: boolean): Reply => ({ ...one, fromSeconds: isRaw ? 0 : 1_800 });
   const cases: [Parameters<typeof verify>[1], number, RegExp, ...string[]][] = [
-    [() => one, 0, /Are the rules in force/],
+    [() => one, 0, /11 proved/],
     [young, 0, /from 1970-01-01 00:32:00Z/],
     [young, 1, /aggregated nothing/, "--from=0"],
     [(_, isRaw) => ({ value: isRaw ? 10 : 9 }), 0, /7 in agreement/, "--tolerance=11%"],
@@ -139,8 +151,8 @@ test("rules verify passes only if something was compared and nothing failed", as
     [() => 401, 4, /URL, --token-file or --tenant/],
     [(_, isRaw) => (isRaw ? one : 401), 4, /--aggregated-token-file or --aggregated-tenant/],
     [() => 414, 3, /status 414: too long/],
-    [() => undefined, 3, /Nothing could be compared/],
-    [(query) => (query === "a" ? 400 : one), 0, /Not run:\n.*refuses the query: no/],
+    [() => undefined, 3, /Cannot prove 7 rules/],
+    [(query) => (query === "a" ? 400 : one), 3, /not judged: .*refuses the query: no/],
     [(query, isRaw) => (query === "a" && !isRaw ? 422 : one), 1, /Different:\n.*refuses/],
     [(query) => (/^[b-g]$/.test(query) ? 403 : one), 4, /r6.*too many queries before it/],
     [() => one, 128, /are the same/, "--aggregated=URL/raw"],

@@ -1,10 +1,11 @@
 export { DelayCheck, describeDelay, type ExpressionDelay } from "./delay/delay-check.ts";
 export { rawStream, type Stream } from "./delay/result-age.ts";
 export { type Conflict, ConflictCheck, type RulesByNamespace } from "./expressions/conflicts.ts";
-export { durationOf } from "./expressions/uses.ts";
+export { hasLabel } from "./expressions/label-set.ts";
+export { admitsName, durationOf, namesOf, type Use } from "./expressions/uses.ts";
 export { processLabel, prometheusMetric } from "./suggest/family-rule.ts";
 export { loggedPlace, Policy, waiverOfWhole, waiverTexts } from "./expressions/policy.ts";
-export { maySelect, wordsOf } from "./expressions/words.ts";
+export { maySelect, mentions, wordsOf } from "./expressions/words.ts";
 export {
   type Allowance,
   compareAlerts,
@@ -16,8 +17,8 @@ export {
   type Verdict,
   weightOf,
 } from "./verify/compare.ts";
+export { narrowed, type Operands, operandsOf, selectorsOf } from "./verify/query-parts.ts";
 export {
-  comparisonOf,
   hasComparison,
   lookbackOf,
   openSelectorsOf,

@@ -376,10 +376,10 @@ export const rulesCommands: Group<Context> = {
     }),
     command({
       name: "verify",
-      summary: "run dashboards and alerts on raw and on aggregated data, and list what differs",
+      summary: "prove that rules save series, and that dashboards and alerts still say the same",
       details:
         "Only reads, and needs no store. The rules that --raw has loaded count as expressions, too.\n" +
-        "The exit code is 1 if something differs, 3 if nothing could be compared, and 4 if a server\n" +
+        "The exit code is 1 if a rule is harmful, 3 if one is unproved, and 4 if a server\n" +
         "has failed. SigV4 and OAuth 2 sign in at --raw.",
       examples: [
         [
@@ -399,7 +399,7 @@ export const rulesCommands: Group<Context> = {
         file: text({
           short: "f",
           placeholder: "FILE",
-          help: "the aggregator's rules, to name those behind a difference",
+          help: "the rules to prove (default: the metrics whose number of series differs)",
         }),
         from: parsed(parseInstant, instantForms, {
           placeholder: "TIME",

@@ -1,13 +1,14 @@
-import { type VerifiedQuery, verify as verifyReaders } from "@quorate/operations/advice";
+import { type Verification, verify as verifyRules } from "@quorate/operations/advice";
 import type { RemoteSource } from "@quorate/operations/series";
-import { counted, firstOf, formatInstant, oneLine } from "@quorate/operations/text";
-import type { Allowance, Episode } from "@quorate/rule-tools/internal";
-import { formatMillis, formatSelector } from "@quorate/rules";
+import { counted, oneLine } from "@quorate/operations/text";
+import type { Allowance } from "@quorate/rule-tools/internal";
+import { formatMillis } from "@quorate/rules";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { readRuleFile } from "./read-rule-file.ts";
 import { type ReaderFlags, readersOf } from "./readers.ts";
 import { checkSourceUrl, readToken, serverAt } from "./source-flags.ts";
+import { verificationText } from "./verify-text.ts";
 
 /** Flags of `quoratectl rules verify`; times and durations in milliseconds. */
 export interface VerifyFlags extends Omit<ReaderFlags, "prometheus"> {
@@ -28,16 +29,8 @@ export interface VerifyFlags extends Omit<ReaderFlags, "prometheus"> {
 
 /** Prometheus refuses a query with more steps. */
 const stepsMax = 11_000;
-const shownQueries = 20;
-const shownDetails = 3;
-const headings = {
-  differs: "Different",
-  failed: "Failed",
-  "not-run": "Not run",
-  empty: "No data on either side",
-};
 
-/** Lists the readers that say something else on aggregated data, and fails if there are any. */
+/** Says of each rule whether it is proved, and fails unless all are. */
 export async function verify(context: Context, flags: VerifyFlags): Promise<void> {
   const { output } = context;
   const raw = await serverOf(context, flags, "raw");
@@ -48,7 +41,7 @@ export async function verify(context: Context, flags: VerifyFlags): Promise<void
       "--raw and --aggregated are the same: expected two servers or tenants",
     );
   const allowance = allowanceOf(context, flags);
-  const files = flags.file === undefined ? [] : await readRuleFile(context, flags.file);
+  const files = flags.file === undefined ? undefined : await readRuleFile(context, flags.file);
   const { found, ages } = await readersOf(context, {
     ...flags,
     prometheus: raw.url,
@@ -59,41 +52,37 @@ export async function verify(context: Context, flags: VerifyFlags): Promise<void
   const result = await output.withProgress(
     () => progress,
     () =>
-      verifyReaders({
+      verifyRules({
         raw,
         aggregated,
         found,
         allowance,
-        rules: files.flatMap(({ rules }) => rules.aggregationRules ?? []),
+        files,
         findsStart: flags.from === undefined,
         queriesPerSecond: flags.rate,
-        onProgress: (done, total) => (progress = `${done} of ${total} expressions are compared`),
+        onProgress: (text) => (progress = text),
       }),
   );
-  const having = (verdict: string): readonly VerifiedQuery[] =>
-    result.queries.filter((each) => each.verdict === verdict);
-  const count = (verdict: VerifiedQuery["verdict"]): number => having(verdict).length;
-  const lines = Object.entries(headings).flatMap(([verdict, heading]) => {
-    const shown = firstOf(having(verdict).map(queryText), shownQueries);
-    return shown.length === 0 ? [] : [`${heading}:`, ...shown.map((each) => `  ${each}`), ""];
-  });
-  lines.push(
-    `${counted(result.queries.length, "expression")} from ${formatInstant(result.startMillis)} to ${formatInstant(result.endMillis)}:`,
-    `${count("agrees")} in agreement, ${count("differs")} different, ${count("empty")} without data, ${count("not-run")} not run, ${count("failed")} failed.\n`,
-  );
   for (const warning of result.warnings) output.note(`Warning: ${oneLine(warning)}`);
-  await output.print(result, () => lines.join("\n"));
-  if (count("differs") > 0)
-    throw new Failure(
-      "error",
-      `The aggregated data changes ${counted(count("differs"), "expression")}.`,
-    );
-  if (count("failed") > 0)
+  await output.print(result, () => verificationText(result, files !== undefined));
+  checkProved(result);
+}
+
+/** @throws {@link Failure} unless there are rules, and each is proved. */
+function checkProved({ rules, queries }: Verification): void {
+  const count = (verdict: string): number =>
+    rules.filter((each) => each.verdict === verdict).length;
+  if (count("harmful") > 0)
+    throw new Failure("error", `The readers are harmed by ${counted(count("harmful"), "rule")}.`);
+  if (queries.some(({ verdict }) => verdict === "failed"))
     throw new Failure("serverError", "The comparison is incomplete, because a server has failed.");
-  if (count("agrees") > 0) return;
-  const expected =
-    "expected readers (--expressions, --grafana) whose series have data in this range";
-  throw new Failure("invalidInput", `Nothing could be compared: ${expected}`);
+  if (count("unproved") > 0)
+    throw new Failure("invalidInput", `Cannot prove ${counted(count("unproved"), "rule")}.`);
+  if (rules.length > 0) return;
+  throw new Failure(
+    "invalidInput",
+    "There is nothing to prove: expected rules (-f), or a metric whose number of series differs. Are the rules in force?",
+  );
 }
 
 async function serverOf(
@@ -129,38 +118,4 @@ function allowanceOf({ now }: Context, flags: VerifyFlags): Allowance {
     `--from and --to: expected a range in the past, longer than ${formatMillis(least)} (twice --delay) ` +
       `and up to ${formatMillis(most)} (${stepsMax} times --scrape-interval)`,
   );
-}
-
-function queryText(verified: VerifiedQuery): string {
-  const { verdict, readers, query, reason, rules, alerts, series, differences = [] } = verified;
-  const others = readers.length > 1 ? ` and ${counted(readers.length - 1, "other reader")}` : "";
-  const title = `${readers[0]}${others}${reason === undefined ? "" : `: ${reason}`}`;
-  if (verdict !== "differs") return oneLine(title);
-  const value = (it?: number): string =>
-    it === undefined ? "nothing" : `${Number(it.toPrecision(4))}`;
-  const fires = (side: "raw" | "aggregated"): readonly string[] =>
-    (alerts?.[`${side}Only`] ?? []).map((each) => `fires only on ${side} data: ${spanText(each)}`);
-  const named = rules.map((name) => `rule: ${name}`);
-  const lines = [
-    title,
-    query,
-    ...firstOf(fires("raw"), shownDetails),
-    ...firstOf(fires("aggregated"), shownDetails),
-    ...differences
-      .slice(0, shownDetails)
-      .map(
-        (each) =>
-          `raw ${value(each.raw)}, aggregated ${value(each.aggregated)} (${Math.round(100 * each.share)} %): ${spanText(each)}`,
-      ),
-    ...(differences.length > shownDetails ? [`${series} series differ in all`] : []),
-    ...firstOf(named, shownDetails),
-  ];
-  return lines.map(oneLine).join("\n    ");
-}
-
-function spanText({ labels, fromMillis, toMillis }: Episode): string {
-  const series = formatSelector(
-    Object.entries(labels).map(([label, value]) => ({ label, operator: "=", value })),
-  );
-  return `${series} from ${formatInstant(fromMillis)} to ${formatInstant(toMillis)}`;
 }

@@ -1,5 +1,5 @@
 /** Predicts what a change of rules does to real series, and to the dashboards and alerts that read them. */
-import { predict, type PredictOptions, type SeriesType } from "@quorate/planner";
+import { predict, type Prediction, type PredictOptions, type SeriesType } from "@quorate/planner";
 import {
   EffectTally,
   ExpressionCheck,
@@ -27,7 +27,7 @@ import { withConcernedAlerts } from "./concerned-alerts.ts";
 import { DoubtfulSums } from "./doubtful-sums.ts";
 import { loadedQueryOffset, loadedRules } from "./loaded-rules.ts";
 import type { FoundExpressions } from "./read-expressions.ts";
-import { type Namespaces, type RuleCount, RuleCounts } from "./rule-counts.ts";
+import { type Namespaces, type RuleCount, RuleCounts, type RuleName } from "./rule-counts.ts";
 import { compileStored } from "./rule-source.ts";
 import type { DryRunWarning } from "./warning.ts";
 
@@ -42,6 +42,8 @@ export interface DryRunRequest {
   readonly sources: SeriesSources;
   /** The expressions to check. The rules that a Prometheus source has loaded are checked as well. */
   readonly expressions?: FoundExpressions | undefined;
+  /** Whether `expressions` already has the rules that the source has loaded. @default false */
+  readonly hasLoadedRules?: boolean;
   /** The scrape interval of Grafana's data source, for `$__rate_interval`. @default 15000 */
   readonly scrapeIntervalMillis?: number | undefined;
   /** Prometheus' `rule_query_offset`. @default that of a Prometheus source, else 0 */
@@ -49,6 +51,8 @@ export interface DryRunRequest {
   /** How many ids each list of series holds at most. The counts are always complete. */
   readonly maxIds: number;
   readonly nowMillis: number;
+  /** Gets each input series with each rule that matches it after the change. */
+  readonly onMatch?: (rule: RuleName, input: Metric, after: Prediction) => void;
 }
 
 /** What a change would do, for a receiver that asks for no storage policy. */
@@ -107,7 +111,7 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
   const { before, after, atMillis, effects } = rulesOf(request);
   const options = { ...settings, storagePolicies: [], atMillis };
   const loaded = withSetAside(
-    await loadedRules(sources.prometheus, found?.expressions),
+    await loadedRules(request.hasLoadedRules ? undefined : sources.prometheus, found?.expressions),
     found?.setAside,
   );
   const queryOffsetMillis =
@@ -125,7 +129,8 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
     const old = predict(before, metric, options, type);
     const current = predict(after, metric, options, type);
     tally.add(metric, old, current);
-    counts.add(metric, type, old, current);
+    for (const rule of counts.add(metric, type, old, current))
+      request.onMatch?.(rule, metric, current);
     doubts.add(metric, current);
     check?.add(metric, old, current);
     inputs.add(metric, current);

@@ -10,4 +10,5 @@ export { originName, type ReaderOrigin, refreshReaders } from "./refresh-readers
 export { compileFiles, compileStored, type RuleSource } from "./rule-source.ts";
 export { findReaders, suggest, type SuggestRequest } from "./suggest.ts";
 export { describeMetric, type MetricDetails, topMetrics } from "./top.ts";
-export { type VerifiedQuery, verify } from "./verify.ts";
+export type { Evidence, VerifiedRule } from "./proof/verdicts.ts";
+export { type Verification, type VerifiedQuery, verify } from "./verify.ts";

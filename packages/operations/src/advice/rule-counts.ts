@@ -24,6 +24,9 @@ export interface RuleCount {
   readonly makes: number;
 }
 
+/** What identifies a rule. */
+export type RuleName = Pick<RuleCount, "namespace" | "kind" | "name">;
+
 interface Tally extends Omit<RuleCount, "matches" | "matched" | "makes"> {
   matches: number;
   matched: number;
@@ -53,7 +56,13 @@ export class RuleCounts {
     }
   }
 
-  add(metric: Metric, type: SeriesType | undefined, before: Prediction, after: Prediction): void {
+  /** @returns The rules that match the series after the change. */
+  add(
+    metric: Metric,
+    type: SeriesType | undefined,
+    before: Prediction,
+    after: Prediction,
+  ): readonly RuleName[] {
     for (const [, tally] of this.#matching(this.#before, metric, before)) tally.matched += 1;
     const matching = this.#matching(this.#after, metric, after);
     for (const [uuid, tally] of matching) {
@@ -69,6 +78,7 @@ export class RuleCounts {
         if (cap !== undefined) tally.made.add(cap.overflow.id);
       }
     }
+    return matching.map(([, tally]) => tally);
   }
 
   /** @param arrivals - The series that a receiver gets after the change. */

@@ -1,256 +1,188 @@
-/** Runs readers' expressions on raw and on aggregated data, and says where the responses differ. */
-import { isDeepStrictEqual } from "node:util";
-import { analyzeExpression, type PlacedExpression } from "@quorate/rule-tools";
-import {
-  type Allowance,
-  compareAlerts,
-  compareValues,
-  comparisonOf,
-  type Difference,
-  type Episode,
-  hasComparison,
-  lookbackOf,
-  openSelectorsOf,
-  Policy,
-  queryOf,
-  ruleKeyOf,
-  type Sides,
-  type Verdict,
-  waiverOfWhole,
-  waiverTexts,
-  weightOf,
-  withChoices,
-  wordsOf,
-} from "@quorate/rule-tools/internal";
-import { formatMillis, parseSelector, type RuleDefinition } from "@quorate/rules";
+/** Proves rules: runs their readers on raw and on aggregated data, and has the dry run judge the rest. */
+import type { PlacedExpression } from "@quorate/rule-tools";
+import { type Allowance, ruleKeyOf, type Sides, weightOf } from "@quorate/rule-tools/internal";
+import { formatMillis } from "@quorate/rules";
 import { OperationError } from "../io/index.ts";
 import { withSetAside } from "../readers/index.ts";
-import { externalLabelsOf } from "../series/prometheus.ts";
-import { RangeQueries } from "../series/range-queries.ts";
+import type { RuleFile } from "../rules/rule-file.ts";
+import { externalLabelsOf, globalSettingsOf } from "../series/prometheus.ts";
+import { paced, RangeQueries } from "../series/range-queries.ts";
 import type { RemoteSource } from "../series/remote-source.ts";
-import { expressionSource } from "../text/index.ts";
 import { loadedRules } from "./loaded-rules.ts";
+import { type Servers, sumOf, takeCensus } from "./proof/census.ts";
+import { Judge, notRun, type Outcome, type RawSettings } from "./proof/judge.ts";
+import { type Reader, readersOf } from "./proof/readers.ts";
+import { type ServerDifference, serverDifferencesOf } from "./proof/server-differences.ts";
+import { Sizer } from "./proof/sizer.ts";
+import { type Subject, subjectsOfMetrics, subjectsOfRules } from "./proof/subjects.ts";
+import { culpritsOf, reads, verdictOf, type VerifiedRule } from "./proof/verdicts.ts";
 import type { FoundExpressions } from "./read-expressions.ts";
 
 /** The input of {@link verify}. */
 interface VerifyRequest extends Record<keyof Sides, RemoteSource> {
   /** The readers besides the rules that the raw side has loaded. */
   readonly found: FoundExpressions | undefined;
-  /** The aggregation rules. They are only named, and have no part in a verdict. */
-  readonly rules: readonly RuleDefinition[];
+  /** The rules to prove. Without them, the metrics whose series differ take their place. */
+  readonly files: readonly RuleFile[] | undefined;
   /** No query reads samples from before its start. */
   readonly allowance: Allowance;
   /** Whether the range begins later if the aggregated side's `up` does. */
   readonly findsStart: boolean;
   readonly queriesPerSecond: number;
-  readonly onProgress: (done: number, total: number) => void;
-}
-
-interface Outcome {
-  /** The cause of `not-run` is the query, and that of `failed` is a server. */
-  readonly verdict: Verdict | "not-run" | "failed";
-  readonly query: string;
-  readonly reason?: string;
-  /** How many series differ, and the worst of them. */
-  readonly series?: number;
-  readonly differences?: readonly Difference[];
-  /** The episodes of an alert: those of one side, and the number of the others. */
-  readonly alerts?: Record<"rawOnly" | "aggregatedOnly", readonly Episode[]> &
-    Record<"both" | "near", number>;
+  readonly onProgress: (text: string) => void;
 }
 
 /** What became of one expression. */
 export interface VerifiedQuery extends Outcome {
   readonly readers: readonly string[];
-  /** If it differs, the rules for the metrics that it names. */
+  /** If it differs, the rules that this counts against. */
   readonly rules: readonly string[];
+  /** Whether it reads a metric of a rule. The others are no evidence, and are not run. */
+  readonly isConcerned: boolean;
 }
 
 /** The result of {@link verify}. */
-interface Verification extends Allowance {
+export interface Verification extends Allowance {
+  /** All series of the raw side, and how many of them the rules save. */
+  readonly saving: { readonly series: number; readonly saved: number };
   /** The worst is first. */
+  readonly rules: readonly VerifiedRule[];
   readonly queries: readonly VerifiedQuery[];
+  readonly serverDifferences: readonly ServerDifference[];
   readonly warnings: readonly string[];
 }
 
-const keptDifferences = 10;
-const failuresInRowMax = 5;
-
 /** @throws {@link OperationError} if a server cannot be queried at all. */
 export async function verify(request: VerifyRequest): Promise<Verification> {
-  const { expressions = [], problems = [], warnings = [], setAside } = request.found ?? {};
-  const given = new Set(expressions.filter(({ rule }) => rule).map(ruleKeyOf));
-  const loaded = withSetAside(await loadedRules(request.raw), setAside);
-  const all = [...expressions, ...loaded.filter((each) => !given.has(ruleKeyOf(each)))];
-  // Remote write adds the external labels, which the raw side's own responses lack.
-  const external = await externalLabelsOf(request.raw);
-  const raw = new RangeQueries(request.raw, request.queriesPerSecond, external);
-  const aggregated = new RangeQueries(request.aggregated, request.queriesPerSecond, external);
-  let { allowance } = request;
-  await raw.ask("vector(1)", allowance);
-  const firstMillis = (await aggregated.ask("count(up)", allowance))[0]?.points[0]?.[0] ?? 0;
-  if (request.findsStart && firstMillis > allowance.startMillis)
-    allowance = { ...allowance, startMillis: firstMillis + allowance.delayMillis };
-  const lackingMillis = allowance.startMillis + 2 * allowance.delayMillis - allowance.endMillis;
-  if (lackingMillis > 0)
-    throw new OperationError(
-      "invalid-input",
-      `Cannot compare yet: the aggregated data has only just begun; wait for ${formatMillis(lackingMillis)} plus the range of your queries`,
-    );
+  const { files, found, onProgress } = request;
+  const expressions = await expressionsOf(request);
+  const settings = await settingsOf(request.raw);
+  const raw = paced(request.raw, request.queriesPerSecond);
+  const aggregated = paced(request.aggregated, request.queriesPerSecond);
+  const servers = {
+    raw: new RangeQueries(raw, settings.externalLabels),
+    aggregated: new RangeQueries(aggregated, settings.externalLabels),
+  };
+  const range = await rangeOf(request, servers);
 
-  const judge = new Judge({ raw, aggregated }, allowance);
-  const rules = request.rules.map(({ name, filter }) => ({ name, match: parseSelector(filter) }));
-  const distinct = distinctOf(all.filter(({ isFragment }) => isFragment !== true));
-  const queries: VerifiedQuery[] = [];
-  for (const { expression, reason, readers } of distinct) {
-    request.onProgress(queries.length, distinct.length);
+  onProgress("Counting the series");
+  const census = await takeCensus(servers, range);
+  onProgress("Reading the series of the rules");
+  const ruled = files && (await subjectsOfRules({ files, expressions, raw, census, range }));
+  const outputs = ruled?.subjects.flatMap(({ metrics }) => [...metrics]) ?? [];
+  const readers = readersOf(expressions, [...new Set([...census.keys(), ...outputs])]);
+  const subjects = ruled?.subjects ?? (await subjectsOfMetrics(servers, census, readers, range));
+  const serverDifferences = await serverDifferencesOf(servers, census, subjects, range);
+
+  const judge = new Judge(servers, new Sizer(servers.raw, census), settings, range);
+  const concerned = readers.filter((reader) => subjects.some((each) => reads(reader, each)));
+  const outcomes = new Map<Reader, Outcome>();
+  for (const reader of concerned) {
+    onProgress(`${outcomes.size} of ${concerned.length} expressions are compared`);
+    const { expression, reason } = reader;
     const outcome = reason ? notRun(expression.text, reason) : await judge.judge(expression);
     request.raw.signal.throwIfAborted();
-    const words = outcome.verdict === "differs" ? [...wordsOf(outcome.query)] : [];
-    const own = rules.filter(({ match }) => words.some((word) => match.admitsName(word)));
-    queries.push({ ...outcome, readers, rules: own.map(({ name }) => name) });
+    outcomes.set(reader, withoutServerDifference(outcome, reader, serverDifferences));
   }
-  const isSame = !judge.hasSeenChange && queries.some(({ verdict }) => verdict === "agrees");
+
+  const rules = subjects.map((each) => verdictOf(each, { subjects, readers, outcomes }));
+  const changed = sumOf(census, new Set(subjects.flatMap(({ metrics }) => [...metrics])));
+  const isDifferent = [...outcomes.values()].some(({ verdict }) => verdict === "differs");
   return {
-    ...allowance,
-    queries: queries.sort(worstFirst),
+    ...range,
+    saving: { series: sumOf(census, census.keys()).raw, saved: changed.raw - changed.aggregated },
+    rules: rules.sort(worstRuleFirst),
+    queries: readers.map((each) => queryOf(each, outcomes.get(each), subjects)).sort(worstFirst),
+    serverDifferences,
     warnings: [
-      ...problems.map((problem) => `Not checked: ${problem}`),
-      ...warnings,
-      ...raw.warnings,
-      ...aggregated.warnings,
-      ...(isSame ? ["Both sides gave exactly the same values. Are the rules in force?"] : []),
+      ...(found?.problems ?? []).map((problem) => `Not checked: ${problem}`),
+      ...(found?.warnings ?? []),
+      ...(ruled?.warnings ?? []),
+      ...(isDifferent ? await compareVersions(servers) : []),
+      ...servers.raw.warnings,
+      ...servers.aggregated.warnings,
     ],
   };
 }
 
-class Judge {
-  hasSeenChange = false;
-  readonly #servers: Record<keyof Sides, RangeQueries>;
-  readonly #allowance: Allowance;
-  #failuresInRow = 0;
-
-  constructor(servers: Record<keyof Sides, RangeQueries>, allowance: Allowance) {
-    this.#servers = servers;
-    this.#allowance = allowance;
-  }
-
-  async judge(expression: PlacedExpression): Promise<Outcome> {
-    const { text, timing } = expression;
-    const { startMillis, endMillis, stepMillis, delayMillis } = this.#allowance;
-    const query = queryOf(text, stepMillis, timing);
-    if (query === undefined) return notRun(text, "only Grafana knows the value of a variable");
-    const lookback = lookbackOf(query);
-    // Windows end at multiples of the step, and query frontends move other times there.
-    const first = Math.ceil((startMillis + lookback) / stepMillis) * stepMillis;
-    if (first + 2 * delayMillis > endMillis)
-      return notRun(text, `it needs more than ${formatMillis(lookback + 2 * delayMillis)} of data`);
-    if (this.#failuresInRow >= failuresInRowMax)
-      return { verdict: "failed", query: text, reason: "too many queries before it have failed" };
-    const range = { ...this.#allowance, startMillis: first };
-    try {
-      let outcome = await this.#compare(withChoices(query), expression, range);
-      // "All" also matches series that have lost the label, so one real choice is tried as well.
-      if (outcome.verdict === "agrees" || outcome.verdict === "not-run") {
-        const chosen = await this.#choose(query, range);
-        const other =
-          chosen === outcome.query ? outcome : await this.#compare(chosen, expression, range);
-        if (other.verdict === "differs" || outcome.verdict === "not-run") outcome = other;
-      }
-      this.#failuresInRow = 0;
-      return outcome;
-    } catch (error) {
-      if (!(error instanceof OperationError)) throw error;
-      this.#failuresInRow += 1;
-      return { verdict: "failed", query: text, reason: error.message };
-    }
-  }
-
-  async #compare(
-    query: string,
-    { rule, timing }: PlacedExpression,
-    range: Allowance,
-  ): Promise<Outcome> {
-    // A quiet alert has no values, and noise decides near a threshold. So what it compares is judged.
-    const comparison = comparisonOf(query);
-    const values = await this.#askBoth(comparison?.left ?? query, range);
-    if ("verdict" in values) return { ...values, query };
-    const isAlert = rule?.kind === "alert";
-    const isFiltered = isAlert && hasComparison(comparison?.left ?? query);
-    const { verdict, differences } = compareValues(
-      isFiltered ? { raw: [], aggregated: [] } : values,
-      range,
-    );
-    const worst = differences.slice(0, keptDifferences);
-    const outcome = { verdict, query, series: differences.length, differences: worst };
-    if (!isAlert) return outcome;
-
-    const whole = comparison ? await this.#askBoth(query, range) : values;
-    if ("verdict" in whole) return whole;
-    const operator = ([">", ">=", "<", "<="] as const).find((it) => it === comparison?.operator);
-    const threshold = comparison && operator && { ...values, operator, value: comparison.value };
-    const fired = compareAlerts(whole, { forMillis: timing?.pendingMillis ?? 0, threshold }, range);
-    const { both, near, rawOnly, aggregatedOnly } = fired;
-    return {
-      ...outcome,
-      verdict: isFiltered || fired.verdict === "differs" ? fired.verdict : verdict,
-      alerts: { both: both.length, near: near.length, rawOnly, aggregatedOnly },
-    };
-  }
-
-  async #askBoth(query: string, range: Allowance): Promise<Sides | Outcome> {
-    const raw = await this.#servers.raw.ask(query, range).catch(refusalOf);
-    if (typeof raw === "string") return notRun(query, raw);
-    const aggregated = await this.#servers.aggregated.ask(query, range).catch(refusalOf);
-    if (typeof aggregated === "string") return { verdict: "differs", query, reason: aggregated };
-    this.hasSeenChange ||= !isDeepStrictEqual(raw, aggregated);
-    return { raw, aggregated };
-  }
-
-  /** Gives the variables of each selector the values of its largest raw series. */
-  async #choose(query: string, range: Allowance): Promise<string> {
-    const choices = new Map<string, string | undefined>();
-    const chosen = (text: string): string => withChoices(text, (matcher) => choices.get(matcher));
-    const atEnd = { ...range, startMillis: range.endMillis };
-    for (const selector of openSelectorsOf(query)) {
-      const found = await this.#servers.raw
-        .ask(`topk(1, ${chosen(selector)})`, atEnd)
-        .catch(refusalOf);
-      const labels = new Map(
-        typeof found === "string" ? [] : Object.entries(found[0]?.labels ?? {}),
-      );
-      withChoices(
-        selector,
-        (matcher, label) => void choices.set(matcher, choices.get(matcher) ?? labels.get(label)),
-      );
-    }
-    return chosen(query);
-  }
+async function expressionsOf({ found, raw }: VerifyRequest): Promise<readonly PlacedExpression[]> {
+  const { expressions = [], setAside } = found ?? {};
+  const given = new Set(expressions.filter(({ rule }) => rule).map(ruleKeyOf));
+  const loaded = withSetAside(await loadedRules(raw), setAside);
+  return [...expressions, ...loaded.filter((each) => !given.has(ruleKeyOf(each)))];
 }
 
-interface Distinct {
-  readonly expression: PlacedExpression;
-  /** Why `suggest` does not protect it. Without a metric name, a query may also read a whole server. */
-  readonly reason: string | undefined;
-  readonly readers: string[];
+async function settingsOf(raw: RemoteSource): Promise<RawSettings> {
+  const interval = (await globalSettingsOf(raw))["evaluation_interval"];
+  return {
+    externalLabels: await externalLabelsOf(raw),
+    evaluationInterval: typeof interval === "string" ? interval : undefined,
+  };
 }
 
-function distinctOf(expressions: readonly PlacedExpression[]): readonly Distinct[] {
-  const policy = new Policy(expressions);
-  const all = new Map<string, Distinct>();
-  for (const expression of expressions) {
-    const { text, timing, rule, place } = expression;
-    const analysis = analyzeExpression(text);
-    const uses = "uses" in analysis ? analysis.uses : [];
-    const waiver =
-      waiverOfWhole(expression) ??
-      uses.map((use) => policy.waiverOf(expression, use)).find(Boolean);
-    const key = JSON.stringify([text, timing, rule?.kind, waiver]);
-    const own = all.get(key) ?? { expression, reason: waiver && waiverTexts[waiver], readers: [] };
-    own.readers.push(`${place} (${expressionSource(expression)})`.trim());
-    all.set(key, own);
-  }
-  return [...all.values()];
+/** @throws {@link OperationError} if the aggregated side has too little data yet. */
+async function rangeOf(request: VerifyRequest, servers: Servers): Promise<Allowance> {
+  let { allowance } = request;
+  await servers.raw.ask("vector(1)", allowance);
+  const up = await servers.aggregated.ask("count(up)", allowance);
+  const firstMillis = up[0]?.points[0]?.[0] ?? 0;
+  if (request.findsStart && firstMillis > allowance.startMillis)
+    allowance = { ...allowance, startMillis: firstMillis + allowance.delayMillis };
+  const lackingMillis = allowance.startMillis + 2 * allowance.delayMillis - allowance.endMillis;
+  if (lackingMillis <= 0) return allowance;
+  throw new OperationError(
+    "invalid-input",
+    `Cannot compare yet: the aggregated data has only just begun; wait for ${formatMillis(lackingMillis)} plus the range of your queries`,
+  );
+}
+
+/** A difference that the servers explain is no evidence, for a rule or against it. */
+function withoutServerDifference(
+  outcome: Outcome,
+  { metrics }: Reader,
+  differences: readonly ServerDifference[],
+): Outcome {
+  if (outcome.verdict !== "differs") return outcome;
+  const own = differences.find(({ metric }) => metrics.has(metric));
+  const serverSetting = outcome.serverSetting ?? (own && `${own.metric}: ${own.setting}`);
+  if (serverSetting === undefined) return outcome;
+  const reason = `the servers differ (${serverSetting})`;
+  return { ...outcome, verdict: "not-run", reason, serverSetting };
+}
+
+/** Prometheus 2, Prometheus 3 and other programs compute a range in different ways. */
+async function compareVersions(servers: Servers): Promise<readonly string[]> {
+  const [raw, aggregated] = await Promise.all([
+    servers.raw.version(),
+    servers.aggregated.version(),
+  ]);
+  if (raw?.split(".")[0] === aggregated?.split(".")[0]) return [];
+  return [
+    `The servers have the versions ${raw ?? "unknown"} and ${aggregated ?? "unknown"}, and may compute the same data differently. ` +
+      "Run the same program on both.",
+  ];
+}
+
+function queryOf(
+  reader: Reader,
+  outcome: Outcome | undefined,
+  subjects: readonly Subject[],
+): VerifiedQuery {
+  const culprits = outcome?.verdict === "differs" ? culpritsOf(reader, subjects) : [];
+  const reason = reader.reason ?? "it reads nothing that has changed";
+  return {
+    ...(outcome ?? notRun(reader.expression.text, reason)),
+    readers: reader.places,
+    rules: culprits.map(({ name }) => name),
+    isConcerned: outcome !== undefined,
+  };
+}
+
+function worstRuleFirst(one: VerifiedRule, other: VerifiedRule): number {
+  const rankOf = ({ verdict }: VerifiedRule): number =>
+    ["harmful", "unproved", "proved"].indexOf(verdict);
+  const savedBy = ({ before, after }: VerifiedRule): number => before - after;
+  return rankOf(one) - rankOf(other) || savedBy(other) - savedBy(one);
 }
 
 function worstFirst(one: Outcome, other: Outcome): number {
@@ -261,14 +193,4 @@ function worstFirst(one: Outcome, other: Outcome): number {
     Math.max(0, ...differences.map(weightOf)),
   ]);
   return second.map((rank, at) => rank - (first[at] ?? 0)).find(Boolean) ?? 0;
-}
-
-function notRun(query: string, reason: string): Outcome {
-  return { verdict: "not-run", query, reason };
-}
-
-/** Returns the message of a server's refusal, and throws any other error. */
-function refusalOf(error: unknown): string {
-  if (error instanceof OperationError && error.code === "invalid-input") return error.message;
-  throw error;
 }

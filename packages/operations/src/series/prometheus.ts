@@ -35,7 +35,7 @@ const heldCharactersMax = 64 * 1024 * 1024;
  * @throws {@link OperationError} with the server's error message.
  */
 export async function readPrometheus(source: RemoteSource, series: SeriesCollector): Promise<void> {
-  const seconds = await timeOf(source);
+  const seconds = source.atMillis === undefined ? await timeOf(source) : source.atMillis / 1_000;
   const metadata = toFields((await askIfServed(source, "metadata"))["data"]);
   for (const [family, entries] of Object.entries(metadata))
     for (const entry of Array.isArray(entries) ? entries : [])
@@ -92,6 +92,7 @@ export async function ask(
   path: string,
   parameters: Parameters,
 ): Promise<Fields> {
+  await source.waitForTurn?.();
   const sent = requestTo(source, `api/v1/${path}`, parameters, timeoutMillis);
   const { body, ...head } = await request(sent);
   return checked(source, head, body);
@@ -139,6 +140,7 @@ async function readVector(
   { seconds, external }: { readonly seconds: number; readonly external: readonly Tag[] },
   series: SeriesCollector,
 ): Promise<void> {
+  await source.waitForTurn?.();
   const sent = requestTo(source, "api/v1/query", parametersOf(query, seconds), timeoutMillis);
   const { text, ...head } = await openRequest(sent);
   // {"data": {"result": [ITEM, …]}}

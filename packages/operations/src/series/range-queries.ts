@@ -3,34 +3,97 @@ import { parseFields, toFields } from "@quorate/platform";
 import type { Allowance, Curve } from "@quorate/rule-tools/internal";
 import type { Tag } from "@quorate/rules";
 import { OperationError, request } from "../io/index.ts";
-import { listOf } from "./prometheus-forms.ts";
-import { checked, listingComment, timeoutMillis } from "./prometheus.ts";
+import { listOf, selectorOfName } from "./prometheus-forms.ts";
+import { ask, checked, listingComment, timeoutMillis } from "./prometheus.ts";
 import { type RemoteSource, requestTo } from "./remote-source.ts";
 
 const warningsMax = 10;
 
-/** Sends range queries to one server, at a bounded rate. */
+/** A source that gets at most so many queries a second. */
+export function paced(source: RemoteSource, perSecond: number): RemoteSource {
+  let nextMillis = 0;
+  const waitForTurn = async (): Promise<void> => {
+    const nowMillis = performance.now();
+    const waitMillis = nextMillis - nowMillis;
+    nextMillis = Math.max(nextMillis, nowMillis) + 1_000 / perSecond;
+    if (waitMillis > 0) await sleep(waitMillis);
+  };
+  return { ...source, waitForTurn };
+}
+
+/** Returns the message of a server's refusal, and throws any other error. */
+export function refusalOf(error: unknown): string {
+  if (error instanceof OperationError && error.code === "invalid-input") return error.message;
+  throw error;
+}
+
+/** Sends range queries to one server. */
 export class RangeQueries {
   /** The server's first warnings, which may mark partial responses. */
   readonly warnings: Set<string> = new Set();
   readonly #source: RemoteSource;
-  readonly #perSecond: number;
   readonly #hidden: readonly Tag[];
-  #nextMillis = 0;
 
   /** @param hidden - Labels that are left out of the responses. */
-  constructor(source: RemoteSource, perSecond: number, hidden: readonly Tag[]) {
+  constructor(source: RemoteSource, hidden: readonly Tag[]) {
     this.#source = source;
-    this.#perSecond = perSecond;
     this.#hidden = hidden;
   }
 
-  /** @throws {@link OperationError}, with `invalid-input` if the server refuses this query. */
-  async ask(query: string, range: Allowance): Promise<readonly Curve[]> {
+  /**
+   * @param stepsMax - A longer range is asked in pieces, so that the server holds less at once.
+   * @throws {@link OperationError}, with `invalid-input` if the server refuses this query.
+   */
+  async ask(query: string, range: Allowance, stepsMax: number = Infinity): Promise<Curve[]> {
+    const pieceMillis = stepsMax * range.stepMillis;
+    const curves = new Map<string, Curve>();
+    for (let at = range.startMillis; at <= range.endMillis; at += pieceMillis) {
+      const endMillis = Math.min(range.endMillis, at + pieceMillis - range.stepMillis);
+      const piece = await this.#askPiece(query, { ...range, startMillis: at, endMillis });
+      for (const { labels, points } of piece) {
+        const key = JSON.stringify(labels);
+        curves.set(key, { labels, points: [...(curves.get(key)?.points ?? []), ...points] });
+      }
+    }
+    return [...curves.values()].map(({ labels, points }) => ({
+      labels: this.#shownOf(labels),
+      points,
+    }));
+  }
+
+  /** The names of the metrics that may have series in a range. */
+  async metricNames(range: Allowance): Promise<readonly string[]> {
+    const { data } = await ask(this.#source, "label/__name__/values", boundsOf(range));
+    return listOf(data).map(String);
+  }
+
+  /** The labels of a metric's series. A server may add those of the hours around the range. */
+  async labelNames(metric: string, range: Allowance): Promise<readonly string[]> {
+    const match = ["match[]", selectorOfName(metric, [])] as const;
+    const { data } = await ask(this.#source, "labels", [match, ...boundsOf(range)]);
+    return listOf(data).map(String);
+  }
+
+  /** The numbers of series of the largest metrics; none if the server does not say. */
+  async largestMetrics(): Promise<ReadonlyMap<string, number>> {
+    const listed = listOf((await this.#status("tsdb"))["seriesCountByMetricName"]).map(toFields);
+    return new Map(listed.map(({ name, value }) => [String(name), Number(value)]));
+  }
+
+  async version(): Promise<string | undefined> {
+    const { version } = await this.#status("buildinfo");
+    return typeof version === "string" ? version : undefined;
+  }
+
+  /** Empty if the server lacks the page, or the user may not read it. */
+  async #status(page: string): Promise<ReturnType<typeof toFields>> {
+    const sent = requestTo(this.#source, `api/v1/status/${page}`, [], timeoutMillis);
+    return toFields(parseFields((await request(sent)).body)["data"]);
+  }
+
+  async #askPiece(query: string, range: Allowance): Promise<readonly Curve[]> {
     const source = this.#source;
-    const waitMillis = this.#nextMillis - performance.now();
-    if (waitMillis > 0) await sleep(waitMillis);
-    this.#nextMillis = performance.now() + 1_000 / this.#perSecond;
+    await source.waitForTurn?.();
     const parameters = Object.entries({
       query: listingComment + query,
       start: String(range.startMillis / 1_000),
@@ -53,14 +116,19 @@ export class RangeQueries {
     return listOf(toFields(data)["result"]).flatMap((item) => this.#curvesOf(item));
   }
 
+  #shownOf(labels: Curve["labels"]): Curve["labels"] {
+    const shown = Object.entries(labels).filter(
+      ([name, value]) => !this.#hidden.some((it) => it.name === name && it.value === value),
+    );
+    return Object.fromEntries(shown);
+  }
+
   /** A series of native histograms gives two curves: its count and its sum. */
   #curvesOf(item: unknown): readonly Curve[] {
     const { metric, values, histograms } = toFields(item);
-    const pairs = Object.entries(toFields(metric))
-      .map(([name, value]) => [name, String(value)] as const)
-      .filter(
-        ([name, value]) => !this.#hidden.some((it) => it.name === name && it.value === value),
-      );
+    const pairs = Object.entries(toFields(metric)).map(
+      ([name, value]) => [name, String(value)] as const,
+    );
     const curve = (list: unknown, part?: string): Curve => ({
       labels: { ...Object.fromEntries(pairs), ...(part !== undefined && { __histogram__: part }) },
       points: listOf(list).map((point) => {
@@ -72,4 +140,12 @@ export class RangeQueries {
     const all = [curve(values), curve(histograms, "count"), curve(histograms, "sum")];
     return all.filter(({ points }) => points.length > 0);
   }
+}
+
+/** A series counts for five minutes after its last sample. */
+function boundsOf({ startMillis, endMillis }: Allowance): ReadonlyArray<readonly [string, string]> {
+  return Object.entries({
+    start: String(Math.max(0, startMillis / 1_000 - 300)),
+    end: String(endMillis / 1_000),
+  });
 }

@@ -16,6 +16,10 @@ export interface RemoteSource {
   readonly tls?: ConnectionOptions | undefined;
   readonly reach?: Reach | undefined;
   readonly signal: AbortSignal;
+  /** The time whose series are read from a Prometheus. @default the server's present */
+  readonly atMillis?: number;
+  /** Awaited before each query, to keep to a rate. */
+  readonly waitForTurn?: () => Promise<void>;
   /** Gets a sentence whenever a request must wait, and at intervals during long work. */
   readonly onProgress?: ((line: string) => void) | undefined;
 }

@@ -18,6 +18,8 @@ export interface SeriesSources extends Omit<CollectorOptions, "limit"> {
   readonly listenMillis?: number | undefined;
   /** The largest number of series to read. @default 2000000 */
   readonly limit?: number | undefined;
+  /** Whether it is no error if there are no series. @default false */
+  readonly mayBeEmpty?: boolean;
   readonly onProgress?: (progress: Progress) => void;
 }
 
@@ -69,7 +71,7 @@ export async function streamSeries(
   }
   const gaps = [...series.gaps];
   for (const message of gaps) onProgress?.({ kind: "series-missing", message });
-  if (series.count === 0)
+  if (series.count === 0 && sources.mayBeEmpty !== true)
     throw new OperationError("invalid-input", "There are no series: none came");
   const cadencesOf: SeriesSummary["cadencesOf"] = async (names) => {
     let metrics = 0;

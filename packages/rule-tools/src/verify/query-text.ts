@@ -12,15 +12,22 @@ const selectors = new RegExp(
   "g",
 );
 const tokens = new RegExp(String.raw`${quoted}|[\d.]+e[+-]\d+|[\w.]+|[^\s,{}]`, "g");
+const openSubqueries = new RegExp(String.raw`${quoted}|(:\s*\])`, "g");
 const dashboardRangeMillis = 300_000;
 
 /**
  * Fills in Grafana's variables, except those of matchers: see {@link withChoices}. An outermost `topk` gets
  * all its candidates, since noise decides among those that are close.
  *
+ * @param subqueryStep - The step of a subquery that names none. Each server would take its own.
  * @returns Undefined if a variable remains whose value only Grafana knows.
  */
-export function queryOf(text: string, stepMillis: number, timing: Timing = {}): string | undefined {
+export function queryOf(
+  text: string,
+  stepMillis: number,
+  timing: Timing = {},
+  subqueryStep: string = "",
+): string | undefined {
   const { rateInterval, dashboardRange, unknown } = variables.variableDurations;
   const rate = 4 * (timing.minIntervalMillis ?? stepMillis);
   const interval = Math.max(rate, timing.panelIntervalMillis ?? 0);
@@ -34,6 +41,7 @@ export function queryOf(text: string, stepMillis: number, timing: Timing = {}): 
   const plain = text.replace(comments, "$1").trim();
   const query = variables
     .replaceVariables(variables.substituteVariables(plain, (name) => numbers.get(name)?.toString()))
+    .replace(openSubqueries, (text, end?: string) => (end ? `:${subqueryStep}]` : text))
     .replaceAll(rateInterval, `${Math.ceil(rate / 1_000)}s`)
     .replaceAll(unknown, `${Math.ceil(interval / 1_000)}s`)
     .replaceAll(dashboardRange, `${Math.ceil(range / 1_000)}s`)
@@ -49,12 +57,12 @@ export function queryOf(text: string, stepMillis: number, timing: Timing = {}): 
 /** Gives each matcher with a variable the value that `choose` returns for it, or else "All". */
 export function withChoices(
   query: string,
-  choose?: (matcher: string, label: string) => string | undefined,
+  choose?: (matcher: string, label: string, operator: string) => string | undefined,
 ): string {
   return query.replace(matchers, (whole, label: string, operator?: string, text?: string) => {
     if (text === undefined || !variables.hasVariable(text)) return whole;
     if (operator?.startsWith("!")) return `${label}=~".*"`;
-    const value = choose?.(whole, label.replace(/^\W|\W$/g, ""));
+    const value = choose?.(whole, label.replace(/^\W|\W$/g, ""), operator ?? "");
     if (value !== undefined) return `${label}=${JSON.stringify(value)}`;
     if (operator === "=~") return `${label}=~${variables.withWildcards(text)}`;
     return `${label}=~"${variables.patternOfName(text.slice(1, -1))}"`;

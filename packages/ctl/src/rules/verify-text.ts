@@ -1,0 +1,151 @@
+/** The report of `quoratectl rules verify`. */
+import type {
+  Evidence,
+  Verification,
+  VerifiedQuery,
+  VerifiedRule,
+} from "@quorate/operations/advice";
+import { counted, firstOf, formatInstant, oneLine } from "@quorate/operations/text";
+import type { Episode } from "@quorate/rule-tools/internal";
+import { formatSelector } from "@quorate/rules";
+
+const shownQueries = 20;
+const shownReaders = 5;
+const shownDetails = 3;
+
+/** @param hasRules - Whether a file has named the rules. Otherwise metrics stand for them. */
+export function verificationText(result: Verification, hasRules: boolean): string {
+  const { rules, queries, serverDifferences } = result;
+  const having = (verdict: VerifiedQuery["verdict"]): readonly VerifiedQuery[] =>
+    queries.filter((each) => each.isConcerned && each.verdict === verdict);
+  const rulesThatAre = (verdict: VerifiedRule["verdict"]): readonly string[] =>
+    rules.filter((each) => each.verdict === verdict).map(ruleText);
+  const differences = [
+    ...serverDifferences.map(({ metric, raw, aggregated, setting }) =>
+      oneLine(
+        `${metric} has ${raw} series on the raw side, and ${aggregated} on the other: ${setting}`,
+      ),
+    ),
+    ...queries.flatMap(({ readers, serverSetting }) =>
+      serverSetting === undefined ? [] : oneLine(`${readers[0]}: ${serverSetting}`),
+    ),
+  ];
+  const sampled = queries.flatMap(({ readers, sample }) =>
+    sample === undefined ? [] : oneLine(`${readers[0]}: ${sample.series} of ${sample.of} series`),
+  );
+  const unconcerned = queries.filter(({ isConcerned }) => !isConcerned).length;
+  const count = (verdict: VerifiedQuery["verdict"]): number => having(verdict).length;
+  return [
+    savingText(result, hasRules),
+    "",
+    ...section("Harmful", rulesThatAre("harmful"), Infinity),
+    ...section("Unproved", rulesThatAre("unproved"), Infinity),
+    ...adviceFor(rules, hasRules),
+    ...section("Proved", rulesThatAre("proved"), Infinity),
+    ...section("Different", having("differs").map(queryText)),
+    ...section("Failed", having("failed").map(queryText)),
+    ...section("Compared by a sample, to spare the servers", sampled),
+    ...section("The servers differ where no rule can be the cause", differences),
+    `${counted(queries.length - unconcerned, "expression")} from ${formatInstant(result.startMillis)} to ${formatInstant(result.endMillis)}:`,
+    `${count("agrees")} in agreement, ${count("differs")} different, ${count("empty")} without data, ${count("not-run")} not run, ${count("failed")} failed.`,
+    ...(unconcerned > 0
+      ? [`Not run, and no evidence: ${counted(unconcerned, "expression")} that no rule concerns.`]
+      : []),
+    "",
+  ].join("\n");
+}
+
+function savingText({ saving: { series, saved }, rules }: Verification, hasRules: boolean): string {
+  const percent = series === 0 ? 0 : Math.round((100 * Math.abs(saved)) / series);
+  const change = `${Math.abs(saved)} ${saved < 0 ? "more" : "fewer"} (${percent} %)`;
+  const verdicts = (["proved", "harmful", "unproved"] as const).map(
+    (verdict) => `${rules.filter((each) => each.verdict === verdict).length} ${verdict}`,
+  );
+  const subjects = counted(rules.length, hasRules ? "rule" : "changed metric");
+  return `${series} series become ${series - saved}: ${change}.\n${subjects}: ${verdicts.join(", ")}.`;
+}
+
+function section(heading: string, items: readonly string[], most = shownQueries): string[] {
+  if (items.length === 0) return [];
+  return [`${heading}:`, ...firstOf(items, most).map((each) => `  ${each}`), ""];
+}
+
+function ruleText({ name, before, after, reason, readers }: VerifiedRule): string {
+  const saving = after < before ? "" : ", so it saves nothing";
+  const decidedBy = (by: Evidence["by"]): number => readers.filter((each) => each.by === by).length;
+  const counts = Object.entries({
+    compared: decidedBy("comparison"),
+    "judged by analysis": decidedBy("analysis"),
+    "through recording rules": decidedBy("recording"),
+    "not judged": decidedBy(undefined),
+  }).flatMap(([how, count]) => (count > 0 ? `${count} ${how}` : []));
+  const summary =
+    readers.length === 0
+      ? "nobody reads it"
+      : `${counted(readers.length, "reader")}: ${counts.join(", ")}`;
+  const listed = (["broken", "unknown", "agrees"] as const).flatMap((verdict) =>
+    readers.filter((each) => each.verdict === verdict).flatMap((each) => evidenceText(each) ?? []),
+  );
+  const lines = [
+    `${name}: ${before} series become ${after}${saving}; ${summary}`,
+    ...(reason === undefined ? [] : [reason]),
+    ...firstOf(listed, shownReaders),
+  ];
+  return lines.map(oneLine).join("\n    ");
+}
+
+/** Undefined for a reader that was compared and agrees, or that follows one which does. */
+function evidenceText({ reader, verdict, by, reason }: Evidence): string | undefined {
+  if (verdict === "agrees")
+    return by === "analysis" ? `${reader} is safe by analysis; not compared: ${reason}` : undefined;
+  if (by === "recording")
+    return `${reader} reads what ${verdict === "broken" ? "a broken" : "an unjudged"} rule records`;
+  if (verdict === "unknown") return `${reader} is not judged: ${reason}`;
+  return by === "comparison" ? `${reader} differs` : `${reader} breaks, by analysis: ${reason}`;
+}
+
+function adviceFor(rules: readonly VerifiedRule[], hasRules: boolean): readonly string[] {
+  const isOpen = rules.some(({ verdict, readers }) => {
+    return verdict === "unproved" && readers.some((each) => each.verdict === "unknown");
+  });
+  if (!isOpen) return [];
+  return section("To judge those readers", [
+    ...(hasRules ? [] : ["give the rules with -f, so that they can be analyzed;"]),
+    "give a range in which they have enough data, with --from; or mend their files;",
+    'or, if they do not matter, use "quoratectl rules readers set-aside", and add --stored.',
+  ]);
+}
+
+function queryText(verified: VerifiedQuery): string {
+  const { verdict, readers, query, reason, rules, alerts, series, differences = [] } = verified;
+  const others = readers.length > 1 ? ` and ${counted(readers.length - 1, "other reader")}` : "";
+  const title = `${readers[0]}${others}${reason === undefined ? "" : `: ${reason}`}`;
+  if (verdict !== "differs") return oneLine(title);
+  const value = (it?: number): string =>
+    it === undefined ? "nothing" : `${Number(it.toPrecision(4))}`;
+  const fires = (side: "raw" | "aggregated"): readonly string[] =>
+    (alerts?.[`${side}Only`] ?? []).map((each) => `fires only on ${side} data: ${spanText(each)}`);
+  const named = rules.map((name) => `rule: ${name}`);
+  const lines = [
+    title,
+    query,
+    ...firstOf(fires("raw"), shownDetails),
+    ...firstOf(fires("aggregated"), shownDetails),
+    ...differences
+      .slice(0, shownDetails)
+      .map(
+        (each) =>
+          `raw ${value(each.raw)}, aggregated ${value(each.aggregated)} (${Math.round(100 * each.share)} %): ${spanText(each)}`,
+      ),
+    ...(differences.length > shownDetails ? [`${series} series differ in all`] : []),
+    ...firstOf(named, shownDetails),
+  ];
+  return lines.map(oneLine).join("\n    ");
+}
+
+function spanText({ labels, fromMillis, toMillis }: Episode): string {
+  const series = formatSelector(
+    Object.entries(labels).map(([label, value]) => ({ label, operator: "=", value })),
+  );
+  return `${series} from ${formatInstant(fromMillis)} to ${formatInstant(toMillis)}`;
+}

@@ -1,0 +1,113 @@
+/** Counts the series of each metric on both servers, to find what has changed and what is large. */
+import type { Allowance, Sides } from "@quorate/rule-tools/internal";
+import type { RangeQueries } from "../../series/range-queries.ts";
+
+/** The two servers that are compared. */
+export type Servers = Readonly<Record<keyof Sides, RangeQueries>>;
+
+/** The number of a metric's series on each server, at the last time at which these differ. */
+export type Counts = Readonly<Record<keyof Sides, number>>;
+
+/** The counts of each metric that either server has. */
+export type Census = ReadonlyMap<string, Counts>;
+
+/** One query counts several metrics, up to this length of their names and this many series. */
+const batchMax = { characters: 1_500, series: 50_000 };
+/** Assumed for a metric if the server does not say how large its metrics are. */
+const assumedSeries = 2_500;
+
+/**
+ * Three times of a range that leave out the delay at its ends. A query costs little more for three
+ * than for one, and they also show series that did not last.
+ */
+export function probesOf(range: Allowance): Allowance {
+  const { startMillis, endMillis, stepMillis, delayMillis } = range;
+  const lastMillis = endMillis - Math.ceil(delayMillis / stepMillis) * stepMillis;
+  const steps = Math.max(0, Math.floor((lastMillis - startMillis - delayMillis) / stepMillis / 2));
+  const apartMillis = steps * stepMillis;
+  return {
+    ...range,
+    startMillis: lastMillis - 2 * apartMillis,
+    endMillis: lastMillis,
+    stepMillis: apartMillis || stepMillis,
+  };
+}
+
+/** @throws {@link OperationError} if a server fails. */
+export async function takeCensus(servers: Servers, range: Allowance): Promise<Census> {
+  const probes = probesOf(range);
+  const [raw, aggregated] = await Promise.all([
+    countSeries(servers.raw, probes),
+    countSeries(servers.aggregated, probes),
+  ]);
+  const census = new Map<string, Counts>();
+  for (const name of new Set([...raw.keys(), ...aggregated.keys()])) {
+    const all: Counts[] = [];
+    for (let at = probes.startMillis; at <= probes.endMillis; at += probes.stepMillis)
+      all.push({
+        raw: raw.get(name)?.get(at) ?? 0,
+        aggregated: aggregated.get(name)?.get(at) ?? 0,
+      });
+    const counts = all.findLast(isChanged) ?? all.findLast((each) => each.raw > 0);
+    if (counts !== undefined) census.set(name, counts);
+  }
+  return census;
+}
+
+export function isChanged(counts: Counts | undefined): boolean {
+  return counts !== undefined && counts.raw !== counts.aggregated;
+}
+
+/** The series of some metrics together. */
+export function sumOf(census: Census, names: Iterable<string>): Counts {
+  const sum = { raw: 0, aggregated: 0 };
+  for (const name of names) {
+    sum.raw += census.get(name)?.raw ?? 0;
+    sum.aggregated += census.get(name)?.aggregated ?? 0;
+  }
+  return sum;
+}
+
+/** @returns For each metric, the number of its series by time. */
+async function countSeries(
+  server: RangeQueries,
+  probes: Allowance,
+): Promise<ReadonlyMap<string, ReadonlyMap<number, number>>> {
+  const counts = new Map<string, ReadonlyMap<number, number>>();
+  const names = await server.metricNames(probes);
+  for (const batch of batchesOf(names, await server.largestMetrics())) {
+    const query = `count by (__name__) (${selectorOfNames(batch)})`;
+    for (const { labels, points } of await server.ask(query, probes))
+      counts.set(labels["__name__"] ?? "", new Map(points));
+  }
+  return counts;
+}
+
+/** A selector for all series of some metrics. */
+export function selectorOfNames(names: Iterable<string>): string {
+  const escaped = [...names].map((name) => name.replace(/[\\.+*?()|[\]{}^$]/g, "\\$&"));
+  return `{__name__=~${JSON.stringify(escaped.join("|"))}}`;
+}
+
+/** @param largest - The sizes of the server's largest metrics. No other one is larger than these. */
+function* batchesOf(
+  names: readonly string[],
+  largest: ReadonlyMap<string, number>,
+): Generator<readonly string[]> {
+  const otherSeries = largest.size > 0 ? Math.min(...largest.values()) : assumedSeries;
+  let batch = { names: new Array<string>(), characters: 0, series: 0 };
+  for (const name of names) {
+    const series = largest.get(name) ?? otherSeries;
+    const isFull =
+      batch.characters + name.length > batchMax.characters ||
+      batch.series + series > batchMax.series;
+    if (isFull && batch.names.length > 0) {
+      yield batch.names;
+      batch = { names: [], characters: 0, series: 0 };
+    }
+    batch.names.push(name);
+    batch.characters += name.length + 1;
+    batch.series += series;
+  }
+  if (batch.names.length > 0) yield batch.names;
+}

@@ -1,0 +1,249 @@
+/** Runs one reader's expression on both servers, and compares the responses. */
+import type { PlacedExpression } from "@quorate/rule-tools";
+import {
+  type Allowance,
+  compareAlerts,
+  compareValues,
+  type Curve,
+  type Difference,
+  type Episode,
+  hasComparison,
+  lookbackOf,
+  openSelectorsOf,
+  type Operands,
+  operandsOf,
+  queryOf,
+  type Sides,
+  type Verdict,
+  withChoices,
+  wordsOf,
+} from "@quorate/rule-tools/internal";
+import { formatMillis, type Tag } from "@quorate/rules";
+import { OperationError } from "../../io/index.ts";
+import { refusalOf } from "../../series/range-queries.ts";
+import { probesOf, type Servers } from "./census.ts";
+import type { SizedQuery, Sizer } from "./sizer.ts";
+
+/** What the comparison of an expression has shown. */
+export interface Outcome {
+  /** The cause of `not-run` is the query, and that of `failed` is a server. */
+  readonly verdict: Verdict | "not-run" | "failed";
+  readonly query: string;
+  readonly reason?: string;
+  /** How many series differ, and the worst of them. */
+  readonly series?: number;
+  readonly differences?: readonly Difference[];
+  /** The episodes of an alert: those of one side, and the number of the others. */
+  readonly alerts?: Record<"rawOnly" | "aggregatedOnly", readonly Episode[]> &
+    Record<"both" | "near", number>;
+  /** Present if only some of the query's series were compared. */
+  readonly sample?: NonNullable<SizedQuery["sample"]>;
+  /** Present if the servers differ here whatever the rules do: the setting that is likely the cause. */
+  readonly serverSetting?: string;
+}
+
+/** What a {@link Judge} knows of the raw server's configuration. */
+export interface RawSettings {
+  /** Remote write adds these, and the raw side's own responses lack them. */
+  readonly externalLabels: readonly Tag[];
+  /** The step of a subquery that names none; undefined if the server does not say. */
+  readonly evaluationInterval: string | undefined;
+}
+
+type Responses = Sides & Pick<Outcome, "sample">;
+
+const keptDifferences = 10;
+const failuresInRowMax = 5;
+const thresholdOperators = [">", ">=", "<", "<="] as const;
+
+export class Judge {
+  readonly #servers: Servers;
+  readonly #sizer: Sizer;
+  readonly #settings: RawSettings;
+  readonly #allowance: Allowance;
+  /** The labels of the largest series of each selector that variables have needed. */
+  readonly #examples = new Map<string, Curve["labels"]>();
+  #failuresInRow = 0;
+
+  constructor(servers: Servers, sizer: Sizer, settings: RawSettings, allowance: Allowance) {
+    this.#servers = servers;
+    this.#sizer = sizer;
+    this.#settings = settings;
+    this.#allowance = allowance;
+  }
+
+  async judge(expression: PlacedExpression): Promise<Outcome> {
+    const { text, timing } = expression;
+    const { startMillis, endMillis, stepMillis, delayMillis } = this.#allowance;
+    const query = queryOf(text, stepMillis, timing, this.#settings.evaluationInterval);
+    if (query === undefined) return notRun(text, "only Grafana knows the value of a variable");
+    const lookback = lookbackOf(query);
+    // Windows end at multiples of the step, and query frontends move other times there.
+    const first = Math.ceil((startMillis + lookback) / stepMillis) * stepMillis;
+    if (first + 2 * delayMillis > endMillis)
+      return notRun(text, `it needs more than ${formatMillis(lookback + 2 * delayMillis)} of data`);
+    if (this.#failuresInRow >= failuresInRowMax)
+      return { verdict: "failed", query: text, reason: "too many queries before it have failed" };
+    try {
+      const outcome = await this.#tryVariables(query, expression, {
+        ...this.#allowance,
+        startMillis: first,
+      });
+      this.#failuresInRow = 0;
+      return outcome;
+    } catch (error) {
+      if (!(error instanceof OperationError)) throw error;
+      this.#failuresInRow += 1;
+      return { verdict: "failed", query: text, reason: error.message };
+    }
+  }
+
+  /** Tries the values of one real series, and then "All" where a matcher can take that. */
+  async #tryVariables(
+    query: string,
+    expression: PlacedExpression,
+    range: Allowance,
+  ): Promise<Outcome> {
+    const choices = await this.#choose(query, range);
+    // "All" alone would not do: it also matches series that have lost the label.
+    const chosen = withChoices(query, (matcher) => choices.get(matcher));
+    const one = await this.#compare(chosen, expression, range);
+    const wide = withChoices(query, (matcher, _, operator) =>
+      operator === "=" ? choices.get(matcher) : undefined,
+    );
+    if (wide === chosen || one.verdict === "differs") return one;
+    const all = await this.#compare(wide, expression, range);
+    return all.verdict === "differs" || all.verdict === "agrees" ? all : one;
+  }
+
+  async #compare(query: string, expression: PlacedExpression, range: Allowance): Promise<Outcome> {
+    if (expression.rule?.kind === "alert") return this.#compareAlert(query, expression, range);
+    const responses = await this.#askBoth(query, range);
+    return "verdict" in responses ? responses : this.#outcomeOf(query, responses, range);
+  }
+
+  /** A quiet alert has no values, and noise decides near a threshold. So its operands are judged. */
+  async #compareAlert(
+    query: string,
+    { timing }: PlacedExpression,
+    range: Allowance,
+  ): Promise<Outcome> {
+    const operands = operandsOf(query);
+    const outcomes: Outcome[] = [];
+    let values: Sides | undefined;
+    for (const operand of operands.queries) {
+      const responses = await this.#askBoth(operand, range);
+      if ("verdict" in responses) return { ...responses, query };
+      outcomes.push(this.#outcomeOf(query, responses, range));
+      values = responses;
+    }
+    const whole = await this.#askBoth(query, range);
+    if ("verdict" in whole) return whole;
+    // Without a comparison, as in the query of a Grafana alert, its own values count.
+    if (!hasComparison(query)) outcomes.push(this.#outcomeOf(query, whole, range));
+    const isFiring = whole.raw.length + whole.aggregated.length > 0;
+    const threshold = isFiring && values && (await this.#thresholdOf(operands, values, range));
+    const forMillis = timing?.pendingMillis ?? 0;
+    const fired = compareAlerts(whole, { forMillis, threshold: threshold || undefined }, range);
+    const { both, near, rawOnly, aggregatedOnly } = fired;
+    const alerts = { both: both.length, near: near.length, rawOnly, aggregatedOnly };
+    const different = outcomes.find(({ verdict }) => verdict === "differs");
+    if (different !== undefined) return { ...different, alerts };
+    const sample = whole.sample ?? outcomes.find((each) => each.sample)?.sample;
+    const outcome = { query, series: 0, differences: [], alerts, ...(sample && { sample }) };
+    if (fired.verdict === "differs")
+      return { ...outcome, verdict: "differs", ...this.#blameLabels(query, whole) };
+    const isJudged =
+      (operands.isComplete || !hasComparison(query)) &&
+      outcomes.length > 0 &&
+      outcomes.every(({ verdict }) => verdict === "agrees");
+    return { ...outcome, verdict: isJudged ? "agrees" : "empty" };
+  }
+
+  async #thresholdOf({ threshold }: Operands, values: Sides, range: Allowance) {
+    const operator = thresholdOperators.find((each) => each === threshold?.operator);
+    if (threshold === undefined || operator === undefined) return undefined;
+    let value = Number(threshold.constant);
+    if (Number.isNaN(value)) {
+      const found = await this.#servers.raw
+        .ask(threshold.constant, probesOf(range))
+        .catch(refusalOf);
+      value = (typeof found === "string" ? undefined : found[0]?.points[0]?.[1]) ?? Number.NaN;
+    }
+    return { ...values, operator, value };
+  }
+
+  #outcomeOf(query: string, responses: Responses, range: Allowance): Outcome {
+    const { verdict, differences } = compareValues(responses, range);
+    return {
+      verdict,
+      query,
+      series: differences.length,
+      differences: differences.slice(0, keptDifferences),
+      ...(responses.sample && { sample: responses.sample }),
+      ...(verdict === "differs" && this.#blameLabels(query, responses)),
+    };
+  }
+
+  /**
+   * Finds a difference that comes from the external labels, which only the aggregated side has. A
+   * selector can ask for their values, and a result that keeps them does not match `vector(0)`.
+   */
+  #blameLabels(query: string, { raw }: Sides): Pick<Outcome, "serverSetting"> {
+    const { externalLabels } = this.#settings;
+    const words = wordsOf(query);
+    const hasConstant = words.has("vector");
+    const isCause = ({ name, value }: Tag): boolean =>
+      (hasConstant && (words.has(name) || words.has("without"))) ||
+      (raw.length === 0 && words.has(name) && query.includes(`"${value}"`));
+    if (!externalLabels.some(isCause)) return {};
+    const names = externalLabels.map(({ name }) => name).join(", ");
+    return { serverSetting: `external_labels: only the aggregated side has ${names}` };
+  }
+
+  async #askBoth(whole: string, range: Allowance): Promise<Responses | Outcome> {
+    const sized = await this.#sizer.fit(whole, range);
+    if (typeof sized === "string") return notRun(whole, sized);
+    const { query, stepsMax, sample } = sized;
+    const [raw, aggregated] = await Promise.all([
+      this.#servers.raw.ask(query, range, stepsMax).catch(refusalOf),
+      this.#servers.aggregated.ask(query, range, stepsMax).catch(refusalOf),
+    ]);
+    if (typeof raw === "string") return notRun(whole, raw);
+    if (typeof aggregated !== "string") return { raw, aggregated, ...(sample && { sample }) };
+    const refused = { verdict: "differs", query: whole, reason: aggregated } as const;
+    if (!/\bparse error\b/.test(aggregated)) return refused;
+    return { ...refused, serverSetting: "the aggregated side is another program, or an older one" };
+  }
+
+  /** Gives the variables of each selector the values of its largest raw series, by matcher. */
+  async #choose(query: string, range: Allowance): Promise<ReadonlyMap<string, string | undefined>> {
+    const choices = new Map<string, string | undefined>();
+    for (const open of openSelectorsOf(query)) {
+      const labels = await this.#exampleOf(
+        withChoices(open, (matcher) => choices.get(matcher)),
+        range,
+      );
+      withChoices(open, (matcher, label) => {
+        const value = Object.hasOwn(labels, label) ? labels[label] : undefined;
+        choices.set(matcher, choices.get(matcher) ?? value);
+        return undefined;
+      });
+    }
+    return choices;
+  }
+
+  async #exampleOf(selector: string, range: Allowance): Promise<Curve["labels"]> {
+    const known = this.#examples.get(selector);
+    if (known !== undefined) return known;
+    const atEnd = { ...range, startMillis: range.endMillis };
+    const found = await this.#servers.raw.ask(`topk(1, ${selector})`, atEnd).catch(refusalOf);
+    const labels = typeof found === "string" ? {} : (found[0]?.labels ?? {});
+    this.#examples.set(selector, labels);
+    return labels;
+  }
+}
+
+export function notRun(query: string, reason: string): Outcome {
+  return { verdict: "not-run", query, reason };
+}

@@ -1,0 +1,80 @@
+/** The distinct expressions among the readers, and the metrics that each reads. */
+import { analyzeExpression, type PlacedExpression } from "@quorate/rule-tools";
+import {
+  admitsName,
+  mentions,
+  namesOf,
+  Policy,
+  type Use,
+  waiverOfWhole,
+  waiverTexts,
+  wordsOf,
+} from "@quorate/rule-tools/internal";
+import { expressionSource } from "../../text/index.ts";
+
+/** An expression, with all dashboards and rules that have it. */
+export interface Reader {
+  readonly expression: PlacedExpression;
+  readonly places: string[];
+  /** The selectors that may prevent a rule; undefined if the expression cannot be parsed. */
+  readonly uses: readonly Use[] | undefined;
+  /** Why it is not run. Without a metric's name, a query may read a whole server. */
+  readonly reason: string | undefined;
+  /** The known metrics that it reads, unless it may prevent no rule. */
+  readonly metrics: ReadonlySet<string>;
+}
+
+/** @param names - All metrics that are known. */
+export function readersOf(
+  expressions: readonly PlacedExpression[],
+  names: readonly string[],
+): readonly Reader[] {
+  const policy = new Policy(expressions);
+  const all = new Map<string, Reader>();
+  for (const expression of expressions) {
+    const { text, timing, rule, place } = expression;
+    const key = JSON.stringify([text, timing, rule, waiverOfWhole(expression)]);
+    const reader = all.get(key) ?? readerOf(expression, policy, names);
+    reader.places.push(`${place} (${expressionSource(expression)})`.trim());
+    all.set(key, reader);
+  }
+  return [...all.values()];
+}
+
+function readerOf(expression: PlacedExpression, policy: Policy, names: readonly string[]): Reader {
+  const waiver = waiverOfWhole(expression);
+  if (waiver !== undefined)
+    return { expression, places: [], uses: [], reason: waiverTexts[waiver], metrics: new Set() };
+  const analysis = expression.isFragment ? undefined : analyzeExpression(expression.text);
+  if (analysis === undefined || "problem" in analysis) {
+    const words = wordsOf(expression.text);
+    const metrics = new Set(names.filter((name) => mentions(words, name)));
+    const reason = expression.isFragment ? "its file cannot be read" : undefined;
+    return { expression, places: [], uses: undefined, reason, metrics };
+  }
+  const uses = analysis.uses.filter((use) => policy.waiverOf(expression, use) === undefined);
+  const metrics = uses.flatMap(
+    (use) => namesOf(use) ?? names.filter((name) => admitsName(use, name)),
+  );
+  const reason = uses.length < analysis.uses.length ? waiverTexts.nameless : undefined;
+  return { expression, places: [], uses, reason, metrics: new Set(metrics) };
+}
+
+/**
+ * The readers of what some recording rules record, also through further ones. Recorded series reach
+ * both servers as the raw one has made them, so comparing these readers would show nothing.
+ */
+export function readersThrough(records: readonly Reader[], all: readonly Reader[]): Set<Reader> {
+  const found = new Set<Reader>();
+  const sources = new Set(records);
+  // The iterator of a set also visits what is added meanwhile.
+  for (const { expression } of sources) {
+    if (expression.rule?.kind !== "record") continue;
+    for (const reader of all) {
+      if (sources.has(reader) || !reader.metrics.has(expression.rule.name)) continue;
+      sources.add(reader);
+      found.add(reader);
+    }
+  }
+  return found;
+}

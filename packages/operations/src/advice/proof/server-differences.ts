@@ -1,0 +1,47 @@
+/** Finds the metrics whose series differ although no rule matches them, and the likely setting. */
+import type { Allowance } from "@quorate/rule-tools/internal";
+import { refusalOf } from "../../series/range-queries.ts";
+import {
+  type Census,
+  type Counts,
+  isChanged,
+  probesOf,
+  selectorOfNames,
+  type Servers,
+} from "./census.ts";
+import type { Subject } from "./subjects.ts";
+
+/** A metric that differs between the servers for another reason than the rules. */
+export interface ServerDifference extends Counts {
+  readonly metric: string;
+  /** The setting that is likely the cause. */
+  readonly setting: string;
+}
+
+/** Only so many missing metrics are asked for their type. */
+const probedMax = 20;
+
+export async function serverDifferencesOf(
+  servers: Servers,
+  census: Census,
+  subjects: readonly Subject[],
+  range: Allowance,
+): Promise<readonly ServerDifference[]> {
+  const differences: ServerDifference[] = [];
+  let probed = 0;
+  for (const [metric, counts] of census) {
+    if (!isChanged(counts) || subjects.some(({ metrics }) => metrics.has(metric))) continue;
+    let setting = "write_relabel_configs, or a rule that is in force but not in the file";
+    if (counts.aggregated > counts.raw) setting = "another sender writes to the aggregated side";
+    else if (probed++ < probedMax && (await hasHistograms(metric, servers, range)))
+      setting = "send_native_histograms, or the receiver does not take native histograms";
+    differences.push({ metric, ...counts, setting });
+  }
+  return differences;
+}
+
+async function hasHistograms(metric: string, { raw }: Servers, range: Allowance): Promise<boolean> {
+  const query = `count(histogram_count(${selectorOfNames([metric])}))`;
+  const found = await raw.ask(query, probesOf(range)).catch(refusalOf);
+  return typeof found !== "string" && found.length > 0;
+}

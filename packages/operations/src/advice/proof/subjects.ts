@@ -1,0 +1,189 @@
+/** What is to be proved: the rules of a file, or else the metrics whose series differ. */
+import type { PlacedExpression } from "@quorate/rule-tools";
+import {
+  admitsName,
+  type Allowance,
+  hasLabel,
+  namesOf,
+  type Use,
+} from "@quorate/rule-tools/internal";
+import { parseSelector } from "@quorate/rules";
+import type { RuleFile } from "../../rules/rule-file.ts";
+import type { RemoteSource } from "../../series/remote-source.ts";
+import { dryRun } from "../dry-run.ts";
+import type { RuleName } from "../rule-counts.ts";
+import {
+  type Census,
+  isChanged,
+  probesOf,
+  selectorOfNames,
+  type Servers,
+  sumOf,
+} from "./census.ts";
+import type { Reader } from "./readers.ts";
+
+/** A rule, or a metric in the place of the rules that have changed it. */
+export interface Subject {
+  readonly name: string;
+  /** The metrics of its inputs and of its results. */
+  readonly metrics: ReadonlySet<string>;
+  /** The number of its input series, and what is stored in their place. */
+  readonly before: number;
+  readonly after: number;
+  /** False if it should change the series, and both servers have the same. */
+  readonly isInForce: boolean;
+  /** Why it breaks a reader, whatever today's data show; undefined if it is not known to. */
+  whyBroken(reader: Reader): string | undefined;
+  /** Whether a reader that it is not known to break is known to be safe. */
+  isAnalyzed(reader: Reader): boolean;
+}
+
+/** The input of {@link subjectsOfRules}. */
+interface RulesRequest {
+  readonly files: readonly RuleFile[];
+  readonly expressions: readonly PlacedExpression[];
+  readonly raw: RemoteSource;
+  readonly census: Census;
+  readonly range: Allowance;
+}
+
+/** What the dry run has seen of a rule. */
+interface Reach {
+  readonly metrics: Set<string>;
+  /** The input series that are stored as well. */
+  kept: number;
+}
+
+/** Long enough for any result to arrive. `verify` looks at the past, where none is late. */
+const queryOffsetMillis = 86_400_000;
+
+/** Has the dry run go through the raw series of the metrics that the rules match. */
+export async function subjectsOfRules(
+  request: RulesRequest,
+): Promise<{ readonly subjects: readonly Subject[]; readonly warnings: readonly string[] }> {
+  const { files, census, range } = request;
+  const aggregations = files.flatMap(({ rules }) => rules.aggregationRules ?? []);
+  const selectors = new Map(aggregations.map(({ name, filter }) => [name, parseSelector(filter)]));
+  // The filters of M3's rules do not say which metrics they match.
+  const hasFilters = files.some(
+    ({ rules: { mappingRules = [], rollupRules = [] } }) =>
+      mappingRules.length + rollupRules.length > 0,
+  );
+  const inputs = [...census.keys()].filter(
+    (name) => hasFilters || [...selectors.values()].some((each) => each.admitsName(name)),
+  );
+  const reaches = new Map<string, Reach>();
+  const atMillis = probesOf(range).endMillis;
+  const result = await dryRun({
+    stored: new Map(),
+    files,
+    prune: false,
+    // Whether a store accepts the rules is not the question here.
+    validation: { maxRollupLevels: Infinity, maxTransformationDerivativeOrder: Infinity },
+    settings: { passesOriginals: true, latenessMillis: 15_000 },
+    sources: {
+      prometheus: { ...request.raw, atMillis },
+      selector: hasFilters ? undefined : parseSelector(selectorOfNames(["-", ...inputs])),
+      limit: Infinity,
+      mayBeEmpty: true,
+    },
+    expressions: { expressions: request.expressions, problems: [], warnings: [] },
+    hasLoadedRules: true,
+    scrapeIntervalMillis: range.stepMillis,
+    queryOffsetMillis,
+    maxIds: 0,
+    nowMillis: atMillis,
+    onMatch: (rule, input, { results, isPassedOn }) => {
+      const key = ruleKeyOf(rule);
+      const reach = reaches.get(key) ?? { metrics: new Set(), kept: 0 };
+      reaches.set(key, reach);
+      reach.metrics.add(input.name);
+      for (const { metric } of results) reach.metrics.add(metric.name);
+      if (isPassedOn) reach.kept += 1;
+    },
+  });
+  const gaps = result.unchecked.filter(({ kind }) => kind === "missing-series");
+  const broken = new Map(result.expressions?.broken.map((each) => [keyOf(each), each.reasons]));
+  const subjects = result.rules.map((rule): Subject => {
+    const { name, matches, makes } = rule;
+    const reach = reaches.get(ruleKeyOf(rule));
+    const metrics = reach?.metrics ?? new Set<string>();
+    const isShared = [...reaches.values()].some(
+      (other) => other !== reach && [...metrics].some((each) => other.metrics.has(each)),
+    );
+    const measured = sumOf(census, metrics);
+    const predicted = makes + (reach?.kept ?? 0);
+    // A rule can also break a reader whose metric has no series today.
+    const mayMatch = (use: Use): boolean =>
+      [...metrics].some((each) => admitsName(use, each)) ||
+      (namesOf(use)?.some((each) => selectors.get(name)?.admitsName(each)) ?? metrics.size === 0);
+    return {
+      name,
+      metrics,
+      before: matches,
+      // The servers do not show which of several rules has saved a series.
+      after: isShared ? predicted : Math.max(0, matches - measured.raw + measured.aggregated),
+      isInForce: predicted === matches || [...metrics].some((each) => isChanged(census.get(each))),
+      whyBroken: ({ expression, uses = [] }) =>
+        broken
+          .get(keyOf(expression))
+          ?.find((reason) => uses.some((use) => isAbout(reason, use) && mayMatch(use))),
+      isAnalyzed: ({ uses }) => uses !== undefined && gaps.length === 0,
+    };
+  });
+  return { subjects, warnings: gaps.map(({ message }) => message) };
+}
+
+/** Without the rules, nothing is known of a metric but the labels that it has lost. */
+export async function subjectsOfMetrics(
+  servers: Servers,
+  census: Census,
+  readers: readonly Reader[],
+  range: Allowance,
+): Promise<readonly Subject[]> {
+  const subjects: Subject[] = [];
+  for (const [name, counts] of census) {
+    if (!isChanged(counts)) continue;
+    const isRead = readers.some(({ metrics }) => metrics.has(name));
+    const lost = isRead && counts.aggregated > 0 ? await lostLabelsOf(name, servers, range) : [];
+    const whyBroken = ({ uses = [] }: Reader): string | undefined => {
+      for (const use of uses.filter((each) => admitsName(each, name))) {
+        if (counts.aggregated === 0) return `${use.text} selects nothing: the metric is gone`;
+        const label = lost.find((each) => hasLabel(use.labels, each));
+        if (label !== undefined) return `${use.text} needs the label ${label}, which is gone`;
+      }
+      return undefined;
+    };
+    subjects.push({
+      name,
+      metrics: new Set([name]),
+      before: counts.raw,
+      after: counts.aggregated,
+      isInForce: true,
+      whyBroken,
+      isAnalyzed: () => false,
+    });
+  }
+  return subjects;
+}
+
+async function lostLabelsOf(name: string, servers: Servers, range: Allowance): Promise<string[]> {
+  const [raw, aggregated] = await Promise.all([
+    servers.raw.labelNames(name, range),
+    servers.aggregated.labelNames(name, range),
+  ]);
+  return raw.filter((label) => !aggregated.includes(label));
+}
+
+/** The dry run's reasons begin with their selector. The others are about the delay of live results. */
+function isAbout(reason: string, { text }: Use): boolean {
+  return reason.startsWith(`${text} `) || reason.startsWith(`${text},`);
+}
+
+function ruleKeyOf({ namespace, kind, name }: RuleName): string {
+  return `${namespace} ${kind} ${name}`;
+}
+
+function keyOf({ text, timing, rule }: PlacedExpression): string {
+  return JSON.stringify([text, timing, rule]);
+}

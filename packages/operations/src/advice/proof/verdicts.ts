@@ -1,0 +1,95 @@
+/**
+ * Decides whether a rule is proved, from what the comparison and the analysis say of its readers.
+ *
+ * Either can find harm. The comparison sees only today's data, in which a label that an alert needs
+ * may have one value; the analysis sees only what it can parse, and not what the aggregator has done.
+ */
+import type { Outcome } from "./judge.ts";
+import { type Reader, readersThrough } from "./readers.ts";
+import type { Subject } from "./subjects.ts";
+
+/** What one reader says of a rule. */
+export interface Evidence {
+  readonly reader: string;
+  readonly verdict: "agrees" | "broken" | "unknown";
+  /** What has decided. `recording`: it reads a recorded series, and is as good as the rule that records it. */
+  readonly by?: "comparison" | "analysis" | "recording";
+  /** Why it was not compared, or how the analysis finds it broken. */
+  readonly reason?: string;
+}
+
+/** What became of one rule. */
+export interface VerifiedRule extends Pick<Subject, "name" | "before" | "after"> {
+  readonly verdict: "proved" | "harmful" | "unproved";
+  /** Why it is unproved, if not for one of its readers. */
+  readonly reason?: string;
+  readonly readers: readonly Evidence[];
+}
+
+/** All that a verdict is drawn from. */
+export interface Findings {
+  readonly subjects: readonly Subject[];
+  readonly readers: readonly Reader[];
+  /** The outcomes of the readers that read a metric of a subject. */
+  readonly outcomes: ReadonlyMap<Reader, Outcome>;
+}
+
+export function reads({ metrics }: Reader, subject: Subject): boolean {
+  return [...metrics].some((name) => subject.metrics.has(name));
+}
+
+/** The rules that a difference counts against: those that the analysis blames, or else all that it reads. */
+export function culpritsOf(reader: Reader, subjects: readonly Subject[]): readonly Subject[] {
+  const blamed = subjects.filter((each) => each.whyBroken(reader) !== undefined);
+  return blamed.length > 0 ? blamed : subjects.filter((each) => reads(reader, each));
+}
+
+export function verdictOf(subject: Subject, findings: Findings): VerifiedRule {
+  const { name, before, after } = subject;
+  const direct = findings.readers.filter(
+    (reader) => reads(reader, subject) || subject.whyBroken(reader) !== undefined,
+  );
+  const evidence = new Map(direct.map((each) => [each, evidenceOf(each, subject, findings)]));
+  // The worst recording rule decides for those who read several.
+  for (const verdict of ["broken", "unknown", "agrees"] as const) {
+    const records = direct.filter((each) => evidence.get(each)?.verdict === verdict);
+    for (const reader of readersThrough(records, findings.readers))
+      if (!evidence.has(reader)) evidence.set(reader, { verdict, by: "recording" });
+  }
+  const readers = [...evidence].flatMap(([{ places }, each]) =>
+    places.map((reader) => ({ reader, ...each })),
+  );
+  const rule = { name, before, after, readers };
+  if (readers.some(({ verdict }) => verdict === "broken")) return { ...rule, verdict: "harmful" };
+  const reason = whyUnproved(subject, findings);
+  if (reason !== undefined) return { ...rule, verdict: "unproved", reason };
+  const isProved = readers.every(({ verdict }) => verdict === "agrees");
+  return { ...rule, verdict: isProved ? "proved" : "unproved" };
+}
+
+function whyUnproved({ isInForce }: Subject, { readers }: Findings): string | undefined {
+  if (readers.length === 0)
+    return "no reader was given, so nothing shows that nobody reads it; use --expressions or --grafana";
+  return isInForce
+    ? undefined
+    : "both servers have the same series; apply it, and let the range begin after that";
+}
+
+function evidenceOf(
+  reader: Reader,
+  subject: Subject,
+  { subjects, outcomes }: Findings,
+): Omit<Evidence, "reader"> {
+  const outcome = outcomes.get(reader);
+  const differs = outcome?.verdict === "differs";
+  const culprits = differs ? culpritsOf(reader, subjects) : [];
+  if (culprits.includes(subject)) return { verdict: "broken", by: "comparison" };
+  const broken = subject.whyBroken(reader);
+  if (broken !== undefined) return { verdict: "broken", by: "analysis", reason: broken };
+  if (outcome?.verdict === "agrees") return { verdict: "agrees", by: "comparison" };
+  const reason = differs
+    ? `the rule ${culprits[0]?.name} changes it`
+    : (outcome?.reason ?? "it has no data to compare");
+  const isSafe = outcome?.verdict !== "failed" && subject.isAnalyzed(reader);
+  return isSafe ? { verdict: "agrees", by: "analysis", reason } : { verdict: "unknown", reason };
+}
