@@ -76,15 +76,28 @@ interface AlertComparison {
 
 /**
  * Fewer samples make a burst look shorter and higher: one event in `rate(x[5m])` is 1/285 with samples
- * 15 s apart, and 1/240 with a minute. So results may be off by this share of the raw curve's own
- * movement within `movementDelays` delays, and by three times as much if their mean over that time is
- * right. A steady curve earns nothing.
+ * 15 s apart, and 1/240 with a minute. So a curve may miss the other side's value by this share of
+ * its own movement within `movementDelays` delays, and by three times as much if the means over
+ * that time agree. A steady curve earns nothing.
  */
 const movementShare = 0.25;
 const movementDelays = 4;
 
+/** One series on both sides, with a value for each step, and NaN where it has none. */
+interface Pair {
+  readonly raw: Float64Array;
+  readonly result: Float64Array;
+  /** The delay in steps. */
+  readonly reach: number;
+  readonly tolerance: number;
+}
+
+/** The closest values of both sides at a step at which they differ. */
+type Mismatch = Pick<Difference, "raw" | "aggregated" | "share">;
+
 /**
- * Finds the series whose aggregated curve shows, at some time, what the raw one does not show within the
+ * Finds the series in which one side shows, at some time, what the other does not show within the
+ * delay. Results have fewer samples, so they may lack what the raw data show for less than the
  * delay. Having no value counts as a value, and NaN as none. The worst series is first.
  */
 export function compareValues(
@@ -93,41 +106,20 @@ export function compareValues(
 ): { readonly verdict: Verdict; readonly differences: readonly Difference[] } {
   const { startMillis, stepMillis, delayMillis, tolerance } = allowance;
   const reach = Math.ceil(delayMillis / stepMillis);
-  const [raws, results] = [byLabels(sides.raw), byLabels(sides.aggregated)];
+  const raws = byLabels(sides.raw);
+  const results = byLabels(sides.aggregated);
   const differences: Difference[] = [];
   let hasCompared = false;
   for (const [key, { labels }] of new Map([...raws, ...results])) {
-    const [raw, result] = [onGrid(raws.get(key), allowance), onGrid(results.get(key), allowance)];
-    // Results may miss a short appearance of a series, but not every one of many.
-    const isLost = !result.some(isValue) && raw.filter(isValue).length > 2 * reach;
-    const found = [];
-    for (let at = reach; at < raw.length - reach; at++) {
-      const [own, value] = [raw[at] ?? Number.NaN, result[at] ?? Number.NaN];
-      hasCompared ||= isValue(own) && isValue(value);
-      if (Object.is(own, value)) continue;
-      const { least, most, hasHole } = spanAround(raw, at, reach);
-      if (!isValue(value) && hasHole && !isLost) continue;
-      const closest = isValue(value) ? Math.min(most, Math.max(least, value)) : own;
-      if (closest === value) continue;
-      const distance = Math.abs(value - closest);
-      const size = Math.max(Math.abs(value), Math.abs(closest), distance);
-      const share = Number.isFinite(distance) ? distance / size : 1;
-      if (share <= tolerance) continue;
-      const wide = spanAround(raw, at, movementDelays * reach);
-      const noise = movementShare * (wide.most - wide.least);
-      if (Number.isFinite(noise) && distance <= 3 * noise) {
-        if (distance <= noise) continue;
-        const around = [at - movementDelays * reach, at + movementDelays * reach] as const;
-        if (closestMeans(raw, result, around, reach).distance <= noise / 4) continue;
-      }
-      found.push({
-        atMillis: startMillis + at * stepMillis,
-        raw: isValue(closest) ? closest : undefined,
-        aggregated: isValue(value) ? value : undefined,
-        share,
-      });
-    }
-    const [first, last] = [found[0], found.at(-1)];
+    const raw = onGrid(raws.get(key), allowance);
+    const result = onGrid(results.get(key), allowance);
+    const pair = { raw, result, reach, tolerance };
+    hasCompared ||= hasCommonStep(pair);
+    const found = [...new Map([...onlyInRawData(pair), ...onlyInResults(pair)])]
+      .sort(([one], [other]) => one - other)
+      .map(([at, mismatch]) => ({ atMillis: startMillis + at * stepMillis, ...mismatch }));
+    const first = found[0];
+    const last = found.at(-1);
     if (!first || !last) {
       const bias = biasOf(raw, result, allowance);
       if (bias) differences.push({ labels, ...bias });
@@ -143,6 +135,77 @@ export function compareValues(
   }
   differences.sort((one, other) => weightOf(other) - weightOf(one));
   return { verdict: verdictOf(differences.length, hasCompared), differences };
+}
+
+/** Whether both sides have a value at the same step, apart from the ends of the range. */
+function hasCommonStep({ raw, result, reach }: Pair): boolean {
+  for (let at = reach; at < raw.length - reach; at++)
+    if (isValue(raw[at] ?? Number.NaN) && isValue(result[at] ?? Number.NaN)) return true;
+  return false;
+}
+
+/** The steps at which the results show what the raw data do not show within the delay. */
+function* onlyInResults(pair: Pair): Generator<readonly [step: number, Mismatch]> {
+  const { raw, result, reach } = pair;
+  // Results may miss a short appearance of a series, but not every one of many.
+  const isLost = !result.some(isValue) && raw.filter(isValue).length > 2 * reach;
+  for (let at = reach; at < raw.length - reach; at++) {
+    const own = raw[at] ?? Number.NaN;
+    const value = result[at] ?? Number.NaN;
+    if (Object.is(own, value)) continue;
+    const span = spanOf(raw, at - reach, at + reach);
+    if (!isValue(value) && span.hasHole && !isLost) continue;
+    const closest = isValue(value) ? closestIn(span, value) : own;
+    const mismatch = mismatchOf(closest, value, pair.tolerance);
+    if (mismatch && !isNoise(Math.abs(value - closest), raw, at, pair)) yield [at, mismatch];
+  }
+}
+
+/**
+ * The steps of each stretch of one delay in which the raw data stay at values that the results do
+ * not reach, neither then nor within the delay before and after. A whole window lies in such a
+ * stretch, so fewer samples do not explain that.
+ */
+function* onlyInRawData(pair: Pair): Generator<readonly [step: number, Mismatch]> {
+  const { raw, result, reach } = pair;
+  for (let first = reach; first + reach < raw.length - reach; first++) {
+    const last = first + reach;
+    const held = spanOf(raw, first, last);
+    if (held.hasHole) continue;
+    const value = closestIn(spanOf(result, first - reach, last + reach), held.least);
+    const closest = isValue(value) ? closestIn(held, value) : held.least;
+    const middle = first + Math.floor(reach / 2);
+    if (!mismatchOf(closest, value, pair.tolerance)) continue;
+    if (isNoise(Math.abs(value - closest), result, middle, pair)) continue;
+    for (let at = first; at <= last; at++) {
+      const mismatch = mismatchOf(raw[at] ?? Number.NaN, value, pair.tolerance);
+      if (mismatch) yield [at, mismatch];
+    }
+  }
+}
+
+/** Undefined if the values are the same within the tolerance. */
+function mismatchOf(raw: number, aggregated: number, tolerance: number): Mismatch | undefined {
+  if (raw === aggregated) return undefined;
+  const distance = Math.abs(aggregated - raw);
+  const size = Math.max(Math.abs(aggregated), Math.abs(raw), distance);
+  const share = Number.isFinite(distance) ? distance / size : 1;
+  if (share <= tolerance) return undefined;
+  return {
+    raw: isValue(raw) ? raw : undefined,
+    aggregated: isValue(aggregated) ? aggregated : undefined,
+    share,
+  };
+}
+
+/** Whether a curve's movement around a step explains that it misses a value by this distance. */
+function isNoise(distance: number, curve: Float64Array, at: number, pair: Pair): boolean {
+  const { raw, result, reach } = pair;
+  const around = [at - movementDelays * reach, at + movementDelays * reach] as const;
+  const { least, most } = spanOf(curve, ...around);
+  const noise = movementShare * (most - least);
+  if (!(Number.isFinite(noise) && distance <= 3 * noise)) return false;
+  return distance <= noise || closestMeans(raw, result, around, reach).distance <= noise / 4;
 }
 
 /** How bad a difference is, for sorting: its size times its duration. */
@@ -277,14 +340,21 @@ function episodesOf(
   return all;
 }
 
-/** The extremes of the values within `reach` steps, which are NaN if there are none. */
-function spanAround(
-  values: Float64Array,
-  at: number,
-  reach: number,
-): { least: number; most: number; hasHole: boolean } {
+/** The extremes of some values, which are NaN if there are none, and whether a step has no value. */
+interface Span {
+  least: number;
+  most: number;
+  hasHole: boolean;
+}
+
+/** The value within a span that is closest to the given one; NaN if the span is empty. */
+function closestIn({ least, most }: Span, value: number): number {
+  return Math.min(most, Math.max(least, value));
+}
+
+function spanOf(values: Float64Array, first: number, last: number): Span {
   const span = { least: Number.NaN, most: Number.NaN, hasHole: false };
-  for (const value of values.subarray(Math.max(0, at - reach), at + reach + 1))
+  for (const value of values.subarray(Math.max(0, first), last + 1))
     if (isValue(value)) {
       if (!(span.least <= value)) span.least = value;
       if (!(span.most >= value)) span.most = value;
