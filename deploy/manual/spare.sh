@@ -6,7 +6,8 @@ rules=${1:?$usage} url=${2:?$usage}
 pids=""
 trap 'for pid in $pids; do kill "$pid" 2>/dev/null && wait "$pid" || true; done' EXIT
 
-prometheus --config.file /dev/null --storage.tsdb.path receiver --web.enable-remote-write-receiver --web.listen-address 127.0.0.1:9091 &
+prometheus --config.file /dev/null --storage.tsdb.path receiver --web.listen-address 127.0.0.1:9091 \
+  --web.enable-remote-write-receiver --enable-feature native-histograms &
 pids="$! $pids"
 quorate --data-dir store --listen-client-urls http://127.0.0.1:12379 --listen-peer-urls http://127.0.0.1:12380 &
 pids="$! $pids"
