@@ -75,6 +75,10 @@ test("compareValues says when the results lack an outage", () => {
   ]);
 });
 
+test("compareValues names the peak of errors that the results lack", () => {
+  assert.equal(compare(rate(counter(900, 120), 60, 15), () => 0).differences[0]?.raw, 1);
+});
+
 test("compareValues accepts coarser and later results, whatever an event's length and phase", () => {
   for (const from of [900, 915, 930, 945])
     for (let seconds = 15; seconds <= 360; seconds += 15) {

@@ -130,11 +130,17 @@ export function compareValues(
       fromMillis: first.atMillis,
       toMillis: last.atMillis,
       durationMillis: found.length * stepMillis,
-      ...found.reduce((worst, each) => (each.share > worst.share ? each : worst)),
+      ...found.reduce((worst, each) => (isWorse(each, worst) ? each : worst)),
     });
   }
   differences.sort((one, other) => weightOf(other) - weightOf(one));
   return { verdict: verdictOf(differences.length, hasCompared), differences };
+}
+
+/** Beside a zero all values have the same share, so the distance decides then. */
+function isWorse(one: Mismatch, other: Mismatch): boolean {
+  const distanceOf = ({ raw = 0, aggregated = 0 }: Mismatch): number => Math.abs(raw - aggregated);
+  return one.share === other.share ? distanceOf(one) > distanceOf(other) : one.share > other.share;
 }
 
 /** Whether both sides have a value at the same step, apart from the ends of the range. */
