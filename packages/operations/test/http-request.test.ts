@@ -41,6 +41,6 @@ test("a response that breaks off is fetched again, and a partial list of rules i
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   await assert.rejects(
     loadedRules({ url, signal: context.signal }),
-    /Cannot read all rules .* is away/,
+    /its response is partial .* is away/,
   );
 });

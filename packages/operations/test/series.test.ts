@@ -107,12 +107,8 @@ test("JsonItems finds the same items wherever the text is cut", () => {
 });
 
 describe("readPrometheus", () => {
-  const success = (data: unknown, more = {}): string =>
-    JSON.stringify({ status: "success", data, ...more });
-  const vector = success(
-    { result: [{ metric: { __name__: "keys_total", job: "a" } }] },
-    { warnings: ["a store is away"] },
-  );
+  const success = (data: unknown): string => JSON.stringify({ status: "success", data });
+  const vector = success({ result: [{ metric: { __name__: "keys_total", job: "a" } }] });
   const prometheus =
     (body: string) =>
     ({ pathname, searchParams }: URL): readonly [number, string] => {
@@ -129,17 +125,22 @@ describe("readPrometheus", () => {
       readPrometheus({ url: `http://me:x%20y@${address}/p/`, tenant: "t", signal: never }, series),
     );
     assert.deepEqual(series.ids, ['keys_total{job="a"} gauge']);
-    assert.deepEqual([...series.gaps], ["Prometheus warns: a store is away"]);
+    assert.deepEqual([...series.gaps], []);
     const paths = [
       "query?query=vector(1)",
       "metadata",
       "label/__name__/values?start=400",
       "status/config",
+      "status/tsdb",
       'query?query=# quoratectl lists series\n{__name__="keys_total", job="a"}&time=4000',
     ];
+    const whole = "partial_response=false&deny_partial_response=1";
     assert.deepEqual(
       asked,
-      paths.map((path) => `Basic ${btoa("me:x y")} t /p/api/v1/${path}`),
+      paths.map(
+        (path) =>
+          `Basic ${btoa("me:x y")} t /p/api/v1/${path}${path.includes("?") ? "&" : "?"}${whole}`,
+      ),
     );
   });
 

@@ -280,6 +280,26 @@ describe("dry-run", () => {
     assert.match(stderr, /1 expression would break\n.*No expression was found beside the rules/);
   });
 
+  test("passes without the right to list rules only if rule files are given", async (t) => {
+    const server = createServer(({ url = "" }, response) => {
+      const { pathname } = new URL(url, "http://server");
+      const data = pathname === "/api/v1/query" ? { result: [{ value: [4_000, "1"] }] } : [];
+      if (/rules|metadata|status/.test(pathname)) response.writeHead(403).end();
+      else response.end(JSON.stringify({ status: "success", data }));
+    });
+    t.after(() => server.close());
+    await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const given = ["-f", file(rule(byJob)), "--series", series, "--prometheus", url, "--exit-code"];
+    const panel = await rules(["dry-run", ...given, "--expressions", file("expr: sum(x)")]);
+    assert.equal(panel.code, 1);
+    assert.match(panel.stderr, /Not everything was checked .* not the list of rules/);
+    const alerts = file("groups: [{ name: g, rules: [{ alert: A, expr: up == 0 }] }]");
+    const whole = await rules(["dry-run", ...given, "--expressions", alerts]);
+    assert.equal(whole.code, 0, whole.stderr);
+    assert.match(whole.stdout + whole.stderr, /recording rules of .* were not read/);
+  });
+
   test("fails with --exit-code where it could not check", async () => {
     const given = ["dry-run", "-f", file(rule(byJob)), "--series", series, "--exit-code"];
     const good = ["--expressions", file("expr: sum(x)")];

@@ -16,10 +16,13 @@ export interface HttpRequest extends Outgoing {
    */
   readonly followsRedirects?: boolean | undefined;
   /**
-   * Allows retries if the server is busy or briefly away, and is told of each.
+   * Allows retries if the server is busy or briefly away, and is told of each. It gets the
+   * response that failed, if there is one. If it throws, so does the request, without a retry.
    * @default only after the reset of a reused connection
    */
-  readonly onRetry?: ((problem: string, waitMillis: number) => void) | undefined;
+  readonly onRetry?:
+    | ((problem: string, waitMillis: number, response?: HttpResponse) => unknown)
+    | undefined;
   /** Unix time in milliseconds. @default Date.now */
   readonly now?: (() => number) | undefined;
 }
@@ -58,9 +61,13 @@ export async function send(request: HttpRequest): Promise<HttpResponse> {
       const patience = asked > 0 || response.status === 429 ? "limited" : "failing";
       const isPassing = [429, 500, 502, 503, 504].includes(response.status);
       if (!isPassing || waited + waitMillis > patienceMillis[patience]) return response;
-      response.body.destroy();
     }
-    onRetry(response ? `responds with ${response.status}` : "closed the connection", waitMillis);
+    const problem = response ? `responds with ${response.status}` : "closed the connection";
+    try {
+      await onRetry(problem, waitMillis, response);
+    } finally {
+      response?.body.destroy();
+    }
     waited += waitMillis;
     await sleep(new NodeTimers(), waitMillis, signal).catch((error: unknown) => {
       throw signal?.aborted ? abortErrorOf(signal) : error;

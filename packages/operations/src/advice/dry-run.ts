@@ -110,10 +110,9 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
   const { files, settings, sources, expressions: found, scrapeIntervalMillis = 15_000 } = request;
   const { before, after, atMillis, effects } = rulesOf(request);
   const options = { ...settings, storagePolicies: [], atMillis };
-  const loaded = withSetAside(
-    await loadedRules(request.hasLoadedRules ? undefined : sources.prometheus, found?.expressions),
-    found?.setAside,
-  );
+  const loader = request.hasLoadedRules ? undefined : sources.prometheus;
+  const ruler = await loadedRules(loader, found?.expressions);
+  const loaded = withSetAside(ruler.expressions, found?.setAside);
   const queryOffsetMillis =
     request.queryOffsetMillis ?? (await loadedQueryOffset(sources.prometheus));
   const rules = files.flatMap((file) => file.rules.aggregationRules ?? []);
@@ -165,10 +164,14 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
       .finish(effect.after)
       .filter((each) => namespaces.includes(each.namespace) || each.matches !== each.matched),
     bucketed: [...bucketed],
-    warnings: [...doubts.warnings.values(), ...late, ...(found?.warnings ?? []).map(unreadWarning)],
+    warnings: [
+      ...doubts.warnings.values(),
+      ...late,
+      ...[...ruler.warnings, ...(found?.warnings ?? [])].map(unreadWarning),
+    ],
     cutOverEffects: all ? withConcernedAlerts(effects, all) : effects,
     ...(report && { expressions: report }),
-    unchecked: uncheckedOf(summary, found, report, loaded.length > 0),
+    unchecked: uncheckedOf(summary, found, report, ruler),
   };
 }
 
@@ -189,15 +192,15 @@ function uncheckedOf(
   { gaps }: SeriesSummary,
   found: FoundExpressions | undefined,
   report: ExpressionReport | undefined,
-  hasLoadedRules: boolean,
+  ruler: FoundExpressions,
 ): readonly Unchecked[] {
   const all = (kind: Unchecked["kind"], messages: readonly string[] = []): Unchecked[] =>
     messages.map((message) => ({ kind, message }));
-  const beside = hasLoadedRules ? " beside the rules that Prometheus has loaded" : "";
+  const beside = ruler.expressions.length > 0 ? " beside the rules that Prometheus has loaded" : "";
   const isEmpty = (found?.expressions.length ?? 0) === 0;
   return [
     ...all("missing-series", gaps),
-    ...all("unreadable-file", found?.problems),
+    ...all("unreadable-file", [...ruler.problems, ...(found?.problems ?? [])]),
     ...all(
       "unreadable-expression",
       report?.unreadable.map((each) => `${expressionSource(each)}: ${each.reason}`),

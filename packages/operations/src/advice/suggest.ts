@@ -9,6 +9,7 @@ import {
 } from "@quorate/rule-tools";
 import { loggedPlace, rawStream, type Stream } from "@quorate/rule-tools/internal";
 import { allRules, definitionsOf, type Metric } from "@quorate/rules";
+import { OperationError } from "../io/index.ts";
 import { withSetAside } from "../readers/index.ts";
 import type { StoredRules } from "../rules/namespaces.ts";
 import type { RemoteSource } from "../series/remote-source.ts";
@@ -34,6 +35,8 @@ export interface SuggestWarning {
 /** The expressions whose values the suggested rules must keep. */
 export interface KnownReaders {
   readonly readers: Readers;
+  /** Whether a server's alerts and recording rules are missing. No metric then counts as unread. */
+  readonly lacksRules?: boolean;
   readonly warnings: readonly SuggestWarning[];
 }
 
@@ -54,7 +57,7 @@ export interface Suggestions extends Advice {
   readonly series: number;
   /** How many series would remain with all suggested rules. */
   readonly seriesAfter: number;
-  /** How many series would remain if the unread ones were dropped as well; absent without expressions. */
+  /** How many series would remain if the unread ones were dropped as well; absent if that is unknown. */
   readonly seriesAfterDrops?: number;
   /** How many expressions the rules were checked against. */
   readonly expressions: number;
@@ -84,13 +87,15 @@ export async function findReaders(
     warnings: empty = ["No dashboards were given: these rules may break any of them."],
   } = found ?? {};
   // A query log repeats the expressions of rules without their names, so it goes last.
-  const loaded = withSetAside(await loadedRules(prometheus, expressions), found?.setAside);
+  const ruler = await loadedRules(prometheus, expressions);
+  const loaded = withSetAside(ruler.expressions, found?.setAside);
   const readers = new Readers(
     [...expressions, ...loaded].sort(
       (one, other) => Number(one.place === loggedPlace) - Number(other.place === loggedPlace),
     ),
   );
   const all = [
+    ...ruler.problems,
     ...problems,
     ...readers.unreadable.map(({ place, problem }) => `${place}: ${problem}`),
   ];
@@ -105,9 +110,9 @@ export async function findReaders(
       [...new Set(nameless.map(({ place, use }) => `${place}: ${use.text}`))],
       shownProblems,
     ).map((each) => warning("nameless", `Names no metric, and so prevents no rule: ${each}`)),
-    ...empty.map((message) => warning("no-expressions", message)),
+    ...[...ruler.warnings, ...empty].map((message) => warning("no-expressions", message)),
   ];
-  return { readers, warnings };
+  return { readers, warnings, lacksRules: ruler.problems.length > 0 };
 }
 
 /** Reads the series and suggests rules, ordered by the series that they save. */
@@ -115,8 +120,13 @@ export async function suggest(request: SuggestRequest): Promise<Suggestions> {
   const {
     sources,
     settings,
-    readers: { readers, warnings: doubts },
+    readers: { readers, warnings: doubts, lacksRules = false },
   } = request;
+  if (lacksRules && (request.options.aggregatesUnread || request.options.dropsUnread === true))
+    throw new OperationError(
+      "invalid-input",
+      "Cannot tell which metrics are unread: the credentials do not allow the list of alerts and recording rules; give the rule files with --expressions, or leave out --unread",
+    );
   const stored = compileStored(request.stored).rules;
   const table = new SeriesTable();
   const covered = new Map<string, string>();
@@ -176,7 +186,7 @@ export async function suggest(request: SuggestRequest): Promise<Suggestions> {
   return {
     series: count,
     seriesAfter: left(advice),
-    ...(readers.count > 0 && { seriesAfterDrops: left(withDrops()) }),
+    ...(readers.count > 0 && !lacksRules && { seriesAfterDrops: left(withDrops()) }),
     expressions: readers.count,
     queryOffsetSeconds: queryOffsetMillis / 1_000,
     delaySeconds: (advice.delays ?? []).reduce(

@@ -55,7 +55,8 @@ export interface Verification extends Allowance {
 /** @throws {@link OperationError} if a server cannot be queried at all. */
 export async function verify(request: VerifyRequest): Promise<Verification> {
   const { files, found, onProgress } = request;
-  const expressions = await expressionsOf(request);
+  const ruler = await loadedRules(request.raw, found?.expressions);
+  const expressions = expressionsOf(found, ruler);
   const settings = await settingsOf(request.raw);
   const raw = paced(request.raw, request.queriesPerSecond);
   const aggregated = paced(request.aggregated, request.queriesPerSecond);
@@ -85,7 +86,8 @@ export async function verify(request: VerifyRequest): Promise<Verification> {
     outcomes.set(reader, withoutServerDifference(outcome, reader, serverDifferences));
   }
 
-  const rules = subjects.map((each) => verdictOf(each, { subjects, readers, outcomes }));
+  const findings = { subjects, readers, outcomes, lacksRules: ruler.problems.length > 0 };
+  const rules = subjects.map((each) => verdictOf(each, findings));
   const changed = sumOf(census, new Set(subjects.flatMap(({ metrics }) => [...metrics])));
   const isDifferent = [...outcomes.values()].some(({ verdict }) => verdict === "differs");
   return {
@@ -95,7 +97,8 @@ export async function verify(request: VerifyRequest): Promise<Verification> {
     queries: readers.map((each) => queryOf(each, outcomes.get(each), subjects)).sort(worstFirst),
     serverDifferences,
     warnings: [
-      ...(found?.problems ?? []).map((problem) => `Not checked: ${problem}`),
+      ...[...ruler.problems, ...(found?.problems ?? [])].map((problem) => `Not checked: ${problem}`),
+      ...ruler.warnings,
       ...(found?.warnings ?? []),
       ...(ruled?.warnings ?? []),
       ...(isDifferent ? await compareVersions(servers) : []),
@@ -105,10 +108,10 @@ export async function verify(request: VerifyRequest): Promise<Verification> {
   };
 }
 
-async function expressionsOf({ found, raw }: VerifyRequest): Promise<readonly PlacedExpression[]> {
+function expressionsOf(found: FoundExpressions | undefined, ruler: FoundExpressions): readonly PlacedExpression[] {
   const { expressions = [], setAside } = found ?? {};
   const given = new Set(expressions.filter(({ rule }) => rule).map(ruleKeyOf));
-  const loaded = withSetAside(await loadedRules(raw), setAside);
+  const loaded = withSetAside(ruler.expressions, setAside);
   return [...expressions, ...loaded.filter((each) => !given.has(ruleKeyOf(each)))];
 }
 

@@ -29,7 +29,9 @@ export async function request(
     } catch (error) {
       const isCut = error instanceof OperationError && error.code === "unreachable";
       if (!isCut || onRetry === undefined || options.signal?.aborted) throw error;
-      onRetry("broke off its response", 0);
+      // A response that was still coming at the time limit would take as long again.
+      if (error.cause instanceof client.LateError) throw error;
+      await onRetry("broke off its response", 0);
     }
   }
 }
@@ -56,12 +58,17 @@ export async function openRequest({
       tls: tls && [tls, ...(ca === undefined ? [] : [withPublicCas])],
     })
     .catch((error: unknown) => {
+      if (error instanceof OperationError) throw error;
       throw failureOf(url, (tls ? client.reasonOf : client.connectionReason)(error), error);
     });
-  const { status, redirection, mask } = response;
-  const text = decode(response, url);
-  if (status < 300) return { status, redirection, text };
-  return { status, redirection, text: Readable.from([mask(await readBody(text, url))]) };
+  const { status, redirection } = response;
+  if (status < 300) return { status, redirection, text: decode(response, url) };
+  return { status, redirection, text: Readable.from([await readFailure(response, url)]) };
+}
+
+/** Reads the text of a response that is no success, without the credentials that it may repeat. */
+export async function readFailure(response: client.HttpResponse, url: URL): Promise<string> {
+  return response.mask(await readBody(decode(response, url), url));
 }
 
 /** Reads the whole of a response that {@link openRequest} has opened. */

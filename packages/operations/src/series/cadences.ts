@@ -1,6 +1,7 @@
 import { toFields } from "@quorate/platform";
 import type { Cadence } from "@quorate/rule-tools";
 import type { Tag } from "@quorate/rules";
+import type { Part } from "./metric-parts.ts";
 import { listOf, selectorOfName } from "./prometheus-forms.ts";
 
 /** Evaluates a PromQL query at the time at which the series were listed. */
@@ -11,11 +12,17 @@ const maxJobsOfName = 20;
 const rangeSeconds = 900;
 const namesAtOnce = 3;
 
+/** One series of a metric and job, and the part of the metric that has it. */
+interface Example {
+  readonly selector: string;
+  readonly part: Part;
+}
+
 /** Measures how often the samples of a metric arrive, and how late, by querying a Prometheus server. */
 export class Cadences {
   readonly #query: Query;
-  /** The selector of one example series, by metric name and job. */
-  readonly #examples = new Map<string, Map<string, string>>();
+  /** One example series, by metric name and job. */
+  readonly #examples = new Map<string, Map<string, Example>>();
   /** The scrape interval of each job, in milliseconds. */
   readonly #scrapeIntervals = new Map<string, number>();
 
@@ -24,15 +31,15 @@ export class Cadences {
   }
 
   /** Remembers an example series. @param labels - Its stored labels, without external labels. */
-  add(name: string, job: string, labels: readonly Tag[]): void {
-    const jobs = this.#examples.get(name) ?? new Map<string, string>();
+  add(name: string, job: string, labels: readonly Tag[], part: Part): void {
+    const jobs = this.#examples.get(name) ?? new Map<string, Example>();
     if (jobs.has(job) || jobs.size === maxJobsOfName) return;
     const matchers = labels.map(({ name: label, value }) => ({
       label,
       operator: "=" as const,
       value,
     }));
-    this.#examples.set(name, jobs.set(job, selectorOfName(name, matchers)));
+    this.#examples.set(name, jobs.set(job, { selector: selectorOfName(name, matchers), part }));
   }
 
   /** Measures each job of the named metrics. @param onRead - Called after each metric. */
@@ -53,9 +60,12 @@ export class Cadences {
   }
 
   async #read(name: string): Promise<readonly Cadence[]> {
-    const late = await this.#lateness(name);
+    const lateOfParts = new Map<Part, ReadonlyMap<string, number>>();
     const cadences: Cadence[] = [];
-    for (const [job, selector] of this.#examples.get(name) ?? []) {
+    for (const [job, { selector, part }] of this.#examples.get(name) ?? []) {
+      // Of a large metric, the part with the job's example stands for the whole.
+      const late = lateOfParts.get(part) ?? (await this.#lateness(name, part));
+      lateOfParts.set(part, late);
       // Samples that carry the scrape's timestamp arrive once per scrape interval.
       const isScraped = late.get(job) === 0;
       const known = isScraped ? this.#scrapeIntervals.get(job) : undefined;
@@ -70,10 +80,10 @@ export class Cadences {
    * How far a metric's timestamps lag behind the scrapes, in milliseconds by job. The reference is the
    * timestamp of `up`, so a missed scrape or a stale series does not count as lag.
    */
-  async #lateness(name: string): Promise<ReadonlyMap<string, number>> {
+  async #lateness(name: string, part: Part): Promise<ReadonlyMap<string, number>> {
     // A kubelet is several targets with one job and instance.
     const scraped = "min by (job, instance) (timestamp(up))";
-    const newest = `max by (job, instance) (timestamp(${selectorOfName(name, [])}))`;
+    const newest = `max by (job, instance) (timestamp(${selectorOfName(name, part)}))`;
     const result = listOf(await this.#query(`max by (job) (${scraped} - ${newest})`));
     return new Map(
       result.map(toFields).map(({ metric, value }) => {

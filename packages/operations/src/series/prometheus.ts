@@ -2,8 +2,8 @@
  * Lists series through Prometheus' HTTP API, which Thanos, Mimir and VictoriaMetrics have as well.
  *
  * `/api/v1/series` lists every series of the last hours, whatever time it is asked for. So this file runs
- * instant queries instead, all for the same timestamp. There is one query per metric name, which bounds the
- * server's memory.
+ * instant queries instead, all for the same timestamp. There is one query per metric name, and a large
+ * metric is read in parts, which bounds the server's memory.
  */
 import { parseFields, toFields } from "@quorate/platform";
 import { type LabelMatcher, prometheusMetric, type Tag } from "@quorate/rules";
@@ -11,7 +11,8 @@ import { parseDocument } from "yaml";
 import { openRequest, OperationError, request, type ResponseHead } from "../io/index.ts";
 import { Cadences } from "./cadences.ts";
 import { JsonItems } from "./json-items.ts";
-import { selectorOfName } from "./prometheus-forms.ts";
+import { largeMetricsOf, type Part, partsOf } from "./metric-parts.ts";
+import { listOf, selectorOfName } from "./prometheus-forms.ts";
 import { type RemoteSource, requestTo } from "./remote-source.ts";
 import type { SeriesCollector } from "./series-collector.ts";
 
@@ -42,9 +43,10 @@ export async function readPrometheus(source: RemoteSource, series: SeriesCollect
       series.types.declare(family, String(toFields(entry)["type"]));
   const start = String(seconds - recentSeconds);
   const listed = await ask(source, "label/__name__/values", [["start", start]]);
-  noteWarnings(listed, series);
   const names = Array.isArray(listed["data"]) ? listed["data"].map(String) : [];
   const external = await externalLabelsOf(source);
+  // Without these counts, each metric is read by one query.
+  const large = largeMetricsOf(await statusOf(source, "tsdb").catch(() => ({})));
   series.cadences = new Cadences(async (query) => {
     const { data } = await ask(source, "query", parametersOf(query, seconds));
     return toFields(data)["result"];
@@ -57,11 +59,21 @@ export async function readPrometheus(source: RemoteSource, series: SeriesCollect
   const shared = { ...source, signal: AbortSignal.any([source.signal, failed.signal]) };
   const queue = names.values();
   let failures = 0;
+  const readMetric = async (name: string): Promise<void> => {
+    const selection = Object.entries({ "match[]": selectorOfName(name, []), start });
+    const list = async (path: string): Promise<readonly string[]> =>
+      listOf((await ask(shared, path, selection))["data"]).map(String);
+    const count = large.get(name);
+    for (const part of count === undefined ? [[]] : await partsOf(count, list)) {
+      if (series.isFull) return;
+      const query = queryOf(name, alternatives, part);
+      await readVector(shared, query, { seconds, external, part }, series);
+    }
+  };
   const work = async (): Promise<void> => {
     for (const name of queue) {
-      const query = queryOf(name, alternatives);
-      if (query === "" || series.isFull) continue;
-      await readVector(shared, query, { seconds, external }, series).catch((error: unknown) => {
+      if (queryOf(name, alternatives, []) === "" || series.isFull) continue;
+      await readMetric(name).catch((error: unknown) => {
         // A server refuses the query for a very large metric, for example. Many failures are the server's own.
         const isOwn = error instanceof OperationError && error.code === "bad-response";
         if (!isOwn || (failures += 1) > Math.min(failuresMax, names.length / 2)) throw error;
@@ -77,13 +89,32 @@ export async function readPrometheus(source: RemoteSource, series: SeriesCollect
 }
 
 /**
- * The response for a path below `/api/v1`; empty if the server does not have the path.
+ * The response for a path below `/api/v1`; empty if the server does not have the path, or if the
+ * credentials allow queries and not this path.
  *
  * @throws {@link OperationError}
  */
 export async function askIfServed(source: RemoteSource, path: string): Promise<Fields> {
-  const { body, ...head } = await request(requestTo(source, `api/v1/${path}`, [], timeoutMillis));
-  return head.status === 404 || head.status === 501 ? {} : checked(source, head, body);
+  return (await askIfAllowed(source, path, [])) ?? {};
+}
+
+/**
+ * As {@link askIfServed}, but undefined if the credentials allow queries and not this path.
+ *
+ * @throws {@link OperationError}
+ */
+export async function askIfAllowed(
+  source: RemoteSource,
+  path: string,
+  parameters: Parameters,
+): Promise<Fields | undefined> {
+  const sent = requestTo(source, `api/v1/${path}`, parameters, timeoutMillis);
+  const { body, ...head } = await request(sent);
+  if (head.status === 404 || head.status === 501) return {};
+  if (head.status !== 401 && head.status !== 403) return checked(source, head, body);
+  // Credentials that are simply wrong fail here.
+  await timeOf(source);
+  return undefined;
 }
 
 /** The response for a path below `/api/v1`. @throws {@link OperationError} */
@@ -115,29 +146,38 @@ export async function externalLabelsOf(source: RemoteSource): Promise<readonly T
 
 /** The section `global` of Prometheus' configuration, with strings as values. Empty for other servers. */
 export async function globalSettingsOf(source: RemoteSource): Promise<Fields> {
-  const { body } = await request(requestTo(source, "api/v1/status/config", [], timeoutMillis));
-  const { yaml } = toFields(parseFields(body)["data"]);
+  const { yaml } = await statusOf(source, "config");
   const settings =
     typeof yaml === "string" ? parseDocument(yaml, { schema: "failsafe" }).toJS() : {};
   return toFields(toFields(settings)["global"]);
+}
+
+/** The data of a page of Prometheus' status. Empty if the server does not show that page. */
+export async function statusOf(source: RemoteSource, page: string): Promise<Fields> {
+  const { body } = await request(requestTo(source, `api/v1/status/${page}`, [], timeoutMillis));
+  return toFields(parseFields(body)["data"]);
 }
 
 function parametersOf(query: string, seconds: number): Parameters {
   return Object.entries({ query: listingComment + query, time: String(seconds) });
 }
 
-/** The query for the selected series of one metric; empty if the selectors exclude its name. */
-function queryOf(name: string, alternatives: readonly (readonly LabelMatcher[])[]): string {
+/** The query for the selected series in a part of a metric; empty if the selectors exclude its name. */
+function queryOf(
+  name: string,
+  alternatives: readonly (readonly LabelMatcher[])[],
+  part: Part,
+): string {
   return alternatives
     .filter((matchers) => matchers.every((each) => each.label !== "__name__" || each.matches(name)))
-    .map((matchers) => selectorOfName(name, matchers))
+    .map((matchers) => selectorOfName(name, [...matchers, ...part]))
     .join(" or ");
 }
 
 async function readVector(
   source: RemoteSource,
   query: string,
-  { seconds, external }: { readonly seconds: number; readonly external: readonly Tag[] },
+  { seconds, external, part }: { seconds: number; external: readonly Tag[]; part: Part },
   series: SeriesCollector,
 ): Promise<void> {
   await source.waitForTurn?.();
@@ -152,7 +192,7 @@ async function readVector(
       const own = toFields(metric);
       for (const [name, value] of Object.entries(own)) labels.push({ name, value: String(value) });
       if (labels.length === 0) throw failure(source, `a result of ${query} has no labels`);
-      series.cadences?.add(String(own["__name__"]), String(own["job"] ?? ""), labels);
+      series.cadences?.add(String(own["__name__"]), String(own["job"] ?? ""), labels, part);
       for (const label of external) if (own[label.name] === undefined) labels.push(label);
       series.add(
         prometheusMetric(labels),
@@ -162,17 +202,17 @@ async function readVector(
     if (series.isFull) return;
     if (items.size > heldCharactersMax) throw failure(source, `${query} gives no list of series`);
   }
-  noteWarnings(checked(source, head, items.rest), series);
+  checked(source, head, items.rest);
 }
 
-/** The fields of a successful response. @throws {@link OperationError} */
+/** The fields of a successful and whole response. @throws {@link OperationError} */
 export function checked(
   source: RemoteSource,
   { status, redirection }: ResponseHead,
   body: string,
 ): Fields {
   const fields = parseFields(body);
-  if (status === 200 && fields["status"] === "success") return fields;
+  if (status === 200 && fields["status"] === "success") return whole(source, fields);
   const fail = (problem: string): OperationError => failure(source, problem, redirection);
   const { error, message } = fields;
   if (typeof error === "string") throw fail(error);
@@ -188,10 +228,18 @@ export function checked(
   throw fail(`it responds with ${status} to ${refused}${told && `: ${told.slice(0, 500)}`}`);
 }
 
-/** Records the server's warnings, which mark a partial response. */
-function noteWarnings({ warnings }: Fields, series: SeriesCollector): void {
-  for (const warning of Array.isArray(warnings) ? warnings : [])
-    if (series.gaps.size < 10) series.gaps.add(`Prometheus warns: ${String(warning)}`);
+/**
+ * VictoriaMetrics marks a partial response. Prometheus, Thanos and Mimir warn of one in any words,
+ * and only their remarks on the query itself begin with "PromQL".
+ */
+function whole({ url }: RemoteSource, fields: Fields): Fields {
+  const warning = listOf(fields["warnings"]).find((each) => !String(each).startsWith("PromQL "));
+  if (warning === undefined && fields["isPartial"] !== true) return fields;
+  const told = warning === undefined ? "" : ` (it warns: ${JSON.stringify(warning).slice(0, 300)})`;
+  throw new OperationError(
+    "unreachable",
+    `Cannot read all data of ${new URL(url).origin}: its response is partial${told}; try again when all its stores respond`,
+  );
 }
 
 function failure({ url }: RemoteSource, problem: string, redirection: string = ""): OperationError {

@@ -4,7 +4,7 @@ import type { Allowance, Curve } from "@quorate/rule-tools/internal";
 import type { Tag } from "@quorate/rules";
 import { OperationError, request } from "../io/index.ts";
 import { listOf, selectorOfName } from "./prometheus-forms.ts";
-import { ask, checked, listingComment, timeoutMillis } from "./prometheus.ts";
+import { ask, checked, listingComment, statusOf, timeoutMillis } from "./prometheus.ts";
 import { type RemoteSource, requestTo } from "./remote-source.ts";
 
 const warningsMax = 10;
@@ -76,19 +76,13 @@ export class RangeQueries {
 
   /** The numbers of series of the largest metrics; none if the server does not say. */
   async largestMetrics(): Promise<ReadonlyMap<string, number>> {
-    const listed = listOf((await this.#status("tsdb"))["seriesCountByMetricName"]).map(toFields);
+    const listed = listOf((await statusOf(this.#source, "tsdb"))["seriesCountByMetricName"]).map(toFields);
     return new Map(listed.map(({ name, value }) => [String(name), Number(value)]));
   }
 
   async version(): Promise<string | undefined> {
-    const { version } = await this.#status("buildinfo");
+    const { version } = await statusOf(this.#source, "buildinfo");
     return typeof version === "string" ? version : undefined;
-  }
-
-  /** Empty if the server lacks the page, or the user may not read it. */
-  async #status(page: string): Promise<ReturnType<typeof toFields>> {
-    const sent = requestTo(this.#source, `api/v1/status/${page}`, [], timeoutMillis);
-    return toFields(parseFields((await request(sent)).body)["data"]);
   }
 
   async #askPiece(query: string, range: Allowance): Promise<readonly Curve[]> {

@@ -1,7 +1,9 @@
 import { unescape } from "node:querystring";
 import type { ConnectionOptions } from "node:tls";
-import type { Reach } from "@quorate/http/client";
-import type { HttpRequest, OperationRemedy } from "../io/index.ts";
+import type { HttpResponse, Reach } from "@quorate/http/client";
+import { parseFields } from "@quorate/platform";
+import { readFailure } from "../io/http-request.ts";
+import { type HttpRequest, OperationError, type OperationRemedy } from "../io/index.ts";
 
 /** A server that has series, and how to sign in there. */
 export interface RemoteSource {
@@ -24,7 +26,14 @@ export interface RemoteSource {
   readonly onProgress?: ((line: string) => void) | undefined;
 }
 
-/** A request for a path below the address of a source. It is retried, unless it has a ticket, which works once. */
+/** Thanos and VictoriaMetrics otherwise leave out the data of a store that is away. */
+const wholeResponse = { partial_response: "false", deny_partial_response: "1" };
+
+/**
+ * A request for a path below the address of a source. It is retried, unless it has a ticket, which
+ * works once. A request to the API of Prometheus refuses a partial response, and is not sent again
+ * once it has timed out.
+ */
 export function requestTo(
   { url: base, tenant, token, ticket, tls, reach, signal, onProgress }: RemoteSource,
   path: string,
@@ -38,13 +47,32 @@ export function requestTo(
   url.password = "";
   url.pathname = `${url.pathname.replace(/\/$/, "")}/${path}`;
   for (const [name, value] of parameters) url.searchParams.append(name, value);
+  const isPrometheus = path.startsWith("api/v1/");
+  if (isPrometheus)
+    for (const [name, value] of Object.entries(wholeResponse)) url.searchParams.set(name, value);
   const headers = {
     ...(login !== "" && { authorization: `Basic ${Buffer.from(login).toString("base64")}` }),
     ...(token !== undefined && { authorization: `Bearer ${token}` }),
     ...(ticket !== undefined && { authorization: ticket }),
     ...(tenant !== undefined && { "x-scope-orgid": tenant }),
   };
-  const onRetry = (problem: string, waitMillis: number): void =>
+  const onRetry: HttpRequest["onRetry"] = async (problem, waitMillis, response) => {
+    if (isPrometheus && response !== undefined) await failIfTimedOut(response, url);
     onProgress?.(`${url.origin} ${problem}. Trying again in ${waitMillis / 1_000} s.`);
+  };
   return { url, headers, tls, reach, signal, timeoutMillis, ...(ticket ? {} : { onRetry }) };
+}
+
+/** A query that has timed out is likely too heavy for the server, and would load it as much again. */
+async function failIfTimedOut(response: HttpResponse, url: URL): Promise<void> {
+  const { status, redirection } = response;
+  if (status < 500) return;
+  const { errorType, error } = parseFields(await readFailure(response, url).catch(() => ""));
+  const told = typeof error === "string" ? error.slice(0, 300) : `status ${status}`;
+  const isTold = errorType === "timeout" || /timeout|timed out|deadline/i.test(told);
+  if (status !== 504 && !isTold) return;
+  throw new OperationError(
+    "bad-response",
+    `Cannot read from ${url.origin}${redirection}: the query has timed out (${told})`,
+  );
 }

@@ -32,6 +32,8 @@ export interface Findings {
   readonly readers: readonly Reader[];
   /** The outcomes of the readers that read a metric of a subject. */
   readonly outcomes: ReadonlyMap<Reader, Outcome>;
+  /** Whether the raw side may have alerts that are not among the readers. */
+  readonly lacksRules: boolean;
 }
 
 export function reads({ metrics }: Reader, subject: Subject): boolean {
@@ -67,7 +69,9 @@ export function verdictOf(subject: Subject, findings: Findings): VerifiedRule {
   return { ...rule, verdict: isProved ? "proved" : "unproved" };
 }
 
-function whyUnproved({ isInForce }: Subject, { readers }: Findings): string | undefined {
+function whyUnproved({ isInForce }: Subject, { readers, lacksRules }: Findings): string | undefined {
+  if (lacksRules)
+    return "the alerts of the raw side could not be read; give their files with --expressions";
   if (readers.length === 0)
     return "no reader was given, so nothing shows that nobody reads it; use --expressions or --grafana";
   return isInForce
