@@ -17,7 +17,14 @@ export {
   type Verdict,
   weightOf,
 } from "./verify/compare.ts";
-export { narrowed, type Operands, operandsOf, selectorsOf } from "./verify/query-parts.ts";
+export {
+  literalPattern,
+  narrowed,
+  type Operands,
+  operandsOf,
+  selectorsOf,
+  withoutLabels,
+} from "./verify/query-parts.ts";
 export {
   hasComparison,
   lookbackOf,

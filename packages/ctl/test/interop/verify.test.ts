@@ -197,7 +197,7 @@ test("a metric that nobody reads is proved by that, and a rule that saves nothin
 test("a difference that no rule can have caused names its likely setting, and fails nothing", async () => {
   const panels = [
     `${rate("good_total")} / ${rate("filtered_total")}`,
-    'sum by (site) (rate(good_total[5m])) - (sum by (site) (rate(good_total{code="429"}[5m])) or vector(0))',
+    `job:errors:ratio offset 1m / ignoring (job) ${rate("good_total")}`,
     rate('good_total{site="eu"}'),
   ];
   const { code, queries, serverDifferences } = await judge(rules.good, { panels });

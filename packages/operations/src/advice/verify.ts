@@ -97,7 +97,9 @@ export async function verify(request: VerifyRequest): Promise<Verification> {
     queries: readers.map((each) => queryOf(each, outcomes.get(each), subjects)).sort(worstFirst),
     serverDifferences,
     warnings: [
-      ...[...ruler.problems, ...(found?.problems ?? [])].map((problem) => `Not checked: ${problem}`),
+      ...[...ruler.problems, ...(found?.problems ?? [])].map(
+        (problem) => `Not checked: ${problem}`,
+      ),
       ...ruler.warnings,
       ...(found?.warnings ?? []),
       ...(ruled?.warnings ?? []),
@@ -108,7 +110,10 @@ export async function verify(request: VerifyRequest): Promise<Verification> {
   };
 }
 
-function expressionsOf(found: FoundExpressions | undefined, ruler: FoundExpressions): readonly PlacedExpression[] {
+function expressionsOf(
+  found: FoundExpressions | undefined,
+  ruler: FoundExpressions,
+): readonly PlacedExpression[] {
   const { expressions = [], setAside } = found ?? {};
   const given = new Set(expressions.filter(({ rule }) => rule).map(ruleKeyOf));
   const loaded = withSetAside(ruler.expressions, setAside);

@@ -76,7 +76,9 @@ export class RangeQueries {
 
   /** The numbers of series of the largest metrics; none if the server does not say. */
   async largestMetrics(): Promise<ReadonlyMap<string, number>> {
-    const listed = listOf((await statusOf(this.#source, "tsdb"))["seriesCountByMetricName"]).map(toFields);
+    const listed = listOf((await statusOf(this.#source, "tsdb"))["seriesCountByMetricName"]).map(
+      toFields,
+    );
     return new Map(listed.map(({ name, value }) => [String(name), Number(value)]));
   }
 

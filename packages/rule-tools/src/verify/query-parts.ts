@@ -1,4 +1,5 @@
 /** Takes a query apart by its syntax tree. The query must have no variables left. */
+import type { Tag } from "@quorate/rules";
 import { hasLabel } from "../expressions/label-set.ts";
 import { childrenOf, type Syntax, type SyntaxNode } from "../expressions/syntax.ts";
 import { parseExpression } from "../expressions/uses.ts";
@@ -77,7 +78,7 @@ export function narrowed(
   const parsed = parseExpression(query);
   if ("problem" in parsed) return undefined;
   const { syntax, uses } = parsed;
-  const pattern = [...values.map((each) => each.replace(/[\\.+*?()|[\]{}^$]/g, "\\$&")), ""];
+  const pattern = [...values.map(literalPattern), ""];
   const name = /^[a-z_]\w*$/i.test(label) ? label : JSON.stringify(label);
   const matcher = `${name}=~${JSON.stringify(pattern.join("|"))}`;
   let text = query;
@@ -91,6 +92,45 @@ export function narrowed(
     text = text.slice(0, at) + comma + added + text.slice(at);
   }
   return text === query ? undefined : text;
+}
+
+/**
+ * Takes labels with certain values off all series that a query reads, before it combines them.
+ *
+ * @returns Undefined if the query cannot be parsed.
+ */
+export function withoutLabels(query: string, labels: readonly Tag[]): string | undefined {
+  const parsed = parseExpression(query);
+  if ("problem" in parsed) return undefined;
+  const { syntax } = parsed;
+  const wrap = (inner: string, { name, value }: Tag): string => {
+    const [label, pattern] = [name, literalPattern(value)].map((each) => JSON.stringify(each));
+    return `label_replace(${inner}, ${label}, "", ${label}, ${pattern})`;
+  };
+  let text = query;
+  // From the end, so that the positions of the others stay right.
+  for (const selector of selectorNodesOf(syntax).toReversed()) {
+    const node = instantNodeOf(syntax, selector);
+    const modifiers = syntax.modifiersOf(node);
+    const end = modifiers ? query.indexOf(modifiers, node.to) + modifiers.length : node.to;
+    text =
+      text.slice(0, node.from) + labels.reduce(wrap, query.slice(node.from, end)) + text.slice(end);
+  }
+  return text;
+}
+
+/** A selector, or the call around it if that needs the selector itself, as `rate` and `absent` do. */
+function instantNodeOf(syntax: Syntax, selector: SyntaxNode): SyntaxNode {
+  const isRange = selector.parent?.name === "MatrixSelector";
+  const call = (isRange ? selector.parent : selector)?.parent?.parent;
+  if (call?.name !== "FunctionCall") return selector;
+  const name = syntax.textOf(call.getChild("FunctionIdentifier"));
+  return isRange || name === "absent" || name === "timestamp" ? call : selector;
+}
+
+/** A regular expression that matches only this text. */
+export function literalPattern(text: string): string {
+  return text.replace(/[\\.+*?()|[\]{}^$]/g, "\\$&");
 }
 
 /** What the text of another dialect still shows: a comparison with a number at its end. */

@@ -1,5 +1,5 @@
 /** Counts the series of each metric on both servers, to find what has changed and what is large. */
-import type { Allowance, Sides } from "@quorate/rule-tools/internal";
+import { type Allowance, literalPattern, type Sides } from "@quorate/rule-tools/internal";
 import type { RangeQueries } from "../../series/range-queries.ts";
 
 /** The two servers that are compared. */
@@ -85,7 +85,7 @@ async function countSeries(
 
 /** A selector for all series of some metrics. */
 export function selectorOfNames(names: Iterable<string>): string {
-  const escaped = [...names].map((name) => name.replace(/[\\.+*?()|[\]{}^$]/g, "\\$&"));
+  const escaped = [...names].map(literalPattern);
   return `{__name__=~${JSON.stringify(escaped.join("|"))}}`;
 }
 

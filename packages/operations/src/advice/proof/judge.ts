@@ -16,7 +16,7 @@ import {
   type Sides,
   type Verdict,
   withChoices,
-  wordsOf,
+  withoutLabels,
 } from "@quorate/rule-tools/internal";
 import { formatMillis, type Tag } from "@quorate/rules";
 import { OperationError } from "../../io/index.ts";
@@ -116,7 +116,32 @@ export class Judge {
     return all.verdict === "differs" || all.verdict === "agrees" ? all : one;
   }
 
+  /**
+   * Only the aggregated side has the external labels, and there they can keep series from matching.
+   * So a query that differs is compared again without them.
+   */
   async #compare(query: string, expression: PlacedExpression, range: Allowance): Promise<Outcome> {
+    const outcome = await this.#compareOnce(query, expression, range);
+    const { externalLabels } = this.#settings;
+    if (outcome.verdict !== "differs" || externalLabels.length === 0) return outcome;
+    const names = externalLabels.map(({ name }) => name).join(", ");
+    const serverSetting = `external_labels: only the aggregated side has ${names}`;
+    // The raw side has nothing to show for a selector that asks for such a label.
+    const isSelected = ({ name, value }: Tag): boolean =>
+      [`${name}="${value}"`, `${name}=~"${value}"`].some((matcher) => query.includes(matcher));
+    const lacksRaw = outcome.differences?.every(({ raw }) => raw === undefined) ?? false;
+    if (lacksRaw && externalLabels.some(isSelected)) return { ...outcome, serverSetting };
+    const plain = withoutLabels(query, externalLabels);
+    const again = plain && (await this.#compareOnce(plain, expression, range));
+    const isAlike = again && (again.verdict === "agrees" || again.verdict === "empty");
+    return isAlike ? { ...again, query, serverSetting } : outcome;
+  }
+
+  async #compareOnce(
+    query: string,
+    expression: PlacedExpression,
+    range: Allowance,
+  ): Promise<Outcome> {
     if (expression.rule?.kind === "alert") return this.#compareAlert(query, expression, range);
     const responses = await this.#askBoth(query, range);
     return "verdict" in responses ? responses : this.#outcomeOf(query, responses, range);
@@ -151,8 +176,7 @@ export class Judge {
     if (different !== undefined) return { ...different, alerts };
     const sample = whole.sample ?? outcomes.find((each) => each.sample)?.sample;
     const outcome = { query, series: 0, differences: [], alerts, ...(sample && { sample }) };
-    if (fired.verdict === "differs")
-      return { ...outcome, verdict: "differs", ...this.#blameLabels(query, whole) };
+    if (fired.verdict === "differs") return { ...outcome, verdict: "differs" };
     const isJudged =
       (operands.isComplete || !hasComparison(query)) &&
       outcomes.length > 0 &&
@@ -181,24 +205,7 @@ export class Judge {
       series: differences.length,
       differences: differences.slice(0, keptDifferences),
       ...(responses.sample && { sample: responses.sample }),
-      ...(verdict === "differs" && this.#blameLabels(query, responses)),
     };
-  }
-
-  /**
-   * Finds a difference that comes from the external labels, which only the aggregated side has. A
-   * selector can ask for their values, and a result that keeps them does not match `vector(0)`.
-   */
-  #blameLabels(query: string, { raw }: Sides): Pick<Outcome, "serverSetting"> {
-    const { externalLabels } = this.#settings;
-    const words = wordsOf(query);
-    const hasConstant = words.has("vector");
-    const isCause = ({ name, value }: Tag): boolean =>
-      (hasConstant && (words.has(name) || words.has("without"))) ||
-      (raw.length === 0 && words.has(name) && query.includes(`"${value}"`));
-    if (!externalLabels.some(isCause)) return {};
-    const names = externalLabels.map(({ name }) => name).join(", ");
-    return { serverSetting: `external_labels: only the aggregated side has ${names}` };
   }
 
   async #askBoth(whole: string, range: Allowance): Promise<Responses | Outcome> {

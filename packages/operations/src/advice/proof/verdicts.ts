@@ -69,7 +69,10 @@ export function verdictOf(subject: Subject, findings: Findings): VerifiedRule {
   return { ...rule, verdict: isProved ? "proved" : "unproved" };
 }
 
-function whyUnproved({ isInForce }: Subject, { readers, lacksRules }: Findings): string | undefined {
+function whyUnproved(
+  { isInForce }: Subject,
+  { readers, lacksRules }: Findings,
+): string | undefined {
   if (lacksRules)
     return "the alerts of the raw side could not be read; give their files with --expressions";
   if (readers.length === 0)
