@@ -38,7 +38,7 @@ function coarser(shape: Shape): Shape {
   return (second) => shape(60 * Math.floor(second / 60) - 15);
 }
 
-/** As `rate()`, between the first and the last sample in the range. */
+/** The slope that `rate()` takes, between the first and the last sample in the range. */
 function rate(total: Shape, rangeSeconds: number, intervalSeconds: number): Shape {
   const seconds = rangeSeconds - intervalSeconds;
   return (second) => (total(second) - total(second - seconds)) / seconds;

@@ -54,9 +54,14 @@ export async function partsOf(count: number, list: List): Promise<readonly Part[
   ];
 }
 
+interface LabelValues {
+  readonly label: string;
+  readonly values: readonly string[];
+}
+
 /** The label with the most values, which divides the series most evenly. */
-async function finestLabelOf(list: List): Promise<{ label: string; values: readonly string[] }> {
-  let finest = { label: "", values: [] as readonly string[] };
+async function finestLabelOf(list: List): Promise<LabelValues> {
+  let finest: LabelValues = { label: "", values: [] };
   for (const label of await list("labels")) {
     // Servers differ in how a path spells other names.
     if (label === "__name__" || !/^\w+$/.test(label)) continue;

@@ -99,7 +99,7 @@ export async function askIfServed(source: RemoteSource, path: string): Promise<F
 }
 
 /**
- * As {@link askIfServed}, but undefined if the credentials allow queries and not this path.
+ * The same response as {@link askIfServed}, but undefined if the credentials allow queries and not this path.
  *
  * @throws {@link OperationError}
  */

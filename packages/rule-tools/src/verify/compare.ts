@@ -137,7 +137,7 @@ export function compareValues(
   return { verdict: verdictOf(differences.length, hasCompared), differences };
 }
 
-/** Beside a zero all values have the same share, so the distance decides then. */
+/** Whether one has the larger share, or else distance: beside a zero, all shares are the same. */
 function isWorse(one: Mismatch, other: Mismatch): boolean {
   const distanceOf = ({ raw = 0, aggregated = 0 }: Mismatch): number => Math.abs(raw - aggregated);
   return one.share === other.share ? distanceOf(one) > distanceOf(other) : one.share > other.share;
@@ -190,7 +190,7 @@ function* onlyInRawData(pair: Pair): Generator<readonly [step: number, Mismatch]
   }
 }
 
-/** Undefined if the values are the same within the tolerance. */
+/** The mismatch of two values; undefined if they are the same within the tolerance. */
 function mismatchOf(raw: number, aggregated: number, tolerance: number): Mismatch | undefined {
   if (raw === aggregated) return undefined;
   const distance = Math.abs(aggregated - raw);
