@@ -7,7 +7,7 @@ import { gzipSync } from "node:zlib";
 import type { PlacedExpression } from "@quorate/rule-tools";
 import { parseSelector, prometheusMetric } from "@quorate/rules";
 import { loadedRules } from "../src/advice/loaded-rules.ts";
-import { findReaders, suggest, type SuggestRequest } from "../src/advice/suggest.ts";
+import { findReaders, suggest } from "../src/advice/suggest.ts";
 import { request } from "../src/io/index.ts";
 import { ask } from "../src/series/prometheus.ts";
 import { type RemoteSource, requestTo } from "../src/series/remote-source.ts";
@@ -152,11 +152,17 @@ test("suggest takes no metric for unread while a server's rules are missing", as
   const { source } = await serve(context, queriesOnly);
   const readers = await findReaders({ expressions: [panel], problems: [], warnings: [] }, source);
   assert.match(readers.warnings[0]?.message ?? "", /^Not checked: The alerts and recording rules/);
-  for (const options of [{ dropsUnread: true }, { aggregatesUnread: true }])
-    await assert.rejects(
-      suggest({ readers, options } as SuggestRequest),
-      /Cannot tell which metrics are unread/,
-    );
+  const base = {
+    readers,
+    stored: new Map(),
+    settings: { passesOriginals: true, latenessMillis: 15_000 },
+    sources: { prometheus: source },
+  };
+  const usual = { intervalMillis: 60_000, scrapeIntervalMillis: 15_000, keptLabels: [] };
+  for (const dropsUnread of [true, false]) {
+    const options = { ...usual, leastSaving: 1, dropsUnread, aggregatesUnread: !dropsUnread };
+    await assert.rejects(suggest({ ...base, options }), /Cannot tell which metrics are unread/);
+  }
 });
 
 test("rules are listed without their active alerts", async (context) => {
