@@ -31,7 +31,7 @@ export function verificationText(result: Verification, hasRules: boolean): strin
     ),
   ];
   const sampled = queries.flatMap(({ readers, sample }) =>
-    sample === undefined ? [] : oneLine(`${readers[0]}: ${sample.series} of ${sample.of} series`),
+    sample === undefined ? [] : oneLine(`${readers[0]}: ${sample.series} series`),
   );
   const unconcerned = queries.filter(({ isConcerned }) => !isConcerned).length;
   const count = (verdict: VerifiedQuery["verdict"]): number => having(verdict).length;

@@ -62,6 +62,13 @@ for (let atMillis = 0; atMillis <= endMillis; atMillis += 15_000) {
   for (let pod = 0; pod < 300 && atMillis % 240_000 === 0; pod += 1)
     add({ __name__: "wide", pod: `p${pod}` }, pod, pod === 0 ? ["raw"] : ["raw", "aggregated"]);
 }
+// A very large one, likewise. It has samples only at the end.
+for (let pod = 0; pod < 5_100; pod += 1) {
+  const labels = { __name__: "huge", pod: `p${pod}` };
+  const sample = { labels, atMillis: endMillis - 240_000, value: 1 };
+  samples.raw.push(sample);
+  if (pod !== 5_099) samples.aggregated.push({ ...sample, labels: { ...labels, ...external } });
+}
 await remoteWrite(raw.url, encodeSamples(samples.raw));
 await remoteWrite(aggregated.url, encodeSamples(samples.aggregated));
 
@@ -160,7 +167,7 @@ test("the report has the saving first, and an alert is as good as the rule that 
   });
   const { code, stdout } = await verify(rules.codeless, readersOf("codeless_total"));
   assert.equal(code, 1);
-  assert.match(stdout, /^326 series become 323: 3 fewer \(1 %\)\.\n1 rule: 0 proved, 1 harmful/);
+  assert.match(stdout, /^5426 series become 5423: 3 fewer \(0 %\)\.\n1 rule: 0 proved, 1 harmful/);
   assert.match(stdout, /codeless_total: 4 series become 1; 3 readers: 1 compared, 1 judged by an/);
   assert.match(stdout, /job:errors:ratio .* breaks, by analysis: .*label code is gone/);
   assert.match(stdout, /BudgetBurns .* reads what a broken rule records/);
@@ -214,12 +221,15 @@ test("a difference that no rule can have caused names its likely setting, and fa
 });
 
 test("a query with many series is compared by a sample, and one pod's panel by that pod", async () => {
-  const { queries } = await judge(undefined, { panels: ["topk(5, wide)", 'wide{pod="$pod"}'] });
+  const { queries } = await judge(undefined, {
+    panels: ["topk(5, wide)", 'wide{pod="$pod"}', "huge"],
+  });
   assert.deepEqual(
     queries.map(({ verdict, query, sample }) => [verdict, query, sample]),
     [
-      ["agrees", "topk(100000, wide)", { series: 10, of: 300 }],
+      ["agrees", "topk(100000, wide)", { series: 10 }],
       ["agrees", 'wide{pod="p299"}', undefined],
+      ["agrees", "huge", { series: 10 }],
     ],
   );
 });

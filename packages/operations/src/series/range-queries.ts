@@ -74,6 +74,13 @@ export class RangeQueries {
     return listOf(data).map(String);
   }
 
+  /** The values of a label among the series of a selector, which the server takes from its index. */
+  async labelValues(label: string, selector: string, range: Allowance): Promise<readonly string[]> {
+    const parameters = [["match[]", selector] as const, ...boundsOf(range)];
+    const { data } = await ask(this.#source, `label/${label}/values`, parameters);
+    return listOf(data).map(String);
+  }
+
   /** The numbers of series of the largest metrics; none if the server does not say. */
   async largestMetrics(): Promise<ReadonlyMap<string, number>> {
     const listed = listOf((await statusOf(this.#source, "tsdb"))["seriesCountByMetricName"]).map(

@@ -61,7 +61,7 @@ export class Judge {
   readonly #sizer: Sizer;
   readonly #settings: RawSettings;
   readonly #allowance: Allowance;
-  /** The labels of the largest series of each selector that variables have needed. */
+  /** The labels of one series of each selector that variables have needed. */
   readonly #examples = new Map<string, Curve["labels"]>();
   #failuresInRow = 0;
 
@@ -223,7 +223,7 @@ export class Judge {
     return { ...refused, serverSetting: "the aggregated side is another program, or an older one" };
   }
 
-  /** Gives the variables of each selector the values of its largest raw series, by matcher. */
+  /** Gives the variables of each selector the values of a large raw series, by matcher. */
   async #choose(query: string, range: Allowance): Promise<ReadonlyMap<string, string | undefined>> {
     const choices = new Map<string, string | undefined>();
     for (const open of openSelectorsOf(query)) {
@@ -244,7 +244,8 @@ export class Judge {
     const known = this.#examples.get(selector);
     if (known !== undefined) return known;
     const atEnd = { ...range, startMillis: range.endMillis };
-    const found = await this.#servers.raw.ask(`topk(1, ${selector})`, atEnd).catch(refusalOf);
+    const part = await this.#sizer.partOf(selector, range);
+    const found = await this.#servers.raw.ask(`topk(1, ${part})`, atEnd).catch(refusalOf);
     const labels = typeof found === "string" ? {} : (found[0]?.labels ?? {});
     this.#examples.set(selector, labels);
     return labels;

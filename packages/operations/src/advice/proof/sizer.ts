@@ -4,6 +4,7 @@
  * A reader looks at one pod, or at one instant. Its comparison would read all pods at every step,
  * and Prometheus holds all of that in memory. So the size of a response is counted first. One that
  * is too large is narrowed to a sample, and a query that reads many series is asked in pieces of time.
+ * Counting loads all series too, so a query on a very large metric is first narrowed by the index.
  */
 import { analyzeExpression } from "@quorate/rule-tools";
 import {
@@ -16,6 +17,7 @@ import {
   selectorsOf,
   wordsOf,
 } from "@quorate/rule-tools/internal";
+import { selectorOfName } from "../../series/prometheus-forms.ts";
 import { type RangeQueries, refusalOf } from "../../series/range-queries.ts";
 import { type Census, probesOf, sumOf } from "./census.ts";
 
@@ -24,14 +26,16 @@ export interface SizedQuery {
   readonly query: string;
   /** The most steps that one request may have. */
   readonly stepsMax: number;
-  /** Present if the query was narrowed: how many series it returns, and how many it would have. */
-  readonly sample?: { readonly series: number; readonly of: number };
+  /** Present if the query was narrowed: how many series it returns. */
+  readonly sample?: { readonly series: number };
 }
 
 /** The most series in a response. */
 const seriesMax = 200;
 /** The most points that one request makes a server read. Prometheus needs 16 bytes for each. */
 const pointsMax = 500_000;
+/** A metric above this size is narrowed before it is counted. */
+const largeSeries = 5_000;
 /** A sample is taken among this many series with the largest values. */
 const candidates = 50;
 /** A sample has at most so many values of a label. While it is too large, they are halved. */
@@ -42,24 +46,30 @@ export class Sizer {
   readonly #raw: RangeQueries;
   readonly #census: Census;
   readonly #counts = new Map<string, Count>();
+  /** For each large metric, the labels that have more values than a response may have series. */
+  readonly #fineLabels = new Map<string, readonly string[]>();
 
   constructor(raw: RangeQueries, census: Census) {
     this.#raw = raw;
     this.#census = census;
   }
 
+  /** A selector for a part of another one's series, if that has so many that loading them is a risk. */
+  async partOf(selector: string, range: Allowance): Promise<string> {
+    return (await this.#narrowByIndex(selector, range)) ?? selector;
+  }
+
   /** @returns The reason if the query cannot be made small enough. */
   async fit(whole: string, range: Allowance): Promise<SizedQuery | string> {
     const boundSeries = sumOf(this.#census, this.#metricsOf(whole)).raw;
     if (boundSeries <= seriesMax) return { query: whole, stepsMax: Infinity };
-    const all = await this.#count(whole, range);
-    let query = whole;
-    let count = all;
+    let query = (await this.#narrowByIndex(whole, range)) ?? whole;
+    let count = await this.#count(query, range);
     while (count.series > seriesMax) {
       const smaller = await this.#narrow(query, count, range);
       const next = smaller === undefined ? count : await this.#count(smaller, range);
       if (smaller === undefined || next.series >= count.series)
-        return `it returns ${all.series} series, of which no sample can be taken`;
+        return `it returns ${count.series} series, of which no sample can be taken`;
       query = smaller;
       count = next;
     }
@@ -69,8 +79,41 @@ export class Sizer {
     return {
       query,
       stepsMax: Math.max(1, Math.floor(pointsMax / (readSeries ?? boundSeries))),
-      ...(query !== whole && { sample: { series: count.series, of: all.series } }),
+      ...(query !== whole && { sample: { series: count.series } }),
     };
+  }
+
+  /** Keeps some values, evenly spread, of a label that the query needs and that has very many. */
+  async #narrowByIndex(query: string, range: Allowance): Promise<string | undefined> {
+    for (const selector of selectorsOf(query))
+      for (const metric of this.#metricsOf(selector))
+        for (const label of await this.#fineLabelsOf(metric, range)) {
+          if (narrowed(query, label, []) === undefined) continue;
+          const values = await this.#raw.labelValues(label, selector, range);
+          if (values.length <= seriesMax) continue;
+          const apart = Math.ceil(values.length / sampledValues);
+          return narrowed(
+            query,
+            label,
+            values.filter((_, at) => at % apart === 0),
+          );
+        }
+    return undefined;
+  }
+
+  async #fineLabelsOf(metric: string, range: Allowance): Promise<readonly string[]> {
+    if (sumOf(this.#census, [metric]).raw <= largeSeries) return [];
+    const known = this.#fineLabels.get(metric);
+    if (known !== undefined) return known;
+    const labels: string[] = [];
+    // Servers differ in how a path spells other names.
+    for (const label of await this.#raw.labelNames(metric, range)) {
+      if (!/^[a-z]\w*$/i.test(label)) continue;
+      const values = await this.#raw.labelValues(label, selectorOfName(metric, []), range);
+      if (values.length > seriesMax) labels.push(label);
+    }
+    this.#fineLabels.set(metric, labels);
+    return labels;
   }
 
   /** The metrics that a query can read, once for each of its selectors. */
