@@ -399,7 +399,7 @@ export const rulesCommands: Group<Context> = {
         file: text({
           short: "f",
           placeholder: "FILE",
-          help: "the rules to prove (default: the metrics whose number of series differs)",
+          help: "the rules to prove (default: the metrics whose series differ)",
         }),
         from: parsed(parseInstant, instantForms, {
           placeholder: "TIME",

@@ -81,7 +81,7 @@ function checkProved({ rules, queries }: Verification): void {
   if (rules.length > 0) return;
   throw new Failure(
     "invalidInput",
-    "There is nothing to prove: expected rules (-f), or a metric whose number of series differs. Are the rules in force?",
+    "There is nothing to prove: expected rules (-f), or a metric whose series differ. Are the rules in force?",
   );
 }
 

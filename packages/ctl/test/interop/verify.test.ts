@@ -46,6 +46,8 @@ for (let atMillis = 0; atMillis <= endMillis; atMillis += 15_000) {
     }
   };
   add({ __name__: "up" }, 1, ["raw", "aggregated"]);
+  add({ __name__: "lone", pod: "a" }, 1, ["raw"]);
+  add({ __name__: "lone" }, 1, ["aggregated"]);
   add({ __name__: "job:errors:ratio" }, 0.001, ["raw", "aggregated"]);
   for (const [__name__, labels] of Object.entries(kept)) {
     const sums = new Map<string, number>();
@@ -167,7 +169,7 @@ test("the report has the saving first, and an alert is as good as the rule that 
   });
   const { code, stdout } = await verify(rules.codeless, readersOf("codeless_total"));
   assert.equal(code, 1);
-  assert.match(stdout, /^5426 series become 5423: 3 fewer \(0 %\)\.\n1 rule: 0 proved, 1 harmful/);
+  assert.match(stdout, /^5427 series become 5424: 3 fewer \(0 %\)\.\n1 rule: 0 proved, 1 harmful/);
   assert.match(stdout, /codeless_total: 4 series become 1; 3 readers: 1 compared, 1 judged by an/);
   assert.match(stdout, /job:errors:ratio .* breaks, by analysis: .*label code is gone/);
   assert.match(stdout, /BudgetBurns .* reads what a broken rule records/);
@@ -191,6 +193,11 @@ test("what neither the comparison nor the analysis can judge leaves a rule unpro
     assert.match(stdout, message, stderr);
     assert.equal(code, 3, String(message));
   }
+});
+
+test("without rules, a metric that has lost a label counts, although it has as many series", async () => {
+  const { code, rules: verdicts } = await judge(undefined, { panels: ['lone{pod="a"}'] });
+  assert.deepEqual([code, verdicts[0]?.name, verdicts[0]?.verdict], [1, "lone", "harmful"]);
 });
 
 test("a metric that nobody reads is proved by that, and a rule that saves nothing is named", async () => {

@@ -11,7 +11,7 @@ export interface Operands {
   readonly queries: readonly string[];
   /** Whether they are all that decides it, so that it is judged if they are. */
   readonly isComplete: boolean;
-  /** Present if the alert is one comparison of its only operand with a constant. */
+  /** The threshold, if the alert is one comparison of its only operand with a constant. */
   readonly threshold?: { readonly operator: string; readonly constant: string };
 }
 

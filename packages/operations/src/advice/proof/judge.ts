@@ -36,9 +36,9 @@ export interface Outcome {
   /** The episodes of an alert: those of one side, and the number of the others. */
   readonly alerts?: Record<"rawOnly" | "aggregatedOnly", readonly Episode[]> &
     Record<"both" | "near", number>;
-  /** Present if only some of the query's series were compared. */
+  /** The sample, if only some of the query's series were compared. */
   readonly sample?: NonNullable<SizedQuery["sample"]>;
-  /** Present if the servers differ here whatever the rules do: the setting that is likely the cause. */
+  /** The setting that is the likely cause, if the servers differ here whatever the rules do. */
   readonly serverSetting?: string;
 }
 

@@ -18,7 +18,7 @@ export interface ServerDifference extends Counts {
   readonly setting: string;
 }
 
-/** Only so many missing metrics are asked for their type. */
+/** The most missing metrics that are asked for their type. */
 const probedMax = 20;
 
 export async function serverDifferencesOf(

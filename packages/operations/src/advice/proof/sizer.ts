@@ -26,7 +26,7 @@ export interface SizedQuery {
   readonly query: string;
   /** The most steps that one request may have. */
   readonly stepsMax: number;
-  /** Present if the query was narrowed: how many series it returns. */
+  /** The size of the sample, if the query was narrowed. */
   readonly sample?: { readonly series: number };
 }
 

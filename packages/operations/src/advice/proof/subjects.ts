@@ -9,6 +9,7 @@ import {
 } from "@quorate/rule-tools/internal";
 import { parseSelector } from "@quorate/rules";
 import type { RuleFile } from "../../rules/rule-file.ts";
+import { selectorOfName } from "../../series/prometheus-forms.ts";
 import type { RemoteSource } from "../../series/remote-source.ts";
 import { dryRun } from "../dry-run.ts";
 import type { RuleName } from "../rule-counts.ts";
@@ -143,9 +144,10 @@ export async function subjectsOfMetrics(
 ): Promise<readonly Subject[]> {
   const subjects: Subject[] = [];
   for (const [name, counts] of census) {
-    if (!isChanged(counts)) continue;
     const isRead = readers.some(({ metrics }) => metrics.has(name));
     const lost = isRead && counts.aggregated > 0 ? await lostLabelsOf(name, servers, range) : [];
+    // A metric with one series keeps its count when it loses a label.
+    if (!isChanged(counts) && lost.length === 0) continue;
     const whyBroken = ({ uses = [] }: Reader): string | undefined => {
       for (const use of uses.filter((each) => admitsName(each, name))) {
         if (counts.aggregated === 0) return `${use.text} selects nothing: the metric is gone`;
@@ -172,7 +174,14 @@ async function lostLabelsOf(name: string, servers: Servers, range: Allowance): P
     servers.raw.labelNames(name, range),
     servers.aggregated.labelNames(name, range),
   ]);
-  return raw.filter((label) => !aggregated.includes(label));
+  const lost: string[] = [];
+  // The raw server also lists the labels of series that ended before the trial.
+  for (const label of raw.filter((each) => !aggregated.includes(each))) {
+    const selector = selectorOfName(name, [{ label, operator: "!=", value: "" }]);
+    const found = await servers.raw.ask(`count(${selector})`, probesOf(range));
+    if (found.length > 0) lost.push(label);
+  }
+  return lost;
 }
 
 /** The dry run's reasons begin with their selector. The others are about the delay of live results. */
