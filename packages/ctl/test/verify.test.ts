@@ -39,7 +39,11 @@ async function verify(
     const { pathname, searchParams } = new URL(url, "http://127.0.0.1");
     const side = pathname.split("/")[1];
     seen.add(`${method} ${side} ${String(headers["x-scope-orgid"])}`);
-    const query = searchParams.get("query")?.split("\n")[1];
+    const query = searchParams
+      .get("query")
+      ?.split("\n")[1]
+      // The external label makes no difference here.
+      ?.replaceAll(/label_replace\((.*?), "site", "", "site", "eu"\)/g, "$1");
     const succeed = (data: unknown) =>
       void response.end(JSON.stringify({ status: "success", data }));
     if (pathname.endsWith("/values")) return succeed(metrics);
