@@ -45,7 +45,7 @@ export function verificationText(result: Verification, hasRules: boolean): strin
     ...section("Different", having("differs").map(queryText)),
     ...section("Failed", having("failed").map(queryText)),
     ...section("Compared by a sample, to spare the servers", sampled),
-    ...section("The servers differ where no rule can be the cause", differences),
+    ...section("The servers differ where none of these rules can be the cause", differences),
     `${counted(queries.length - unconcerned, "expression")} from ${formatInstant(result.startMillis)} to ${formatInstant(result.endMillis)}:`,
     `${count("agrees")} in agreement, ${count("differs")} different, ${count("empty")} without data, ${count("not-run")} not run, ${count("failed")} failed.`,
     ...(unconcerned > 0

@@ -46,6 +46,7 @@ for (let atMillis = 0; atMillis <= endMillis; atMillis += 15_000) {
     }
   };
   add({ __name__: "up" }, 1, ["raw", "aggregated"]);
+  add({ __name__: "job:lone" }, 1, ["aggregated"]);
   add({ __name__: "lone", pod: "a" }, 1, ["raw"]);
   add({ __name__: "lone" }, 1, ["aggregated"]);
   add({ __name__: "job:errors:ratio" }, 0.001, ["raw", "aggregated"]);
@@ -187,6 +188,14 @@ test("what neither the comparison nor the analysis can judge leaves a rule unpro
     [undefined, alert(`${errors("good_total", "1h")} > 0.5`), /give the rules with -f/],
     [rules.idle, { panels: [rate("idle_total")] }, /both servers have the same series/],
     [rules.good, {}, /no reader was given/],
+    [rules.good, { ...other, broken: '{"panels": [{"title": "cut' }, /not all readers could be/],
+    [{ ...rules.good, match: "codeless_total" }, other, /would leave 2 series, so another rule/],
+    [{ ...rules.good, maxSeries: 2 }, alert(`${rate('good_total{code="429"}')} > 1`), /not judged/],
+    [
+      { ...rules.good, record: "untouched_total", dropInputs: true },
+      alert(`${rate("untouched_total", "6h")} > 1`),
+      /not judged/,
+    ],
   ];
   for (const [rule, readers, message] of cases) {
     const { code, stdout, stderr } = await verify(rule, readers);
@@ -198,6 +207,12 @@ test("what neither the comparison nor the analysis can judge leaves a rule unpro
 test("without rules, a metric that has lost a label counts, although it has as many series", async () => {
   const { code, rules: verdicts } = await judge(undefined, { panels: ['lone{pod="a"}'] });
   assert.deepEqual([code, verdicts[0]?.name, verdicts[0]?.verdict], [1, "lone", "harmful"]);
+});
+
+test("a reader of a rule's new name is left to the analysis", async () => {
+  const rule = { match: "up", by: ["job"], outputs: ["max"], record: "job:lone" };
+  const { code, rules: verdicts } = await judge(rule, { panels: ["job:lone"] });
+  assert.deepEqual([code, verdicts[0]?.readers[0]?.by], [0, "analysis"]);
 });
 
 test("a metric that nobody reads is proved by that, and a rule that saves nothing is named", async () => {

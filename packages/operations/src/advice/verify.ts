@@ -9,7 +9,7 @@ import { externalLabelsOf, globalSettingsOf } from "../series/prometheus.ts";
 import { paced, RangeQueries } from "../series/range-queries.ts";
 import type { RemoteSource } from "../series/remote-source.ts";
 import { loadedRules } from "./loaded-rules.ts";
-import { type Servers, sumOf, takeCensus } from "./proof/census.ts";
+import { type Census, type Servers, sumOf, takeCensus } from "./proof/census.ts";
 import { Judge, notRun, type Outcome, type RawSettings } from "./proof/judge.ts";
 import { type Reader, readersOf } from "./proof/readers.ts";
 import { type ServerDifference, serverDifferencesOf } from "./proof/server-differences.ts";
@@ -52,6 +52,9 @@ export interface Verification extends Allowance {
   readonly warnings: readonly string[];
 }
 
+const comparisonOnly =
+  "Without -f, only the values of this range are compared. Give the rules to have them analyzed for other values too.";
+
 /** @throws {@link OperationError} if a server cannot be queried at all. */
 export async function verify(request: VerifyRequest): Promise<Verification> {
   const { files, found, onProgress } = request;
@@ -80,13 +83,15 @@ export async function verify(request: VerifyRequest): Promise<Verification> {
   const outcomes = new Map<Reader, Outcome>();
   for (const reader of concerned) {
     onProgress(`${outcomes.size} of ${concerned.length} expressions are compared`);
-    const { expression, reason } = reader;
+    const { expression } = reader;
+    const reason = reader.reason ?? whyOneSided(reader, census);
     const outcome = reason ? notRun(expression.text, reason) : await judge.judge(expression);
     request.raw.signal.throwIfAborted();
     outcomes.set(reader, withoutServerDifference(outcome, reader, serverDifferences));
   }
 
-  const findings = { subjects, readers, outcomes, lacksRules: ruler.problems.length > 0 };
+  const problems = [...ruler.problems, ...(found?.problems ?? [])];
+  const findings = { subjects, readers, outcomes, lacksReaders: problems.length > 0 };
   const rules = subjects.map((each) => verdictOf(each, findings));
   const changed = sumOf(census, new Set(subjects.flatMap(({ metrics }) => [...metrics])));
   const isDifferent = [...outcomes.values()].some(({ verdict }) => verdict === "differs");
@@ -97,9 +102,8 @@ export async function verify(request: VerifyRequest): Promise<Verification> {
     queries: readers.map((each) => queryOf(each, outcomes.get(each), subjects)).sort(worstFirst),
     serverDifferences,
     warnings: [
-      ...[...ruler.problems, ...(found?.problems ?? [])].map(
-        (problem) => `Not checked: ${problem}`,
-      ),
+      ...problems.map((problem) => `Not checked: ${problem}`),
+      ...(files ? [] : [comparisonOnly]),
       ...ruler.warnings,
       ...(found?.warnings ?? []),
       ...(ruled?.warnings ?? []),
@@ -142,6 +146,12 @@ async function rangeOf(request: VerifyRequest, servers: Servers): Promise<Allowa
     "invalid-input",
     `Cannot compare yet: the aggregated data has only just begun; wait for ${formatMillis(lackingMillis)} plus the range of your queries`,
   );
+}
+
+/** A reader that was written for a rule's results has nothing to be compared with. */
+function whyOneSided({ metrics }: Reader, census: Census): string | undefined {
+  const result = [...metrics].find((name) => census.get(name)?.raw === 0);
+  return result && `only the aggregated side has ${result}`;
 }
 
 /** A difference that the servers explain is no evidence, for a rule or against it. */

@@ -31,8 +31,8 @@ export interface Subject {
   /** The number of its input series, and what is stored in their place. */
   readonly before: number;
   readonly after: number;
-  /** False if it should change the series, and both servers have the same. */
-  readonly isInForce: boolean;
+  /** Why the aggregated side does not seem to run it; undefined if it does. */
+  readonly whyNotInForce: string | undefined;
   /** Why it breaks a reader, whatever today's data show; undefined if it is not known to. */
   whyBroken(reader: Reader): string | undefined;
   /** Whether a reader that it is not known to break is known to be safe. */
@@ -53,7 +53,14 @@ interface Reach {
   readonly metrics: Set<string>;
   /** The input series that are stored as well. */
   kept: number;
+  /** The lowest limit on its results. */
+  maxSeries: number;
+  /** Whether a result takes the name of another metric that the raw side has. */
+  joinsMetric: boolean;
 }
+
+/** A rule in force may lack this share of its results, since those of new series come later. */
+const lateShare = 0.1;
 
 /** Long enough for any result to arrive. `verify` looks at the past, where none is late. */
 const queryOffsetMillis = 86_400_000;
@@ -96,10 +103,19 @@ export async function subjectsOfRules(
     nowMillis: atMillis,
     onMatch: (rule, input, { results, isPassedOn }) => {
       const key = ruleKeyOf(rule);
-      const reach = reaches.get(key) ?? { metrics: new Set(), kept: 0 };
+      const reach = reaches.get(key) ?? {
+        metrics: new Set(),
+        kept: 0,
+        maxSeries: Infinity,
+        joinsMetric: false,
+      };
       reaches.set(key, reach);
       reach.metrics.add(input.name);
-      for (const { metric } of results) reach.metrics.add(metric.name);
+      for (const { metric, cap } of results) {
+        reach.metrics.add(metric.name);
+        reach.maxSeries = Math.min(reach.maxSeries, cap?.maxSeries ?? Infinity);
+        reach.joinsMetric ||= metric.name !== input.name && Boolean(census.get(metric.name)?.raw);
+      }
       if (isPassedOn) reach.kept += 1;
     },
   });
@@ -114,6 +130,11 @@ export async function subjectsOfRules(
     );
     const measured = sumOf(census, metrics);
     const predicted = makes + (reach?.kept ?? 0);
+    // The servers do not show which of several rules has saved a series.
+    const after = isShared ? predicted : Math.max(0, matches - measured.raw + measured.aggregated);
+    const hasChanged = [...metrics].some((each) => isChanged(census.get(each)));
+    // The dry run has not seen the other metric's series, nor those that will pass a limit.
+    const isForeseen = reach === undefined || (!reach.joinsMetric && makes < reach.maxSeries);
     // A rule can also break a reader whose metric has no series today.
     const mayMatch = (use: Use): boolean =>
       [...metrics].some((each) => admitsName(use, each)) ||
@@ -122,17 +143,27 @@ export async function subjectsOfRules(
       name,
       metrics,
       before: matches,
-      // The servers do not show which of several rules has saved a series.
-      after: isShared ? predicted : Math.max(0, matches - measured.raw + measured.aggregated),
-      isInForce: predicted === matches || [...metrics].some((each) => isChanged(census.get(each))),
+      after,
+      whyNotInForce: whyNotInForce({ before: matches, after, predicted }, hasChanged),
       whyBroken: ({ expression, uses = [] }) =>
         broken
           .get(keyOf(expression))
           ?.find((reason) => uses.some((use) => isAbout(reason, use) && mayMatch(use))),
-      isAnalyzed: ({ uses }) => uses !== undefined && gaps.length === 0,
+      isAnalyzed: ({ uses }) => uses !== undefined && gaps.length === 0 && isForeseen,
     };
   });
   return { subjects, warnings: gaps.map(({ message }) => message) };
+}
+
+function whyNotInForce(
+  series: Record<"before" | "after" | "predicted", number>,
+  hasChanged: boolean,
+): string | undefined {
+  const advice = "apply it as it is in the file, and let the range begin after that";
+  if (series.predicted !== series.before && !hasChanged)
+    return `both servers have the same series; ${advice}`;
+  if (series.after >= (1 - lateShare) * series.predicted) return undefined;
+  return `it would leave ${series.predicted} series, so another rule is in force; ${advice}`;
 }
 
 /** Without the rules, nothing is known of a metric but the labels that it has lost. */
@@ -161,7 +192,7 @@ export async function subjectsOfMetrics(
       metrics: new Set([name]),
       before: counts.raw,
       after: counts.aggregated,
-      isInForce: true,
+      whyNotInForce: undefined,
       whyBroken,
       isAnalyzed: () => false,
     });

@@ -32,8 +32,8 @@ export interface Findings {
   readonly readers: readonly Reader[];
   /** The outcomes of the readers that read a metric of a subject. */
   readonly outcomes: ReadonlyMap<Reader, Outcome>;
-  /** Whether the raw side may have alerts that are not among the readers. */
-  readonly lacksRules: boolean;
+  /** Whether some dashboards or alerts could not be read, and may read any metric. */
+  readonly lacksReaders: boolean;
 }
 
 export function reads({ metrics }: Reader, subject: Subject): boolean {
@@ -69,17 +69,12 @@ export function verdictOf(subject: Subject, findings: Findings): VerifiedRule {
   return { ...rule, verdict: isProved ? "proved" : "unproved" };
 }
 
-function whyUnproved(
-  { isInForce }: Subject,
-  { readers, lacksRules }: Findings,
-): string | undefined {
-  if (lacksRules)
-    return "the alerts of the raw side could not be read; give their files with --expressions";
+function whyUnproved(subject: Subject, { readers, lacksReaders }: Findings): string | undefined {
+  if (lacksReaders)
+    return "not all readers could be read, so one may need it; mend or leave out what the warnings name";
   if (readers.length === 0)
     return "no reader was given, so nothing shows that nobody reads it; use --expressions or --grafana";
-  return isInForce
-    ? undefined
-    : "both servers have the same series; apply it, and let the range begin after that";
+  return subject.whyNotInForce;
 }
 
 function evidenceOf(
