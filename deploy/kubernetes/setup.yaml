@@ -1,4 +1,4 @@
-# The output of deploy/helm (b3b8fa93865b); test/README.md says how to renew it.
+# The output of deploy/helm (4d1365887497); test/README.md says how to renew it.
 ---
 # Source: quorate/templates/setup.yaml
 apiVersion: v1
@@ -79,7 +79,7 @@ subjects:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: quorate-setup-eda7230c
+  name: quorate-setup-64c75960
 spec:
   # Each attempt waits two minutes for the members.
   backoffLimit: 30

@@ -1,4 +1,4 @@
-# The output of deploy/helm (b3b8fa93865b); test/README.md says how to renew it.
+# The output of deploy/helm (4d1365887497); test/README.md says how to renew it.
 ---
 # Source: quorate/templates/users.yaml
 apiVersion: v1
@@ -75,7 +75,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: quorate-users-f8c09ffb
+  name: quorate-users-a0448d80
 spec:
   # Each attempt waits two minutes for the members.
   backoffLimit: 30
