@@ -94,7 +94,7 @@ export async function readPrometheus(source: RemoteSource, series: SeriesCollect
  *
  * @throws {@link OperationError}
  */
-export async function askIfServed(source: RemoteSource, path: string): Promise<Fields> {
+async function askIfServed(source: RemoteSource, path: string): Promise<Fields> {
   return (await askIfAllowed(source, path, [])) ?? {};
 }
 
