@@ -106,7 +106,7 @@ test("rules verify lists what differs, worst first, and what it could not compar
     text,
     /^22 series become 11: 11 fewer \(50 %\)\.\n11 changed metrics: 8 proved, 2 h/,
   );
-  assert.match(text, /g, r4 is not judged: it needs more than 364m of data/);
+  assert.match(text, /g, r4 is not judged: it needs more than 364 minutes of data/);
   assert.match(text, /Unproved:\n {2}gone: .*\n {4}g, r3 is not judged: it has no data to compare/);
   assert.equal(
     text.slice(text.indexOf("Different:")),
@@ -166,6 +166,25 @@ test("rules verify passes only if every reader was compared and nothing failed",
   for (const [reply, expected, message, ...flags] of cases) {
     const { code, stdout, stderr } = await verify("a b c d e f g".split(" "), reply, ...flags);
     assert.match(stdout + stderr, message);
+    assert.equal(code, expected, String(message));
+  }
+});
+
+test("rules verify says which readers it lacks, and then proves nothing", async () => {
+  const file = join(folder, "dashboard.json");
+  const panel = (expr: string) => JSON.stringify({ title: "d", panels: [{ targets: [{ expr }] }] });
+  for (const [text, expected, message] of [
+    [undefined, 0, /No dashboards were given/],
+    [panel("sum(rate(${metric}[1m]))"), 0, /Names no metric, and so is not checked: d /],
+    ["", 3, /dashboard.json: it is empty/],
+    ["<!DOCTYPE html><title>Grafana</title>", 3, /it is a web page/],
+    ['{"extra":null,"message":"Unauthorized","statusCode":401}', 3, /an error response/],
+    ['{"title":"d","panels":[]}', 3, /the given readers have no expression/],
+  ] as const) {
+    if (text !== undefined) writeFileSync(file, text);
+    const flags = text === undefined ? [] : [`--expressions=${file}`];
+    const { code, stderr } = await verify(["a"], () => ({ value: 1 }), ...flags);
+    assert.match(stderr, message);
     assert.equal(code, expected, String(message));
   }
 });

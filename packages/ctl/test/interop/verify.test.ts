@@ -177,7 +177,10 @@ test("the report has the saving first, and an alert is as good as the rule that 
   assert.match(stdout, /no evidence: 3 expressions that no rule concerns/);
   const good = await verify(rules.good, readersOf("good_total"));
   assert.equal(good.code, 0);
-  assert.match(good.stdout, /is safe by analysis; not compared: it needs more than 64m of data/);
+  assert.match(
+    good.stdout,
+    /is safe by analysis; not compared: it needs more than 64 minutes of data/,
+  );
 });
 
 test("what neither the comparison nor the analysis can judge leaves a rule unproved", async () => {

@@ -139,8 +139,19 @@ async function readFile(
     return `${file}: no query log of Prometheus, Mimir or Thanos`;
   const decoded = decodeText(bytes);
   if ("wrongLine" in decoded) return unread(`${file}:${decoded.wrongLine}: not text`);
+  const failure = /\.json(?:\.gz)?$/i.test(file) ? failedDownloadOf(decoded.text) : undefined;
+  if (failure !== undefined) return `${file}: it is ${failure}; download it again`;
   finder.read(file, decoded.text);
   return undefined;
+}
+
+/** Recognizes what a failed download leaves in place of a dashboard. Each is valid YAML. */
+function failedDownloadOf(text: string): string | undefined {
+  const content = text.trim();
+  if (content === "") return "empty";
+  if (content.startsWith("<")) return "a web page, such as a login form";
+  const isError = /^\{(?:[^{}[\]]|\[\]|\{\})*\}$/.test(content.slice(0, 2_000));
+  return isError && content.includes('"message"') ? "an error response of Grafana" : undefined;
 }
 
 async function filesOf(path: string): Promise<Record<"known" | "others", readonly string[]>> {

@@ -8,6 +8,7 @@ import type { RuleFile } from "../rules/rule-file.ts";
 import { externalLabelsOf, globalSettingsOf } from "../series/prometheus.ts";
 import { paced, RangeQueries } from "../series/range-queries.ts";
 import type { RemoteSource } from "../series/remote-source.ts";
+import { firstOf } from "../text/index.ts";
 import { loadedRules } from "./loaded-rules.ts";
 import { type Census, type Servers, sumOf, takeCensus } from "./proof/census.ts";
 import { Judge, notRun, type Outcome, type RawSettings } from "./proof/judge.ts";
@@ -55,6 +56,9 @@ export interface Verification extends Allowance {
 const comparisonOnly =
   "Without -f, only the values of this range are compared. Give the rules to have them analyzed for other values too.";
 
+const noDashboards =
+  "No dashboards were given, so the only readers are the raw server's rules. Use --expressions or --grafana.";
+
 /** @throws {@link OperationError} if a server cannot be queried at all. */
 export async function verify(request: VerifyRequest): Promise<Verification> {
   const { files, found, onProgress } = request;
@@ -91,6 +95,7 @@ export async function verify(request: VerifyRequest): Promise<Verification> {
   }
 
   const problems = [...ruler.problems, ...(found?.problems ?? [])];
+  if (found?.expressions.length === 0) problems.push("the given readers have no expression");
   const findings = { subjects, readers, outcomes, lacksReaders: problems.length > 0 };
   const rules = subjects.map((each) => verdictOf(each, findings));
   const changed = sumOf(census, new Set(subjects.flatMap(({ metrics }) => [...metrics])));
@@ -104,6 +109,8 @@ export async function verify(request: VerifyRequest): Promise<Verification> {
     warnings: [
       ...problems.map((problem) => `Not checked: ${problem}`),
       ...(files ? [] : [comparisonOnly]),
+      ...(found ? [] : [noDashboards]),
+      ...namelessWarnings(readers),
       ...ruler.warnings,
       ...(found?.warnings ?? []),
       ...(ruled?.warnings ?? []),
@@ -122,6 +129,14 @@ function expressionsOf(
   const given = new Set(expressions.filter(({ rule }) => rule).map(ruleKeyOf));
   const loaded = withSetAside(ruler.expressions, setAside);
   return [...expressions, ...loaded.filter((each) => !given.has(ruleKeyOf(each)))];
+}
+
+/** A selector without a name may read any metric, and yet stands in no rule's way. */
+function namelessWarnings(readers: readonly Reader[]): readonly string[] {
+  const selectors = readers.flatMap(({ places, nameless }) =>
+    nameless.map((selector) => `${places[0]}: ${selector}`),
+  );
+  return firstOf(selectors, 10).map((each) => `Names no metric, and so is not checked: ${each}`);
 }
 
 async function settingsOf(raw: RemoteSource): Promise<RawSettings> {

@@ -104,7 +104,8 @@ export function withoutLabels(query: string, labels: readonly Tag[]): string | u
   if ("problem" in parsed) return undefined;
   const { syntax } = parsed;
   const wrap = (inner: string, { name, value }: Tag): string => {
-    const [label, pattern] = [name, literalPattern(value)].map((each) => JSON.stringify(each));
+    const label = JSON.stringify(name);
+    const pattern = JSON.stringify(literalPattern(value));
     return `label_replace(${inner}, ${label}, "", ${label}, ${pattern})`;
   };
   let text = query;

@@ -18,7 +18,7 @@ import {
   withChoices,
   withoutLabels,
 } from "@quorate/rule-tools/internal";
-import { formatMillis, type Tag } from "@quorate/rules";
+import type { Tag } from "@quorate/rules";
 import { OperationError } from "../../io/index.ts";
 import { refusalOf } from "../../series/range-queries.ts";
 import { probesOf, type Servers } from "./census.ts";
@@ -80,8 +80,10 @@ export class Judge {
     const lookback = lookbackOf(query);
     // Windows end at multiples of the step, and query frontends move other times there.
     const first = Math.ceil((startMillis + lookback) / stepMillis) * stepMillis;
-    if (first + 2 * delayMillis > endMillis)
-      return notRun(text, `it needs more than ${formatMillis(lookback + 2 * delayMillis)} of data`);
+    if (first + 2 * delayMillis > endMillis) {
+      const minutes = Math.floor((lookback + 2 * delayMillis) / 60_000);
+      return notRun(text, `it needs more than ${minutes} minutes of data`);
+    }
     if (this.#failuresInRow >= failuresInRowMax)
       return { verdict: "failed", query: text, reason: "too many queries before it have failed" };
     try {

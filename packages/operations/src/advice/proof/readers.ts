@@ -22,6 +22,8 @@ export interface Reader {
   readonly reason: string | undefined;
   /** The known metrics that it reads, unless it may prevent no rule. */
   readonly metrics: ReadonlySet<string>;
+  /** The selectors that need values, and prevent no rule because they name no metric. */
+  readonly nameless: readonly string[];
 }
 
 /** @param names - All metrics that are known. */
@@ -43,21 +45,25 @@ export function readersOf(
 
 function readerOf(expression: PlacedExpression, policy: Policy, names: readonly string[]): Reader {
   const waiver = waiverOfWhole(expression);
+  const reader = { expression, places: [], nameless: [] };
   if (waiver !== undefined)
-    return { expression, places: [], uses: [], reason: waiverTexts[waiver], metrics: new Set() };
+    return { ...reader, uses: [], reason: waiverTexts[waiver], metrics: new Set() };
   const analysis = expression.isFragment ? undefined : analyzeExpression(expression.text);
   if (analysis === undefined || "problem" in analysis) {
     const words = wordsOf(expression.text);
     const metrics = new Set(names.filter((name) => mentions(words, name)));
     const reason = expression.isFragment ? "its file cannot be read" : undefined;
-    return { expression, places: [], uses: undefined, reason, metrics };
+    return { ...reader, uses: undefined, reason, metrics };
   }
   const uses = analysis.uses.filter((use) => policy.waiverOf(expression, use) === undefined);
   const metrics = uses.flatMap(
     (use) => namesOf(use) ?? names.filter((name) => admitsName(use, name)),
   );
   const reason = uses.length < analysis.uses.length ? waiverTexts.nameless : undefined;
-  return { expression, places: [], uses, reason, metrics: new Set(metrics) };
+  const nameless = analysis.uses
+    .filter((use) => !uses.includes(use) && use.merge !== "presence")
+    .map(({ text }) => text);
+  return { ...reader, uses, reason, metrics: new Set(metrics), nameless };
 }
 
 /**
