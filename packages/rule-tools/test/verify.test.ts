@@ -31,6 +31,11 @@ test("compareValues tells faults from delay and noise", () => {
     "a shorter and higher burst": [burst(30, 48, 1 / 285), burst(32, 47, 1 / 240), "agrees"],
     "a spike between two results": [burst(30, 31, 9), () => 0, "agrees"],
     "a series that begins later": [burst(30, 60, 9, none), burst(34, 64, 9, none), "agrees"],
+    "a new total's start": [
+      burst(30, 60, 9, none),
+      (step) => (step === 30 ? 0 : burst(30, 60, 9, none)(step)),
+      "agrees",
+    ],
     infinite: [burst(30, 60, Infinity), burst(32, 62, Infinity), "agrees"],
     "a much higher burst of the same area": [burst(30, 41, 2), burst(33, 40, 3), "agrees"],
     "half of a jagged curve": [(step) => step % 3, (step) => (step % 3) / 2, "differs"],

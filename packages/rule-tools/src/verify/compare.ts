@@ -161,7 +161,9 @@ function* onlyInResults(pair: Pair): Generator<readonly [step: number, Mismatch]
     if (Object.is(own, value)) continue;
     const span = spanOf(raw, at - reach, at + reach);
     if (!isValue(value) && span.hasHole && !isLost) continue;
-    const closest = isValue(value) ? closestIn(span, value) : own;
+    // The rate of a new total rises from 0, where that of a raw series appears at full height.
+    const begins = span.hasHole && span.least > 0 && !isValue(raw[at - reach] ?? Number.NaN);
+    const closest = isValue(value) ? closestIn(begins ? { ...span, least: 0 } : span, value) : own;
     const mismatch = mismatchOf(closest, value, pair.tolerance);
     if (mismatch && !isNoise(Math.abs(value - closest), raw, at, pair)) yield [at, mismatch];
   }
