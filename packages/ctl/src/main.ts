@@ -24,9 +24,10 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
 }
 for (const stream of [process.stdout, process.stderr]) {
   stream.on("error", (error: NodeJS.ErrnoException) => {
-    // The reader of the pipe, such as "head", has exited. That is no error.
-    if (error.code === "EPIPE") process.exit(0);
-    process.exit(exitCodes.io);
+    if (error.code !== "EPIPE") process.exit(exitCodes.io);
+    // The reader of the pipe, such as "head", has exited. That is no error, but a command that
+    // fails right after its report keeps its exit code.
+    if (stream === process.stdout) setImmediate(() => process.exit());
   });
 }
 

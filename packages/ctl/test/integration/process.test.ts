@@ -34,6 +34,11 @@ test("exits silently when its output pipe is closed", async () => {
   assert.equal(stderr, "");
 });
 
+test("a failure keeps its exit code when its pipes are closed", async () => {
+  const { stdout } = await shell('quoratectl rulse 2>&1 | true; echo "${PIPESTATUS[0]}"');
+  assert.equal(stdout, "128\n");
+});
+
 test("Ctrl-C shuts a server down cleanly, and interrupts a command that is reading input", async () => {
   const start = (words: readonly string[]): ChildProgram =>
     new ChildProgram(process.execPath, [main, "rules", ...words], {
