@@ -79,10 +79,9 @@ function ruleText({ name, before, after, reason, readers }: VerifiedRule): strin
     "through recording rules": decidedBy("recording"),
     "not judged": decidedBy(undefined),
   }).flatMap(([how, count]) => (count > 0 ? `${count} ${how}` : []));
+  const unread = before === 0 ? "it matches no series in this range" : "nobody reads it";
   const summary =
-    readers.length === 0
-      ? "nobody reads it"
-      : `${counted(readers.length, "reader")}: ${counts.join(", ")}`;
+    readers.length === 0 ? unread : `${counted(readers.length, "reader")}: ${counts.join(", ")}`;
   const listed = (["broken", "unknown", "agrees"] as const).flatMap((verdict) =>
     readers.filter((each) => each.verdict === verdict).flatMap((each) => evidenceText(each) ?? []),
   );

@@ -192,7 +192,11 @@ test("what neither the comparison nor the analysis can judge leaves a rule unpro
     [rules.idle, { panels: [rate("idle_total")] }, /both servers have the same series/],
     [rules.good, {}, /no reader was given/],
     [rules.good, { ...other, broken: '{"panels": [{"title": "cut' }, /not all readers could be/],
-    [{ ...rules.good, match: "codeless_total" }, other, /would leave 2 series, so another rule/],
+    [
+      { ...rules.good, match: "codeless_total" },
+      other,
+      /keep the label code of .*, so another rule/,
+    ],
     [{ ...rules.good, maxSeries: 2 }, alert(`${rate('good_total{code="429"}')} > 1`), /not judged/],
     [
       { ...rules.good, record: "untouched_total", dropInputs: true },
@@ -205,6 +209,17 @@ test("what neither the comparison nor the analysis can judge leaves a rule unpro
     assert.match(stdout, message, stderr);
     assert.equal(code, 3, String(message));
   }
+});
+
+test("a range without data proves nothing", async () => {
+  const { code, stderr } = await verify(
+    rules.good,
+    { panels: ["up"] },
+    "--from=32400000",
+    "--to=36000000",
+  );
+  assert.match(stderr, /The raw server has no series from 1970/);
+  assert.equal(code, 3);
 });
 
 test("without rules, a metric that has lost a label counts, although it has as many series", async () => {

@@ -1,14 +1,13 @@
 /** Proves rules: runs their readers on raw and on aggregated data, and has the dry run judge the rest. */
 import type { PlacedExpression } from "@quorate/rule-tools";
 import { type Allowance, ruleKeyOf, type Sides, weightOf } from "@quorate/rule-tools/internal";
-import { formatMillis } from "@quorate/rules";
 import { OperationError } from "../io/index.ts";
 import { withSetAside } from "../readers/index.ts";
 import type { RuleFile } from "../rules/rule-file.ts";
 import { externalLabelsOf, globalSettingsOf } from "../series/prometheus.ts";
 import { paced, RangeQueries } from "../series/range-queries.ts";
 import type { RemoteSource } from "../series/remote-source.ts";
-import { firstOf } from "../text/index.ts";
+import { firstOf, formatInstant } from "../text/index.ts";
 import { loadedRules } from "./loaded-rules.ts";
 import { type Census, type Servers, sumOf, takeCensus } from "./proof/census.ts";
 import { Judge, notRun, type Outcome, type RawSettings } from "./proof/judge.ts";
@@ -75,8 +74,15 @@ export async function verify(request: VerifyRequest): Promise<Verification> {
 
   onProgress("Counting the series");
   const census = await takeCensus(servers, range);
+  if (sumOf(census, census.keys()).raw === 0)
+    throw new OperationError(
+      "invalid-input",
+      `The raw server has no series from ${formatInstant(range.startMillis)} to ${formatInstant(range.endMillis)}: ` +
+        "expected a range, and a tenant, with data",
+    );
   onProgress("Reading the series of the rules");
-  const ruled = files && (await subjectsOfRules({ files, expressions, raw, census, range }));
+  const ruled =
+    files && (await subjectsOfRules({ files, expressions, raw, servers, census, range }));
   const outputs = ruled?.subjects.flatMap(({ metrics }) => [...metrics]) ?? [];
   const readers = readersOf(expressions, [...new Set([...census.keys(), ...outputs])]);
   const subjects = ruled?.subjects ?? (await subjectsOfMetrics(servers, census, readers, range));
@@ -159,7 +165,7 @@ async function rangeOf(request: VerifyRequest, servers: Servers): Promise<Allowa
   if (lackingMillis <= 0) return allowance;
   throw new OperationError(
     "invalid-input",
-    `Cannot compare yet: the aggregated data has only just begun; wait for ${formatMillis(lackingMillis)} plus the range of your queries`,
+    `Cannot compare yet: the aggregated data has only just begun; wait until ${formatInstant(allowance.endMillis + lackingMillis)}, plus the range of your queries`,
   );
 }
 

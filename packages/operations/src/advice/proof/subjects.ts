@@ -44,6 +44,7 @@ interface RulesRequest {
   readonly files: readonly RuleFile[];
   readonly expressions: readonly PlacedExpression[];
   readonly raw: RemoteSource;
+  readonly servers: Servers;
   readonly census: Census;
   readonly range: Allowance;
 }
@@ -51,6 +52,8 @@ interface RulesRequest {
 /** What the dry run has seen of a rule. */
 interface Reach {
   readonly metrics: Set<string>;
+  /** The labels that its results keep of their inputs, by the results' metric. */
+  readonly labels: Map<string, Set<string>>;
   /** The input series that are stored as well. */
   kept: number;
   /** The lowest limit on its results. */
@@ -58,9 +61,6 @@ interface Reach {
   /** Whether a result takes the name of another metric that the raw side has. */
   joinsMetric: boolean;
 }
-
-/** A rule in force may lack this share of its results, since those of new series come later. */
-const lateShare = 0.1;
 
 /** Long enough for any result to arrive. `verify` looks at the past, where none is late. */
 const queryOffsetMillis = 86_400_000;
@@ -105,6 +105,7 @@ export async function subjectsOfRules(
       const key = ruleKeyOf(rule);
       const reach = reaches.get(key) ?? {
         metrics: new Set(),
+        labels: new Map(),
         kept: 0,
         maxSeries: Infinity,
         joinsMetric: false,
@@ -113,6 +114,10 @@ export async function subjectsOfRules(
       reach.metrics.add(input.name);
       for (const { metric, cap } of results) {
         reach.metrics.add(metric.name);
+        const labels = reach.labels.get(metric.name) ?? new Set();
+        reach.labels.set(metric.name, labels);
+        for (const { name } of metric.labels)
+          if (input.labels.some((each) => each.name === name)) labels.add(name);
         reach.maxSeries = Math.min(reach.maxSeries, cap?.maxSeries ?? Infinity);
         reach.joinsMetric ||= metric.name !== input.name && Boolean(census.get(metric.name)?.raw);
       }
@@ -121,6 +126,8 @@ export async function subjectsOfRules(
   });
   const gaps = result.unchecked.filter(({ kind }) => kind === "missing-series");
   const broken = new Map(result.expressions?.broken.map((each) => [keyOf(each), each.reasons]));
+  const lacking = new Map<Reach | undefined, string | undefined>();
+  for (const reach of reaches.values()) lacking.set(reach, await lackingLabelOf(reach, request));
   const subjects = result.rules.map((rule): Subject => {
     const { name, matches, makes } = rule;
     const reach = reaches.get(ruleKeyOf(rule));
@@ -144,7 +151,7 @@ export async function subjectsOfRules(
       metrics,
       before: matches,
       after,
-      whyNotInForce: whyNotInForce({ before: matches, after, predicted }, hasChanged),
+      whyNotInForce: whyNotInForce(predicted !== matches && !hasChanged, lacking.get(reach)),
       whyBroken: ({ expression, uses = [] }) =>
         broken
           .get(keyOf(expression))
@@ -155,15 +162,23 @@ export async function subjectsOfRules(
   return { subjects, warnings: gaps.map(({ message }) => message) };
 }
 
-function whyNotInForce(
-  series: Record<"before" | "after" | "predicted", number>,
-  hasChanged: boolean,
-): string | undefined {
+function whyNotInForce(isUnchanged: boolean, lackingLabel: string | undefined): string | undefined {
   const advice = "apply it as it is in the file, and let the range begin after that";
-  if (series.predicted !== series.before && !hasChanged)
-    return `both servers have the same series; ${advice}`;
-  if (series.after >= (1 - lateShare) * series.predicted) return undefined;
-  return `it would leave ${series.predicted} series, so another rule is in force; ${advice}`;
+  if (isUnchanged) return `both servers have the same series; ${advice}`;
+  return lackingLabel && `it would keep ${lackingLabel}, so another rule is in force; ${advice}`;
+}
+
+/** A label that a rule keeps, and that its results on the aggregated side lack. */
+async function lackingLabelOf(
+  { labels }: Reach,
+  { servers, range }: RulesRequest,
+): Promise<string | undefined> {
+  for (const [metric, kept] of labels) {
+    const found = await servers.aggregated.labelNames(metric, range);
+    const label = [...kept].find((each) => !found.includes(each));
+    if (label !== undefined) return `the label ${label} of ${metric}`;
+  }
+  return undefined;
 }
 
 /** Without the rules, nothing is known of a metric but the labels that it has lost. */

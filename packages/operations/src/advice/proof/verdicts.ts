@@ -70,10 +70,10 @@ export function verdictOf(subject: Subject, findings: Findings): VerifiedRule {
 }
 
 function whyUnproved(subject: Subject, { readers, lacksReaders }: Findings): string | undefined {
-  if (lacksReaders)
-    return "not all readers could be read, so one may need it; mend or leave out what the warnings name";
   if (readers.length === 0)
     return "no reader was given, so nothing shows that nobody reads it; use --expressions or --grafana";
+  if (lacksReaders)
+    return "not all readers could be read, so one may need it; mend or leave out what the warnings name";
   return subject.whyNotInForce;
 }
 
