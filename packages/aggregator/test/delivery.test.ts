@@ -11,6 +11,7 @@ import { decodeQueued } from "../src/model/queued-request.ts";
 import { Log } from "../src/pipeline/log.ts";
 import type { SendOptions } from "../src/remote-write/remote-writer.ts";
 import type { ResultReceiver } from "../src/replication/delivery.ts";
+import { GatedQueue } from "../src/replication/gated-queue.ts";
 import { key, rowsOf } from "./remote-write/harness.ts";
 import { type Instance, Replicas } from "./replicas.ts";
 
@@ -207,6 +208,17 @@ test("what is overdue is reported with its cause, until that is gone", async () 
       heldMillis: sentMillis,
     });
   assert.equal(causesOf(a)?.[0], "router r has not passed samples on");
+});
+
+test("a receiver that has recovered is not blamed for samples that the aggregator holds up", async (t) => {
+  const { a, faults, feed } = await createPair();
+  faults.set("bad", "fails").set("good", "fails");
+  await feed(40);
+  faults.clear();
+  await feed(15);
+  t.mock.method(GatedQueue.prototype, "next", async () => undefined);
+  await feed(40);
+  assert.deepEqual(causesOf(a), ["", "the aggregator itself has held them up"]);
 });
 
 test("a queue that is opened again knows its tenants, and is crowded before it is full", async () => {

@@ -336,6 +336,7 @@ export class Delivery {
     };
     const sent = inSpan(client.runtime.tracer, "send window", attributes, async () => {
       const isInTheWay = (): boolean => this.#isInTheWay(lane);
+      using _wait = this.freshness.awaitReceiver(lane);
       const result = await receiver.send(flush, term.signal, { ...options, isInTheWay });
       if (result !== undefined) this.freshness.note(lane, newestOf(flush), result);
       const active = this.#lanes.get(progressId(windowMillis, lane.name));

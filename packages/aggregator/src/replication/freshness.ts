@@ -25,9 +25,22 @@ export class Freshness {
   readonly #newest = new Map<string, number>();
   /** The lanes of which everything has been rejected lately, with the first and the last time. */
   readonly #rejected = new Map<Lane, readonly [firstMillis: number, lastMillis: number]>();
+  /** How much of each lane's delay was spent waiting for the receiver, and since when it waits now. */
+  readonly #waits = new Map<string, { readonly millis: number; readonly sinceMillis?: number }>();
 
   constructor(delays: PassThroughDelays, dependencies: FreshnessDependencies) {
     [this.#delays, this.#dependencies] = [delays, dependencies];
+  }
+
+  /** Counts the time until the result is disposed of as the receiver's. All other delay is the aggregator's. */
+  awaitReceiver(lane: Lane): Disposable {
+    const id = idOf(lane);
+    const overdueMillis = this.#dueMillis(lane.windowMillis) - lane.nextEndMillis();
+    this.#waits.set(id, {
+      millis: Math.min(this.#waitedMillis(lane), Math.max(0, overdueMillis)),
+      sinceMillis: this.#dependencies.clock.monotonicMillis(),
+    });
+    return { [Symbol.dispose]: () => this.#waits.set(id, { millis: this.#waitedMillis(lane) }) };
   }
 
   /** @param newestMillis - The newest timestamp in what was sent. */
@@ -44,6 +57,7 @@ export class Freshness {
   /** Forgets a lane that has been idle for long. */
   forget(lane: Lane): void {
     this.#rejected.delete(lane);
+    this.#waits.delete(idOf(lane));
   }
 
   /** @param windowsWaitFor - Why windows are not closed, if that is known. */
@@ -107,14 +121,8 @@ export class Freshness {
     windowMillis: number,
     windowsWaitFor: string,
   ): Generator<readonly [millis: number, cause?: string]> {
-    const {
-      log: { state },
-      clock,
-      awaitedBy,
-    } = this.#dependencies;
-    const { latenessMillis, originalsDelayMillis = 0 } = this.#delays;
-    const heldMillis = windowMillis === passThroughWindow ? originalsDelayMillis : 0;
-    const dueMillis = clock.wallMillis() - Math.max(latenessMillis, heldMillis);
+    const { state } = this.#dependencies.log;
+    const dueMillis = this.#dueMillis(windowMillis);
     const finishedMillis = new Map(state.finished).get(windowMillis) ?? 0;
     if (
       finishedMillis > 0 &&
@@ -122,17 +130,40 @@ export class Freshness {
     )
       yield [dueMillis - finishedMillis - windowMillis, windowsWaitFor];
     for (const lane of lanesOf(state, receiver, windowMillis)) {
-      const shardSet = awaitedBy(lane);
-      const cause =
-        shardSet === undefined
-          ? `the receiver fails or is slow${forTenant(lane)}`
-          : `shard set ${shardSet} has not sent its last samples of the shards that moved`;
-      yield [dueMillis - lane.nextEndMillis(), cause];
+      const overdueMillis = dueMillis - lane.nextEndMillis();
+      yield [overdueMillis, this.#causeOf(lane, overdueMillis)];
     }
     for (const [lane, [firstMillis, lastMillis]] of this.#rejected)
       if (lane.receiver === receiver && lane.windowMillis === windowMillis)
         yield [lastMillis - firstMillis, `the receiver rejects everything${forTenant(lane)}`];
   }
+
+  #causeOf(lane: Lane, overdueMillis: number): string {
+    const shardSet = this.#dependencies.awaitedBy(lane);
+    if (shardSet !== undefined)
+      return `shard set ${shardSet} has not sent its last samples of the shards that moved`;
+    // A new leader does not know what the delay before its term was spent on.
+    return this.#waitedMillis(lane) > Math.min(overdueMillis / 2, this.#delays.latenessMillis)
+      ? `the receiver fails or is slow${forTenant(lane)}`
+      : "the aggregator itself has held them up";
+  }
+
+  #waitedMillis(lane: Lane): number {
+    const nowMillis = this.#dependencies.clock.monotonicMillis();
+    const { millis = 0, sinceMillis = nowMillis } = this.#waits.get(idOf(lane)) ?? {};
+    return millis + nowMillis - sinceMillis;
+  }
+
+  /** The time up to which flushes should have been sent by now. */
+  #dueMillis(windowMillis: number): number {
+    const { latenessMillis, originalsDelayMillis = 0 } = this.#delays;
+    const heldMillis = windowMillis === passThroughWindow ? originalsDelayMillis : 0;
+    return this.#dependencies.clock.wallMillis() - Math.max(latenessMillis, heldMillis);
+  }
+}
+
+function idOf({ windowMillis, name }: Lane): string {
+  return progressId(windowMillis, name);
 }
 
 function forTenant({ tenant }: Lane): string {

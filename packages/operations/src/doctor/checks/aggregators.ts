@@ -50,7 +50,7 @@ export function checkAggregators({ aggregators, nowMillis }: Facts): readonly Fi
         severity: "warning",
         summary: "Results or pass-through samples are late, so alerts that read them may be wrong.",
         steps: [
-          step("See the queue and the receivers' errors:", showStatus),
+          step("See the queue, and what it waits for:", showStatus),
           ...(isOverloaded ? [step("Give it a core of its own, --workers, or more shards.")] : []),
         ],
       },
