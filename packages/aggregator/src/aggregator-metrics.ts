@@ -145,9 +145,14 @@ export const aggregatorCatalogue = {
     type: "gauge",
     help: "How long outputs have waited for a sender's backlog, once 2 % of all outputs have stopped together for two minutes; otherwise 0.",
   },
+  quorate_aggregator_companions_total: {
+    type: "counter",
+    help: "Companions, the short-lived series for late increases: all that were made, and those of them that a budget or the receiver refused, so that their totals took the increase.",
+    labels: { outcome: "text" },
+  },
   quorate_aggregator_left_out_increase_total: {
     type: "counter",
-    help: "Increases of counters that were left out of outputs, by metric name, because their series was away for more than five minutes, or no result came between its return and a change of its rule or shard.",
+    help: "Deprecated, and without series: no increase is left out any more.",
     labels: { metric: "text" },
   },
   quorate_aggregator_adjusted_histograms_total: {

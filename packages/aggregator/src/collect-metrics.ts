@@ -68,8 +68,8 @@ export function collectMetrics(
     i.quorate_aggregator_source_samples_total.with({ source }).value = samples;
     i.quorate_aggregator_source_new_series_total.with({ source }).value = newSeries;
   }
-  for (const [metric, increase] of aggregation?.leftOut ?? [])
-    i.quorate_aggregator_left_out_increase_total.with({ metric }).value = increase;
+  for (const [outcome, count] of Object.entries(state?.companions ?? {}))
+    i.quorate_aggregator_companions_total.with({ outcome }).value = count;
   for (const [cause, count] of Object.entries(aggregation?.adjustedHistograms ?? {}))
     i.quorate_aggregator_adjusted_histograms_total.with({ cause }).value = count;
   collectBudgets(i, state?.budgets.status(sources.labelOf) ?? [], String(shardSetNumber ?? ""));

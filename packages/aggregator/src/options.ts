@@ -143,6 +143,10 @@ Let Prometheus write to one URL in front of them, or to a router.
       flag: "full-lateness",
       help: "waits the whole --lateness, even when all known series have delivered their samples",
     }),
+    hasNoCompanions: toggle({
+      flag: "no-companions",
+      help: "adds the increase of missed scrapes to a total at once, and writes no series for it",
+    }),
     maxSeries: count({
       default: "2000000",
       help: "most input series that rules may aggregate; samples of further series are rejected",
@@ -185,6 +189,7 @@ Let Prometheus write to one URL in front of them, or to a router.
       dataDir,
       leaderTtl,
       waitsFullLateness,
+      hasNoCompanions,
       ...rest
     } = withReceivers(values.role === "router" ? asRouter(values, problems) : values, problems);
     if (rest.statsdMappingFile !== undefined && rest.statsd === undefined) {
@@ -215,6 +220,7 @@ Let Prometheus write to one URL in front of them, or to a router.
       dataDirectory: dataDir ?? `${id}.aggregator`,
       ttlSeconds: Math.ceil(leaderTtl / 1_000),
       closesEarly: !waitsFullLateness,
+      writesCompanions: !hasNoCompanions,
       passesOriginals: originals === "send",
       dropsByDefault: originals === undefined,
     };

@@ -26,8 +26,6 @@ export interface StatusSources {
 /** How long `/status` waits for the store. The doctor waits five seconds for `/status`. */
 export const statusDeadlineMillis = 2_000;
 
-const maxLeftOutMetrics = 10;
-
 /** Builds an instance's report about itself, for `/status` and the metrics. */
 export class Status {
   readonly #options: ReplicaOptions;
@@ -98,14 +96,7 @@ export class Status {
         adoptedTotals: 0,
         restartedTotals: 0,
       },
-      leftOut: [...(aggregation?.leftOutMillis ?? [])]
-        .sort(([, one], [, other]) => other - one)
-        .slice(0, maxLeftOutMetrics)
-        .map(([metric, lastMillis]) => ({
-          metric,
-          increase: aggregation?.leftOut.get(metric) ?? 0,
-          lastMillis,
-        })),
+      leftOut: [],
       budgets: state?.budgets.status(this.#sources.labelOf),
       budgetTotal: state?.budgets.total,
       receivers: this.receivers(),

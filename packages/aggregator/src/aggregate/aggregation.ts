@@ -52,8 +52,6 @@ export type Emit = (
 
 /** How many outputs are closed before the event loop gets a turn. */
 const outputsPerSlice = 2_000;
-/** Bounds the metric names for which left-out increases are counted. */
-const maxLeftOutNames = 10_000;
 
 /**
  * The state of all input series and outputs. `Ingester` adds samples to it. Long operations are
@@ -66,10 +64,6 @@ export class Aggregation {
   readonly outputs: OutputSet;
   readonly binder: Binder;
   readonly tracker: Tracker;
-  /** The increase that was left out of outputs because it built up in a gap, by their metric name. */
-  readonly leftOut: Map<string, number> = new Map();
-  /** The end of the last window that left out an increase, for each name in `leftOut`. */
-  readonly leftOutMillis: Map<string, number> = new Map();
   /** How many native histograms among the results were not the plain sum of their inputs, by cause. */
   readonly adjustedHistograms: Record<HistogramAdjustment, number> = {
     bucket_limit: 0,
@@ -162,8 +156,7 @@ export class Aggregation {
   *prepareClose(windowMillis: number, endMillis: number): Generator<undefined> {
     const { groups } = this.outputs.scheduleOf(windowMillis);
     // Series may be about to get their first output here, and checkpoints hold no group without one.
-    if (groups.length === 0 && this.options.version > 2)
-      yield* this.tracker.refreshBindings(endMillis);
+    if (groups.length === 0) yield* this.tracker.refreshBindings(endMillis);
     for (const group of groups) yield* this.tracker.refreshBindings(endWith(group, endMillis));
   }
 
@@ -188,8 +181,7 @@ export class Aggregation {
     this.isScanning = true;
     for (const group of schedule.groups)
       for (const end of endsOf(group, schedule.closedMillis, endMillis)) {
-        const slowMillis = this.options.version > 1 ? slowReachedMillis : undefined;
-        const lags = yield* findLags(this, group, end, slowMillis);
+        const lags = yield* findLags(this, group, end, slowReachedMillis);
         yield* this.tracker.carryInto(group, end, lags, this.options.ownership.routedSince(end));
         for (const [output, { lag }] of lags) output.lag = lag;
         group.closedMillis = end;
@@ -266,16 +258,14 @@ export class Aggregation {
   /** Emits the staleness marker of a series, unless another output continues it. */
   #markStale([output, key, end]: Ended, emit: Emit): void {
     // The output of a feeder does not exist before the feeder has closed its first window.
-    const isFed =
-      this.options.version > 2 &&
-      this.outputs.feeding(output).some((other) => isToCome(other, end));
+    const isFed = this.outputs.feeding(output).some((other) => isToCome(other, end));
     const heirs = this.outputs.overlapping(output).filter((other) => continues(other, key, end));
     if (!isFed && heirs.length === 0) emit(key, end, staleMarker, output.plan);
     for (const heir of heirs) if (!heir.shows(key)) heir.inheritedMillis = end;
   }
 
   #resultsOf(level: number, emit: Emit, end: Results["end"], hasCompanions: boolean): Results {
-    const { ownership, seriesTtlMillis, version } = this.options;
+    const { ownership, seriesTtlMillis } = this.options;
     // A window that began before the first sample ever ingested is not sent, since its result would be
     // partial.
     const wants = ({ lastKey }: Output, startMillis: number): boolean =>
@@ -285,22 +275,14 @@ export class Aggregation {
       wants,
       emit: ({ plan, totalStartMillis }, key, atMillis, value) =>
         emit(key, atMillis, value, plan, totalStartMillis),
-      version,
       companionsOf: ({ plan, group, totalStartMillis }) => {
-        if (!hasCompanions || version < 3) return undefined;
+        if (!hasCompanions) return undefined;
         const { index } = this.table;
         return {
           earliestMillis: Math.max(totalStartMillis, group.closedMillis - 0.75 * acceptedMillis),
           keyOf: (row) => (row >= 0 && index.has(row) ? index.read(row).key() : undefined),
           emit: (key, atMillis, value) => emit(key, atMillis, value, plan),
         };
-      },
-      feeds: (row, output, endMillis) => this.tracker.feeds(row, output, endMillis - 1),
-      lastMillisOf: (row) => this.table.states.lastMillisAt(row),
-      leaveOut: ({ name, group }, increase) => {
-        if (this.leftOut.size >= maxLeftOutNames && !this.leftOut.has(name)) return;
-        this.leftOut.set(name, (this.leftOut.get(name) ?? 0) + increase);
-        this.leftOutMillis.set(name, group.closedMillis);
       },
       adjustHistogram: (cause) => void (this.adjustedHistograms[cause] += 1),
       begin: (output, endMillis) => {
@@ -309,9 +291,7 @@ export class Aggregation {
       end,
       nextOf: (output) => this.outputs.nextOf(output, level),
       contextOf: (output, endMillis) => ({
-        version,
         target: (key) => this.outputs.fedBy(output, level, key).windowAt(endMillis - 1),
-        keepTarget: () => void (this.outputs.fedBy(output, level).fedMillis = endMillis),
         endOf: (rule, sinceMillis) => this.binder.endOf(rule, sinceMillis),
         others: (closedMillis) =>
           this.outputs

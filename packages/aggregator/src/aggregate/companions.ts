@@ -11,8 +11,11 @@
  *
  * This *companion* differs from its total only in a label that the rule removes, so every query that the rule
  * preserves adds it up. It starts from 0, and ends with a staleness marker. A later gap uses it again.
+ *
+ * Functions of a range ignore markers, and `irate()` would go on showing the last slope. So a
+ * companion repeats its last value a millisecond later.
  */
-import { withLabel } from "@quorate/planner";
+import { type Plan, withLabel } from "@quorate/planner";
 import {
   decodeLabels,
   encodeLabels,
@@ -23,19 +26,19 @@ import {
 import { limitBuckets } from "@quorate/samples/internal";
 import { contentOf, fieldEnd, type SeriesRef } from "../series/series-ref.ts";
 import { type Gap, GapTable } from "./gap-table.ts";
-import { divide, type GapContext, mergeGaps, shareOf } from "./gaps.ts";
+import { divide, mergeGaps, shareOf } from "./gaps.ts";
 import { maxBuckets, sumOfActive } from "./histogram-total.ts";
-import type { Period, Window } from "./kinds/accumulator.ts";
+import type { Window } from "./kinds/accumulator.ts";
 
 /** What {@link writeCompanion} needs to know about a window's output. */
-export interface CompanionContext extends GapContext {
+export interface CompanionContext {
+  /** The timestamp of the total's last result. */
+  readonly resultMillis: number;
   readonly key: SeriesKey;
   /** No sample may be older: receivers would reject it, or the series was another total's then. */
   readonly earliestMillis: number;
   /** The timestamp of the last sample of each companion. */
   readonly ends: readonly number[];
-  /** The last time between two results of the total in which it has none. */
-  readonly hole: Period | undefined;
   /** The labels of the input series in a row, if it still exists. */
   keyOf(row: number): SeriesKey | undefined;
   emit(key: SeriesKey, atMillis: number, value: number | NativeHistogram): void;
@@ -43,10 +46,8 @@ export interface CompanionContext extends GapContext {
 
 const prefix = "quorate-late-";
 const prefixWord = Buffer.from(prefix).readInt32BE();
-/** Gaps that overlap need a companion each. Any more are spread. */
+/** Gaps that overlap need a companion each. Any more count at once. */
 const maxCompanions = 8;
-/** Gaps that amount to less than this share of one window are spread, as they are not worth a series. */
-const minShare = 0.1;
 /** `rate()` extends a series that ends by up to one of its intervals, so those are short. */
 const samplesPerWindow = 4;
 
@@ -54,6 +55,18 @@ const samplesPerWindow = 4;
 export function totalKeyOf(key: SeriesKey): SeriesKey {
   if (!key.includes(prefix)) return key;
   return encodeLabels(decodeLabels(key).filter(({ value }) => !value.startsWith(prefix)));
+}
+
+/** Whether a result of a plan belongs to a companion. */
+export function isCompanion(key: SeriesKey, plan: Plan): boolean {
+  return key !== plan.key && key.includes(prefix) && totalKeyOf(key) === plan.key;
+}
+
+/** The index of a companion in {@link CompanionContext.ends}; undefined if the series is none. */
+export function placeOf(key: SeriesKey): number | undefined {
+  const marked = decodeLabels(key).find(({ value }) => value.startsWith(prefix));
+  const place = Number(marked?.value.slice(prefix.length)) - 1;
+  return place >= 0 && place < maxCompanions ? place : undefined;
 }
 
 /** The number of a series' labels, without any that may mark it as a companion. */
@@ -78,35 +91,35 @@ export function noteLate(window: Window, gap: Gap, hasGap: boolean): void {
 /**
  * Adds to a window the part of its gaps that falls after the last result, and emits the rest in a companion.
  *
- * @returns The new {@link CompanionContext.ends}; undefined if nothing was done, and the gaps must be spread.
+ * @returns The new {@link CompanionContext.ends}; undefined if nothing was done.
  */
 export function writeCompanion(
   window: Window,
   context: CompanionContext,
 ): readonly number[] | undefined {
-  const { key, ends, atMillis, sinceResultMillis } = context;
-  const label = isWorthIt(window, context) ? removedLabelOf(window, context) : undefined;
-  const stepMillis = Math.ceil(
-    (window.period.endMillis - window.period.startMillis) / samplesPerWindow,
-  );
+  const { key, ends, resultMillis } = context;
+  const { startMillis, endMillis: atMillis } = window.period;
+  const isLong = outlasts(window, atMillis - resultMillis);
+  const label = isLong ? removedLabelOf(window, context) : undefined;
+  const stepMillis = Math.ceil((atMillis - startMillis) / samplesPerWindow);
   const parts = label === undefined ? undefined : partsOf(window, atMillis, stepMillis);
   if (label === undefined || parts === undefined) return undefined;
   // A companion starts after the marker of an earlier use that ends in the same step.
   const firstMillis = 2 + parts.reduce((min, part) => Math.min(min, part.fromMillis), Infinity);
   const lastMillis = Math.min(
-    atMillis - sinceResultMillis,
+    resultMillis,
     parts.reduce((max, part) => Math.max(max, part.toMillis), 0),
   );
   const place = [...ends, 0].findIndex((endMillis) => endMillis < firstMillis);
-  if (firstMillis < context.earliestMillis || firstMillis >= lastMillis || place >= maxCompanions)
-    return undefined;
+  const isTooOld = firstMillis < context.earliestMillis;
+  if (isTooOld || firstMillis >= lastMillis - 1 || place >= maxCompanions) return undefined;
   const own = withLabel(key, label, `${prefix}${place + 1}`);
-  // Late increases may have real samples in the total's hole.
-  const hole = window.late === undefined ? context.hole : undefined;
   context.emit(own, firstMillis, sumAt(parts, 0));
-  for (const at of timesBetween(firstMillis, lastMillis, stepMillis, hole))
+  for (let at = firstMillis + stepMillis; at < lastMillis - 1; at += stepMillis)
     context.emit(own, at, sumAt(parts, at));
-  context.emit(own, lastMillis, sumAt(parts, lastMillis));
+  const last = sumAt(parts, lastMillis);
+  context.emit(own, lastMillis - 1, last);
+  context.emit(own, lastMillis, last);
   // Prometheus appends a request's floats before its histograms, which would then be out of order.
   if (parts[0]?.histogram === undefined) context.emit(own, lastMillis + 1, staleMarker);
   for (const [index, part] of parts.entries()) {
@@ -121,39 +134,21 @@ export function writeCompanion(
         atMillis,
       );
   }
-  window.gaps = undefined;
   return ends.toSpliced(place, 1, lastMillis + 1);
 }
 
 /**
- * The times of a companion's inner samples. In its total's hole, they would show a part of the traffic as all of it.
- * They move to the hole's start and are not left out, since `rate()` extends a series by its average interval.
+ * Whether a gap is longer than the time since the total's last result. That of a sender which is
+ * always late is not: it delivers one window's samples in each window.
  */
-function* timesBetween(
-  firstMillis: number,
-  lastMillis: number,
-  stepMillis: number,
-  hole: Period | undefined,
-): Generator<number> {
-  for (let at = firstMillis, due = at + stepMillis; due < lastMillis; due += stepMillis) {
-    at = hole !== undefined && at >= hole.startMillis && due < hole.endMillis ? at + 1 : due;
-    yield at;
-  }
-}
-
-/** A sender that is always late delivers one window's samples in each window, and so needs no companion. */
-function isWorthIt(
-  { gaps, liveSeries, period }: Window,
-  { sinceResultMillis }: GapContext,
-): boolean {
-  let excessMillis = 0;
+function outlasts({ gaps }: Window, sinceResultMillis: number): boolean {
+  let isLonger = false;
   gaps?.forEach((_row, increase, { fromMillis, toMillis, intervalMillis }) => {
-    if (increase === 0) return;
-    const millis = toMillis - fromMillis - sinceResultMillis;
-    if (millis > intervalMillis / 2 && millis < Infinity && toMillis - fromMillis > intervalMillis)
-      excessMillis += millis;
+    const millis = toMillis - fromMillis;
+    const isGap = increase > 0 && millis > intervalMillis && millis < Infinity;
+    isLonger ||= isGap && millis - sinceResultMillis > intervalMillis / 2;
   });
-  return excessMillis > minShare * liveSeries * (period.endMillis - period.startMillis);
+  return isLonger;
 }
 
 /** A label that an input series with a gap has, and its total lacks. */

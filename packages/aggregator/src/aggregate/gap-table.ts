@@ -9,7 +9,7 @@ export interface Gap {
   /** The timestamps of the two samples between which the counter has increased. */
   readonly fromMillis: number;
   readonly toMillis: number;
-  /** The series' usual interval; 0 if the increase counts in full. */
+  /** The series' usual interval; 0 if it has none. */
   readonly intervalMillis: number;
   /** Whether the second sample arrived after its own window was closed. */
   readonly isLate: boolean;
@@ -61,12 +61,6 @@ export class GapTable {
       const times = cells[at + 2];
       if (typeof times === "object") visit(Number(cells[at]), Number(cells[at + 1]), times);
     }
-  }
-
-  count(fits: (times: GapTimes) => boolean): number {
-    let count = 0;
-    this.forEach((_row, _increase, times) => (count += Number(fits(times))));
-    return count;
   }
 
   copy(): GapTable {

@@ -1,30 +1,18 @@
 /**
- * Spreads increases that accumulated over more time than one window, because a target could not be scraped or
- * its samples were delayed. Counting such an increase in one window would cause a spike in `rate()` that the
- * raw samples do not have. Dropping it would hide the errors of a pod that is in trouble.
+ * Keeps aside the increases that built up over more time than one window, because a target could
+ * not be scraped or its samples were delayed. Such a late increase has one of three fates:
  *
- * Where `companions.ts` cannot put it at its true times, the increase is counted at the rate at which it accumulated. Together with its
- * new samples, the series then contributes twice its rate. If all input series were silent, the results have
- * a gap too. The increase is then counted at once, and `rate()` spreads it over that gap, as with raw
- * samples.
- *
- * ```text
- * pod b           100    ·      ·     130    140    150    160
- * with pod a                    0      10     20     20     10     30 in three windows, beside the new 10
- * by itself        x                   30     10     10     10     no results meanwhile
- * ```
- *
- * A series that is absent for more than five minutes has ended, as in PromQL, and the rest of its gap's
- * increase is dropped.
+ * 1. If all inputs of its output are silent, the output waits for them; see `lags.ts`.
+ * 2. Otherwise it is written at its true times, into a companion; see `companions.ts`.
+ * 3. Where no companion is possible, it counts at once, and `rate()` shows a spike.
  */
 import type { Buckets, NativeHistogram } from "@quorate/samples";
-import { lookbackMillis } from "./counter.ts";
 import { type Gap, GapTable } from "./gap-table.ts";
 import { sumOfActive } from "./histogram-total.ts";
 import type { Window } from "./kinds/accumulator.ts";
 
 /** A sample is overdue when the time since the one before it is this many of the series' usual intervals. */
-export const overdueIntervals = 1.5;
+const overdueIntervals = 1.5;
 /** The shares of an integer increase are rounded to multiples of `1 / fractions`. */
 const fractions = 1_024;
 
@@ -33,35 +21,16 @@ export function isGap(millis: number, intervalMillis: number): boolean {
   return intervalMillis > 0 && millis > overdueIntervals * intervalMillis;
 }
 
-/** Notes that a series' samples in a window end before one that was due. Weight -1 takes that back. */
-export function addMissed(window: Window, dueMillis: number, weight: 1 | -1): void {
-  // Only times after the newest sample matter, and that never moves back.
-  if (dueMillis <= Math.max(0, window.newestMillis)) return;
-  if (window.missed === undefined) window.missed = [weight * dueMillis];
-  else window.missed.push(weight * dueMillis);
-}
-
-/** The times after the newest sample of a window at which a sample was due, and has not come. */
-export function missedAfter({ missed = [], newestMillis }: Window): readonly number[] {
-  if (missed.every((entry) => entry > 0)) return missed.filter((entry) => entry > newestMillis);
-  const counts = new Map<number, number>();
-  for (const entry of missed)
-    counts.set(Math.abs(entry), (counts.get(Math.abs(entry)) ?? 0) + Math.sign(entry));
-  return [...counts.keys()].filter((due) => (counts.get(due) ?? 0) > 0 && due > newestMillis);
-}
-
 /**
- * The time that a total stands for if its samples break off. Any time before the first missed sample is true.
- * But `rate()` is steady only if the samples are as old then as they usually are at a window's end.
+ * The usual interval of an input series at its last gap in the windows that begin by `atMillis`.
+ *
+ * @returns 0 if it has no gap there.
  */
-export function breakMillisOf({ newestMillis, period }: Window, missed: readonly number[]): number {
-  const roomMillis = missed.reduce((min, due) => Math.min(min, due), Infinity) - newestMillis;
-  const intervalMillis = missed.reduce((max, due) => Math.max(max, due), 0) - newestMillis;
-  // Stored intervals are rounded up, while real ones mostly divide the window.
-  const windowMillis = period.endMillis - period.startMillis;
-  const stepMillis = windowMillis / Math.round(windowMillis / intervalMillis);
-  const ageMillis = (period.endMillis - newestMillis - 1) % stepMillis;
-  return newestMillis + 1 + Math.floor(ageMillis < roomMillis ? ageMillis : roomMillis / 2);
+export function intervalAtGap(windows: readonly Window[], row: number, atMillis: number): number {
+  const window = windows.findLast(
+    ({ period, gaps }) => period.startMillis <= atMillis && gaps?.timesOf(row) !== undefined,
+  );
+  return window?.gaps?.timesOf(row)?.intervalMillis ?? 0;
 }
 
 /** Whether a gap reaches into a window from before it. A series that has returned in the window has no second one. */
@@ -103,69 +72,16 @@ export function mergeGaps(known: Gap, gap: Gap, weight: 1 | -1): Gap {
   };
 }
 
-/** The part of a gap's increase that its output has yet to count. */
-export interface Debt extends Pick<Gap, "increase" | "histogram" | "series"> {
-  readonly row: number;
-  /** The time until the series' earlier debts are paid, and the time over which this debt is then spread. */
-  readonly waitMillis: number;
-  readonly leftMillis: number;
+export function hasGaps({ gaps }: Window): boolean {
+  return (gaps?.size ?? 0) > 0;
 }
 
-/** What {@link spreadGaps} needs to know about a window's output. */
-export interface GapContext {
-  /** The timestamp of the window's result, and the time since the result before it. */
-  readonly atMillis: number;
-  readonly sinceResultMillis: number;
-}
-
-/**
- * Adds to a window its share of the output's debts and of the window's own gaps.
- *
- * @param isLast - Whether a row's rule or shard changes after this window. If so, its whole debt counts now.
- * @returns The remaining debts, and the increase that is dropped because its series had ended.
- */
-export function spreadGaps(
-  { gaps, accumulator, period }: Window,
-  before: readonly Debt[],
-  { atMillis, sinceResultMillis }: GapContext,
-  isLast: (row: number) => boolean,
-): { readonly debts: readonly Debt[]; readonly leftOut: number } {
-  const debts: Debt[] = [];
-  const busyMillis = new Map(before.map((debt) => [debt.row, debt.waitMillis + debt.leftMillis]));
-  let leftOut = 0;
-  const pay = (debt: Debt, hasEnded: boolean): void => {
-    const { row, series, waitMillis, leftMillis } = debt;
-    const millis = Math.min(leftMillis, Math.max(0, sinceResultMillis - waitMillis));
-    // A gap in the results starts a little after the series' gap, and holds no other increase of the series.
-    const isWhole = millis === leftMillis || (hasEnded ? 2 * millis >= leftMillis : isLast(row));
-    const share = isWhole ? 1 : millis / leftMillis;
-    const [part, histogram] = debt.histogram ? divide(debt.histogram, share) : [];
-    const paid = part?.count ?? shareOf(debt.increase, share);
-    if (part === undefined) accumulator.add(paid, 1, row, atMillis);
-    else accumulator.addHistogram?.(part, series);
-    if (share === 1) return;
-    const increase = debt.increase - paid;
-    if (hasEnded) return void (leftOut += increase);
-    const times = {
-      waitMillis: Math.max(0, waitMillis - sinceResultMillis),
-      leftMillis: leftMillis - millis,
-    };
-    debts.push({ row, increase, histogram, series, ...times });
-  };
-  for (const debt of before) pay(debt, false);
-  gaps?.forEach((row, increase, { histogram, series, fromMillis, toMillis, intervalMillis }) => {
-    const leftMillis = intervalMillis === 0 ? 0 : toMillis - fromMillis;
-    const debt = {
-      row,
-      increase,
-      histogram,
-      series,
-      waitMillis: busyMillis.get(row) ?? 0,
-      leftMillis,
-    };
-    pay(debt, Math.max(toMillis, period.startMillis) - fromMillis > lookbackMillis);
+/** Adds the whole increase of a window's gaps to the window itself. */
+export function countAtOnce({ gaps, accumulator, period }: Window): void {
+  gaps?.forEach((row, increase, { histogram, series }) => {
+    if (histogram === undefined) accumulator.add(increase, 1, row, period.endMillis);
+    else accumulator.addHistogram?.(histogram, series);
   });
-  return { debts, leftOut };
 }
 
 /**

@@ -212,7 +212,7 @@ export class Ingester {
     notes.read(layout[place + seriesLayout.notesBegin] ?? 0, layout[place + seriesLayout.end] ?? 0);
     series.streamBegin = notes.streamBegin;
     series.streamEnd = notes.streamEnd;
-    series.ignoresStream = notes.hasInstance && this.#aggregation.options.version >= 3;
+    series.ignoresStream = notes.hasInstance;
     sample.isChange = notes.isChange;
     sample.startMillis = notes.startMillis;
     sample.weight = notes.weight;

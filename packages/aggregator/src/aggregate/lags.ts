@@ -38,7 +38,6 @@ interface Aggregation {
   readonly tracker: Tracker;
   readonly outputs: OutputSet;
   readonly options: {
-    readonly version: number;
     readonly latenessMillis: number;
     readonly seriesTtlMillis: number;
     readonly ownership: Pick<Ownership, "owns" | "routedSince">;
@@ -65,8 +64,6 @@ export function* findLags(
     const slowMillis = slow.get(output);
     const isSilent = count > 0 && count === output.liveSeries;
     if (lag === undefined && !((isSilent || slowMillis !== undefined) && output.canLag)) continue;
-    if (lag === undefined && output.feeder !== undefined && aggregation.options.version < 3)
-      continue;
     const { closedMillis: fromMillis, lastKey } = output;
     const frontMillis = Math.max(fromMillis, output.lastEndMillis);
     const isOwn = [endMillis - group.windowMillis, endMillis].every((millis) =>
@@ -129,8 +126,7 @@ function* countSilent(
     if (binding === undefined || (state.flags & seriesFlags.hasEnded) !== 0) continue;
     const isUnchanged =
       binder.revalidate(binding, endMillis - 1) && binding.untilMillis > endMillis;
-    if (!isUnchanged && options.version < 3) continue;
-    const isDelta = state.baseline >= deltaIdMin && options.version > 2;
+    const isDelta = state.baseline >= deltaIdMin;
     const hasLeft =
       routedMillis !== undefined &&
       wasSilentAt(state, Math.max(routedMillis, binding.fromMillis), group);
@@ -138,7 +134,7 @@ function* countSilent(
       const counts =
         output.lag !== undefined || ((isLacking || isDelta) && ageMillis <= lookbackMillis);
       if (output.group !== group) continue;
-      if (!counts && !isLacking && state.isRegular && options.version > 2)
+      if (!counts && !isLacking && state.isRegular)
         notDue.set(output, (notDue.get(output) ?? 0) + 1);
       if (!counts) continue;
       // The rule that has changed may be one for other series of the metric.

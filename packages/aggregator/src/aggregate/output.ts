@@ -2,11 +2,11 @@ import { isAlike, lastKeyOf, type Plan, resultKeysOf } from "@quorate/planner";
 import type { NativeHistogram, SeriesKey } from "@quorate/samples";
 import { limitBuckets } from "@quorate/samples/internal";
 import { type CompanionContext, writeCompanion } from "./companions.ts";
-import { emptied, lookbackMillis } from "./counter.ts";
+import { emptied } from "./counter.ts";
 import type { FeedContext, Feeder } from "./feeds/feeder.ts";
 import { feederOf } from "./feeds/index.ts";
-import { cutGaps, noteLateness } from "./first-gaps.ts";
-import { breakMillisOf, type Debt, missedAfter, shareOf, spreadGaps } from "./gaps.ts";
+import type { Gap } from "./gap-table.ts";
+import { countAtOnce, hasGaps } from "./gaps.ts";
 import {
   addToTotal,
   type HistogramAdjustment,
@@ -16,8 +16,7 @@ import {
 } from "./histogram-total.ts";
 import type { OutputKind, Period, Window } from "./kinds/accumulator.ts";
 import { outputKinds } from "./kinds/index.ts";
-import { fillOpenGaps } from "./open-gaps.ts";
-import { createMemory, type StepMemory, transform } from "./steps.ts";
+import { atLeastSent, createMemory, type StepMemory, transform } from "./steps.ts";
 
 /** Outputs with the same window length and lateness, whose windows are therefore closed together. */
 export interface WindowGroup extends Pick<Plan, "windowMillis" | "delayMillis" | "hold"> {
@@ -53,18 +52,10 @@ export interface Results {
   nextOf(output: Output): Output;
   /** The context for the feeder of `output`, while it closes the window that ends at `endMillis`. */
   contextOf(output: Output, endMillis: number): FeedContext;
-  /** The version that the log uses. */
-  readonly version: number;
   /** What an output needs to write companions; undefined if a receiver cannot use them. */
   companionsOf(
     output: Output,
   ): Pick<CompanionContext, "earliestMillis" | "keyOf" | "emit"> | undefined;
-  /** Whether the rule that maps a row to the output is in force in the window that ends at `endMillis`. */
-  feeds(row: number, output: Output, endMillis: number): boolean;
-  /** The timestamp of the newest sample of the input series in a row. */
-  lastMillisOf(row: number): number;
-  /** Reports an increase that was left out of the output, because it built up in a gap. */
-  leaveOut(output: Output, increase: number): void;
   /** Reports that a native histogram is not the plain sum of its inputs. */
   adjustHistogram(cause: HistogramAdjustment): void;
 }
@@ -82,8 +73,6 @@ export interface OutputTotals {
   readonly totalStartMillis?: number | undefined;
   /** The start of the window in which `histogramTotal` last restarted to change its buckets, if it has. */
   readonly restartMillis?: number | undefined;
-  /** A bit for each of the last windows that had late samples. */
-  readonly lateWindows?: number | undefined;
 }
 
 /** The progress of an output that waits for its inputs while its group continues. See `lags.ts`. */
@@ -110,11 +99,16 @@ export interface SavedOutput extends OutputTotals {
   readonly isLive: boolean;
   readonly lag?: Lag | undefined;
   readonly isRenamed: boolean;
-  readonly debts?: readonly Debt[] | undefined;
   readonly companionEnds?: readonly number[] | undefined;
-  readonly hole?: Period | undefined;
+  /** The increases that 0.4.0 and 0.5.0 had yet to spread. They are read, and never written. */
+  readonly debts?: readonly Debt[] | undefined;
   readonly inheritedMillis?: number | undefined;
   readonly feeder?: unknown;
+}
+
+/** An increase of one input series that an output has not counted yet. */
+export interface Debt extends Pick<Gap, "increase" | "histogram" | "series"> {
+  readonly row: number;
 }
 
 /** A {@link Window} as plain data. */
@@ -122,9 +116,6 @@ export interface SavedWindow {
   readonly endMillis: number;
   readonly liveSeries: number;
   readonly accumulator: unknown;
-  readonly silentSeries?: number | undefined;
-  readonly missed?: Window["missed"];
-  readonly newestMillis?: number | undefined;
   readonly gaps?: Window["gaps"];
   readonly late?: Window["late"];
 }
@@ -133,11 +124,9 @@ export interface SavedWindow {
 interface Closing {
   readonly startMillis: number;
   /** The timestamp of its results. */
-  readonly atMillis: number;
+  readonly endMillis: number;
   /** Whether its increase includes that of a gap since the last result, which a starting value would make a spike. */
   readonly resumes: boolean;
-  /** Whether all its input series are silent. */
-  readonly isSilent: boolean;
 }
 
 /** A placeholder whose period contains no time. */
@@ -145,9 +134,6 @@ const noWindow: Window = {
   period: { startMillis: Infinity, endMillis: -Infinity },
   accumulator: new outputKinds["growth-sum"]([]),
   liveSeries: 0,
-  silentSeries: 0,
-  newestMillis: -Infinity,
-  missed: undefined,
   gaps: undefined,
 };
 
@@ -179,16 +165,10 @@ export class Output {
   totalStartMillis = 0;
   /** Defined while it waits for its inputs. */
   lag: Lag | undefined;
-  /** The end of the last window in which a feeder had series for this output. */
-  fedMillis = 0;
   /** The end of the window in which another output left its series to this one, until this one has closed it too. */
   inheritedMillis: number | undefined;
-  /** The increases of gaps that this output has yet to count; undefined if there are none. */
-  #debts: readonly Debt[] | undefined;
   /** The timestamp of the last sample of each of its companions. */
   #companionEnds: readonly number[] | undefined;
-  /** The last time between two of its results in which it has none, if it takes companions. */
-  #hole: Period | undefined;
   #windows: Window[] = [];
   /** The window that was used last, which the next sample most likely needs too. */
   #current = noWindow;
@@ -204,13 +184,6 @@ export class Output {
   #liveSeries = 0;
   /** The timestamp of the last result; -Infinity if there is none that the next one continues. */
   #resultMillis = -Infinity;
-  /**
-   * The time of the last result, while a total has none because its inputs are silent; otherwise
-   * Infinity.
-   */
-  #silentMillis = Infinity;
-  /** A bit for each of the last windows that had late samples. */
-  #lateWindows = 0;
   /**
    * Copy on write for checkpoints: true while a checkpoint still has to read this output, or the copy
    * made when it changed before that.
@@ -234,7 +207,6 @@ export class Output {
       this.#isLive ||
       this.#openResults !== 0 ||
       this.lag !== undefined ||
-      this.#debts !== undefined ||
       this.feeder?.isActive === true
     );
   }
@@ -249,7 +221,12 @@ export class Output {
     return (this.lag ?? this.group).closedMillis;
   }
 
-  /** How many input series were not stale at the end of that window. */
+  /** The end of its last closed window that was not empty. */
+  get activeMillis(): number {
+    return this.#activeMillis;
+  }
+
+  /** How many input series were not stale at the end of its last closed window. */
   get liveSeries(): number {
     return this.#liveSeries;
   }
@@ -264,14 +241,6 @@ export class Output {
   /** A total of gauges adds their last values in every window, even if those are old. */
   get #addsOldValues(): boolean {
     return this.consumes === "latest" && this.hasTotals;
-  }
-
-  /**
-   * The time from which increases count in their own windows. A total whose inputs are silent has sent
-   * nothing since its last result, so the windows after that one can still be filled in.
-   */
-  get openMillis(): number {
-    return Math.min(this.closedMillis, this.#silentMillis);
   }
 
   get #isLive(): boolean {
@@ -334,24 +303,46 @@ export class Output {
     return this.isWithinWindow(atMillis, atMillis) ? this.#current : this.#open(atMillis);
   }
 
-  /** Closes the window that ends at `endMillis`, even an empty one, and those before it that were filled in. */
+  /** Closes the window that ends at `endMillis`, even an empty one. */
   close(endMillis: number, results: Results): void {
-    while (this.#silentMillis < Infinity && this.firstEndMillis < endMillis) {
-      if (results.wants(this, endMillis - this.plan.windowMillis))
-        this.#close(this.firstEndMillis, results, true);
-      // The shard has moved. Its new owner receives the backlog too, and may have sent newer results already.
-      else this.#windows.shift();
+    const window = this.firstEndMillis <= endMillis ? this.#windows.shift() : undefined;
+    if (window !== undefined || this.isActive) {
+      this.#current = noWindow;
+      if (this.feeder === undefined) this.#close(window, endMillis, results);
+      else this.#feed(this.feeder, window, endMillis, results);
     }
-    if (this.#windows.some(hasGaps)) this.#fillOpenGaps(endMillis, results);
-    this.#close(endMillis, results, false);
-    if (endMillis < (this.inheritedMillis ?? Infinity)) return;
-    // An inherited series needs its staleness marker even if this output never has a result for it.
-    this.inheritedMillis = undefined;
-    for (const [index, key] of this.keys.entries()) {
-      if (this.shows(key) || !results.wants(this, endMillis - this.plan.windowMillis)) continue;
-      this.#openResults |= 1 << index;
-      this.#end(index, endMillis, results);
-    }
+    this.#endInherited(endMillis, results);
+  }
+
+  /** Counts an increase that belongs to no open window in the first one. */
+  countLate(increase: number | NativeHistogram, row: number = 0, series: SeriesKey = ""): void {
+    const { accumulator, period } = this.windowAt(this.closedMillis);
+    if (typeof increase === "number") accumulator.add(increase, 1, row, period.endMillis);
+    else accumulator.addHistogram?.(increase, series);
+  }
+
+  /** Makes a plain total go on from a result that another release has computed. */
+  follow(value: number | NativeHistogram, atMillis: number): void {
+    if (!this.#isPlainTotal || this.keys.length !== 1) return;
+    const [memory] = this.#memories;
+    if (typeof value === "object") this.#histogramTotal = value;
+    else if (memory !== undefined) memory.sent = { total: value, atMillis };
+    this.#resultMillis = Math.max(this.#resultMillis, atMillis);
+    if (this.#openResults !== 0) return;
+    // That release has kept the series going, so it needs another result, and then its marker.
+    this.#openResults = 1;
+    this.countLate(0);
+  }
+
+  /** Takes out of the total what another release has written into a companion. */
+  cede(increase: number | NativeHistogram, place: number, endMillis: number): void {
+    const [memory] = this.#memories;
+    if (memory !== undefined && typeof increase === "number") memory.total -= increase;
+    const ends = this.#companionEnds ?? [];
+    const length = Math.max(ends.length, place + 1);
+    this.#companionEnds = Array.from({ length }, (_, at) =>
+      at === place ? endMillis : (ends[at] ?? 0),
+    );
   }
 
   /**
@@ -367,7 +358,6 @@ export class Output {
     this.#histogramTotal = goesOn ? other.#histogramTotal : undefined;
     this.#activeMillis = other.#activeMillis;
     this.#companionEnds = other.#companionEnds;
-    this.#hole = other.#hole;
     this.totalStartMillis = goesOn ? other.totalStartMillis : 0;
     this.#resultMillis = goesOn ? other.#resultMillis : -Infinity;
     const isSeamless = goesOn && other.#activeMillis === endMillis - this.plan.windowMillis;
@@ -392,11 +382,10 @@ export class Output {
     this.#openResults = totals.openResults;
     this.totalStartMillis = totals.totalStartMillis ?? 0;
     this.#resultMillis = totals.resultMillis ?? -Infinity;
-    // The adopted totals may already include the closed windows that were being backfilled here.
+    // The adopted totals include the windows that are closed.
     const { closedMillis } = this;
     this.#windows = this.#windows.filter(({ period }) => period.endMillis > closedMillis);
     this.#current = noWindow;
-    this.#noteSilence(closedMillis);
   }
 
   takeSaved(): SavedOutput {
@@ -409,23 +398,27 @@ export class Output {
   restore(saved: SavedOutput): void {
     this.lag = saved.lag;
     this.adopt(saved);
-    this.#windows = saved.windows.map((window) => {
-      const { liveSeries, silentSeries = 0, missed, newestMillis = -Infinity, gaps, late } = window;
-      const created = this.#createWindow(window.endMillis, window.accumulator);
-      return Object.assign(
-        created,
-        { liveSeries, silentSeries, missed, newestMillis, gaps },
+    this.#windows = saved.windows.map(({ endMillis, accumulator, liveSeries, gaps, late }) =>
+      Object.assign(
+        this.#createWindow(endMillis, accumulator),
+        { liveSeries, gaps },
         late && { late },
-      );
-    });
-    this.#lateWindows = saved.lateWindows ?? 0;
+      ),
+    );
     this.#liveSeries = saved.liveSeries ?? Number(saved.isLive);
     this.isRenamed = saved.isRenamed;
-    this.#debts = saved.debts;
     this.#companionEnds = saved.companionEnds;
-    this.#hole = saved.hole;
     this.inheritedMillis = saved.inheritedMillis;
     this.feeder = feederOf(this.plan, saved.feeder);
+    for (const { increase, histogram, row, series } of saved.debts ?? [])
+      this.countLate(histogram ?? increase, row, series);
+    // Up to 0.5.0, the closed windows of a silent total could be filled in later.
+    const filled = this.#windows.filter(({ period }) => period.endMillis <= this.closedMillis);
+    this.#windows = this.#windows.slice(filled.length);
+    for (const window of filled) {
+      countAtOnce(window);
+      this.countLate(window.accumulator.result("Sum", true) ?? 0);
+    }
   }
 
   #save(): SavedOutput {
@@ -438,14 +431,10 @@ export class Output {
       resultMillis: this.#resultMillis,
       totalStartMillis: this.totalStartMillis,
       restartMillis: this.#restartMillis,
-      lateWindows: this.#lateWindows,
       windows: this.#windows.map((window) => ({
         endMillis: window.period.endMillis,
         liveSeries: window.liveSeries,
         accumulator: window.accumulator.save(),
-        silentSeries: window.silentSeries,
-        missed: window.missed?.slice(),
-        newestMillis: window.newestMillis,
         gaps: window.gaps?.copy(),
         late: window.late?.copy(),
       })),
@@ -453,9 +442,7 @@ export class Output {
       isLive: this.#isLive,
       lag: this.lag,
       isRenamed: this.isRenamed,
-      debts: this.#debts,
       companionEnds: this.#companionEnds,
-      hole: this.#hole,
       inheritedMillis: this.inheritedMillis,
       feeder: this.feeder?.save(),
     };
@@ -483,151 +470,73 @@ export class Output {
     let period = this.group.lastPeriod;
     if (period?.endMillis !== endMillis)
       period = this.group.lastPeriod = { startMillis: endMillis - windowMillis, endMillis };
-    return {
-      period,
-      accumulator,
-      liveSeries: 0,
-      silentSeries: 0,
-      newestMillis: -Infinity,
-      missed: undefined,
-      gaps: undefined,
-    };
+    return { period, accumulator, liveSeries: 0, gaps: undefined };
   }
 
-  /** @param isFilledIn - Whether the window was closed before, while the inputs were silent. */
-  #close(endMillis: number, results: Results, isFilledIn: boolean): void {
-    let window = this.firstEndMillis <= endMillis ? this.#windows.shift() : undefined;
-    if (window === undefined && !this.isActive) return;
-    if (this.#keepsDebts(window, endMillis, results)) window ??= this.#createWindow(endMillis);
-    this.#current = noWindow;
-    this.#lateWindows = noteLateness(this.#lateWindows, window);
-    if (this.feeder !== undefined) {
-      this.#activeMillis = endMillis;
-      this.#liveSeries = results.version > 2 && this.canLag ? (window?.liveSeries ?? 0) : 0;
-      this.#settleGaps(window, endMillis, results);
-      noteMixedBuckets(window, results);
-      return this.feeder.close(window, endMillis, results.contextOf(this, endMillis));
-    }
-    if (this.#openResults === 0) results.begin(this, endMillis);
-    const liveSeries = isFilledIn ? this.#liveSeries : (window?.liveSeries ?? 0);
-    const isUnchanged = liveSeries > 0 && liveSeries === this.#liveSeries && !hasSamples(window);
-    const isSilent =
-      isUnchanged && !this.#addsOldValues && (isFilledIn || window?.silentSeries === liveSeries);
-    this.#liveSeries = liveSeries;
+  /** Turns a window into its results. @param window - Undefined if nothing has counted in it. */
+  #close(window: Window | undefined, endMillis: number, results: Results): void {
     const startMillis = endMillis - this.plan.windowMillis;
+    if (this.#openResults === 0) results.begin(this, endMillis);
     const isWanted = results.wants(this, startMillis);
-    // The shard may have had another owner while this output was idle, and that owner has restarted the
-    // totals.
-    const wasAway =
-      this.#activeMillis < startMillis &&
-      this.#resultMillis > -Infinity &&
-      [this.#activeMillis, startMillis - this.plan.windowMillis].some(
-        (millis) => !results.wants(this, millis),
-      );
-    if (!isWanted || wasAway || startMillis - this.#activeMillis > results.ttlMillis) {
-      this.#memories = [];
-      this.#histogramTotal = undefined;
-      this.#resultMillis = -Infinity;
-    }
+    if (!isWanted || this.#wasAway(startMillis, results)) this.#forgetTotals();
+    this.#liveSeries = window?.liveSeries ?? 0;
     if (window !== undefined) this.#activeMillis = Math.max(this.#activeMillis, endMillis);
     if (!isWanted) {
       // The shard's other owner sends this window. If the shard moves here, this instance may have to
       // mark the series stale, so it counts them as open.
       this.#openResults = window === undefined ? 0 : ~(-1 << this.keys.length);
-    } else if (!isSilent || this.keys.length === 0) {
-      // Silent inputs give no result: repeating the last one would claim that nothing has happened.
-      const isFinal = this.#leavesWithDebts(window, endMillis, results);
-      const atMillis = this.#timestampOf(window, endMillis, isFilledIn, results) - Number(isFinal);
-      const resumes = this.#settleGaps(window, atMillis, results);
-      noteMixedBuckets(window, results);
-      this.#finishAll(window, { startMillis, atMillis, resumes, isSilent }, results);
-      if (isFinal) for (const index of this.keys.keys()) this.#end(index, endMillis, results);
+      return;
     }
-    if (!isFilledIn) this.#noteSilence(endMillis);
+    const isLate = window !== undefined && hasGaps(window);
+    if (isLate && !this.#writeCompanion(window, results)) countAtOnce(window);
+    const resumes = isLate && this.#resultMillis > -Infinity && this.hasTotals;
+    noteMixedBuckets(window, results);
+    this.#finishAll(window, { startMillis, endMillis, resumes }, results);
   }
 
-  #fillOpenGaps(endMillis: number, results: Results): void {
-    const goesOn = this.#resultMillis > -Infinity && this.firstEndMillis === endMillis;
-    if (!goesOn || !this.#takesCompanions || results.companionsOf(this) === undefined) return;
-    fillOpenGaps(this.#windows, (startMillis) => results.wants(this, startMillis));
+  #feed(feeder: Feeder, window: Window | undefined, endMillis: number, results: Results): void {
+    this.#activeMillis = endMillis;
+    this.#liveSeries = this.canLag ? (window?.liveSeries ?? 0) : 0;
+    if (window !== undefined) countAtOnce(window);
+    noteMixedBuckets(window, results);
+    feeder.close(window, endMillis, results.contextOf(this, endMillis));
   }
 
-  #noteSilence(closedMillis: number): void {
-    const hasResults = this.#openResults !== 0 && this.#resultMillis > -Infinity;
-    const isSilent = hasResults && this.#resultMillis < closedMillis && this.#isPlainTotal;
-    this.#silentMillis = isSilent ? this.#resultMillis : Infinity;
-  }
-
-  /**
-   * The timestamp of a window's result. That is its end, unless the samples of a total break off in the
-   * window: at the end, the total would show a dip, and a spike once the rest has arrived.
-   */
-  #timestampOf(
-    window: Window | undefined,
-    endMillis: number,
-    isFilledIn: boolean,
-    results: Results,
-  ): number {
-    if (window === undefined || !this.#isPlainTotal || !hasSamples(window)) return endMillis;
-    // Which later samples have arrived depends on timing, so they are consulted only for a backfilled window.
-    const missed = isFilledIn ? [] : missedAfter(window);
-    if (isFilledIn ? this.#windows.some(hasSamples) : missed.length === 0) return endMillis;
-    const isPhased = !isFilledIn && this.#takesCompanions && results.version > 2;
-    const atMillis = isPhased ? breakMillisOf(window, missed) : window.newestMillis + 1;
-    return Math.min(endMillis, Math.max(atMillis, window.period.startMillis + 2));
-  }
-
-  /**
-   * Whether the output keeps emitting results until its debts are paid, even if all its inputs end. A
-   * cut-over without a last result drops the debts.
-   */
-  #keepsDebts(window: Window | undefined, endMillis: number, results: Results): boolean {
-    const debts = this.#debts;
-    if (debts === undefined) return false;
-    const isInForce =
-      hasSamples(window) ||
-      (window?.liveSeries ?? 0) > 0 ||
-      this.fedMillis === endMillis ||
-      debts.some(({ row }) => results.feeds(row, this, endMillis));
-    if (isInForce && results.version > 1 && results.wants(this, endMillis - this.plan.windowMillis))
-      return true;
-    for (const { increase } of debts) results.leaveOut(this, increase);
-    this.#debts = undefined;
-    return false;
-  }
-
-  /** Whether only its debts keep a total going when its shard moves. The next owner knows none, and sends no marker. */
-  #leavesWithDebts(window: Window | undefined, endMillis: number, results: Results): boolean {
-    if (this.#debts === undefined || this.#isLive || hasSamples(window)) return false;
-    return this.#isPlainTotal && results.version > 2 && !results.wants(this, endMillis);
-  }
-
-  /** @returns Whether a total continues across a gap, with the increase of that time. */
-  #settleGaps(window: Window | undefined, atMillis: number, results: Results): boolean {
-    if (window === undefined || (!hasGaps(window) && this.#debts === undefined)) return false;
-    const hadGaps = hasGaps(window);
-    const resumes = this.#resultMillis > -Infinity && this.hasTotals && this.keys.length > 0;
-    const sinceResultMillis = atMillis - (resumes ? this.#resultMillis : window.period.startMillis);
-    const context = { atMillis, sinceResultMillis };
-    const companions = resumes && hadGaps && this.#takesCompanions && results.companionsOf(this);
-    if (companions) {
-      const own = { key: this.plan.key, ends: this.#companionEnds ?? [], hole: this.#hole };
-      this.#companionEnds =
-        writeCompanion(window, { ...context, ...companions, ...own }) ?? this.#companionEnds;
+  #endInherited(endMillis: number, results: Results): void {
+    if (endMillis < (this.inheritedMillis ?? Infinity)) return;
+    // An inherited series needs its staleness marker even if this output never has a result for it.
+    this.inheritedMillis = undefined;
+    for (const [index, key] of this.keys.entries()) {
+      if (this.shows(key) || !results.wants(this, endMillis - this.plan.windowMillis)) continue;
+      this.#openResults |= 1 << index;
+      this.#end(index, endMillis, results);
     }
-    const isByRow = this.plan.kind === "growth-statistics";
-    const first = { isByRow, lateWindows: this.#lateWindows, lastMillisOf: results.lastMillisOf };
-    const { endMillis } = window.period;
-    const isLast = (row: number): boolean =>
-      !results.wants(this, endMillis) ||
-      (!results.feeds(row, this, endMillis + 1) && results.feeds(row, this, endMillis));
-    const { debts, leftOut } =
-      results.version === 1
-        ? { debts: [], leftOut: cutGaps(window, { ...context, ...first }) }
-        : spreadGaps(window, this.#debts ?? [], context, isLast);
-    this.#debts = debts.length > 0 ? debts : undefined;
-    if (leftOut > 0) results.leaveOut(this, leftOut);
-    return resumes && hadGaps;
+  }
+
+  /** Whether it was idle for too long, or while another owner of its shard restarted the totals. */
+  #wasAway(startMillis: number, results: Results): boolean {
+    const activeMillis = this.#activeMillis;
+    if (startMillis - activeMillis > results.ttlMillis) return true;
+    if (activeMillis >= startMillis || this.#resultMillis === -Infinity) return false;
+    const lastStartMillis = startMillis - this.plan.windowMillis;
+    return !results.wants(this, activeMillis) || !results.wants(this, lastStartMillis);
+  }
+
+  #forgetTotals(): void {
+    this.#memories = [];
+    this.#histogramTotal = undefined;
+    this.#resultMillis = -Infinity;
+  }
+
+  /** @returns False if no companion is possible. */
+  #writeCompanion(window: Window, results: Results): boolean {
+    const resultMillis = this.#resultMillis;
+    const context = resultMillis > -Infinity && this.#takesCompanions && results.companionsOf(this);
+    if (!context) return false;
+    const own = { key: this.plan.key, ends: this.#companionEnds ?? [], resultMillis };
+    const ends = writeCompanion(window, { ...context, ...own });
+    this.#companionEnds = ends ?? this.#companionEnds;
+    return ends !== undefined;
   }
 
   #finishAll(window: Window | undefined, closing: Closing, results: Results): void {
@@ -643,7 +552,7 @@ export class Output {
   /** Applies the plan's steps to a window's value, then emits the result or hands it to the next rollup. */
   #finish(index: number, result: number | undefined, closing: Closing, results: Results): void {
     const { steps, kind, windowMillis } = this.plan;
-    const endMillis = closing.startMillis + windowMillis;
+    const { endMillis } = closing;
     let value = result;
     let totalBefore: number | undefined;
     let hasReset = false;
@@ -660,39 +569,16 @@ export class Output {
         const memory = (this.#memories[index * steps.length + place] ??= createMemory());
         totalBefore = transformation === "Add" ? memory.total : undefined;
         value = transform(transformation, value, endMillis, memory);
+        if (memory.sent) value = atLeastSent(memory, endMillis, this.#windows.some(hasGaps));
       }
     }
     if (value === undefined) return this.#end(index, endMillis, results);
     const isBeginning = isFirst || (this.#openResults & (1 << index)) === 0;
-    if (closing.resumes && !isBeginning)
-      this.#fillHole(totalBefore ?? value, value, closing, results);
     this.#emit(index, value, isBeginning ? totalBefore : undefined, closing, results);
     // M3's `Reset` step writes a 0 between windows, so that each window counts by itself after a
     // failover.
     const resetMillis = endMillis + Math.max(1, Math.floor(windowMillis / 2));
     if (hasReset) results.emit(this, this.keys[index] ?? "", resetMillis, 0);
-  }
-
-  /**
-   * Puts the increase of a gap of all inputs at its true times, which needs no companion. The hole in the results
-   * would be longer than that in the samples, and `rate()` dips while its range ends in a hole.
-   */
-  #fillHole(
-    before: number,
-    after: number,
-    { startMillis, atMillis }: Closing,
-    results: Results,
-  ): void {
-    const [{ key, windowMillis }, fromMillis] = [this.plan, this.#resultMillis];
-    // The samples have resumed at some time in this window.
-    if (startMillis - fromMillis > lookbackMillis) return;
-    if (!this.#takesCompanions || results.companionsOf(this) === undefined) return;
-    const firstMillis = (Math.floor(fromMillis / windowMillis) + 1) * windowMillis;
-    for (let at = firstMillis; at <= startMillis; at += windowMillis) {
-      const share = (at - fromMillis) / (atMillis - fromMillis);
-      results.emit(this, key, at, before + shareOf(after - before, share));
-      this.#resultMillis = at;
-    }
   }
 
   /** Emits a native histogram. Its plan has one aggregation, and either no step or only `Add`. */
@@ -702,44 +588,33 @@ export class Output {
       if (limited !== sum) results.adjustHistogram("bucket_limit");
       return this.#emit(0, limited, undefined, closing, results);
     }
-    const hasRestarted = this.#restartFor(limited, closing, results);
+    this.#restartFor(limited, closing, results);
     const isBeginning = this.#histogramTotal === undefined || this.#openResults === 0;
     const before = this.#histogramTotal ?? { ...emptied(limited), kind: "counter" };
     const after = addToTotal(before, limited);
     this.#histogramTotal = limitBuckets(after, maxBuckets);
     if (limited !== sum || this.#histogramTotal !== after) results.adjustHistogram("bucket_limit");
-    const hasStart = isBeginning && (!hasRestarted || this.#hasRoomForStart(closing));
-    this.#emit(0, this.#histogramTotal, hasStart ? before : undefined, closing, results);
+    this.#emit(0, this.#histogramTotal, isBeginning ? before : undefined, closing, results);
   }
 
-  /** Drops a histogram total whose buckets do not suit an increase. @returns Whether it did. */
-  #restartFor(increase: NativeHistogram, closing: Closing, results: Results): boolean {
-    const [total, { startMillis }] = [this.#histogramTotal, closing];
+  /** Drops a histogram total whose buckets do not suit an increase. */
+  #restartFor(increase: NativeHistogram, closing: Closing, results: Results): void {
+    const total = this.#histogramTotal;
+    const { startMillis, resumes } = closing;
     const windows = (startMillis - (this.#restartMillis ?? -Infinity)) / this.plan.windowMillis;
-    const mayRefine = windows >= windowsBetweenRestarts && this.#hasRoomForStart(closing);
-    if (total === undefined || !needsRestart(total, increase, mayRefine)) return false;
+    // A restart needs a starting value, which cannot be sent after a gap.
+    const mayRefine = windows >= windowsBetweenRestarts && !resumes;
+    if (total === undefined || !needsRestart(total, increase, mayRefine)) return;
     this.#histogramTotal = undefined;
     this.#restartMillis = startMillis;
     this.totalStartMillis = 0;
     results.adjustHistogram("restart");
-    return true;
   }
 
-  /** Whether a starting value can be sent: not after a gap, nor in a window that already has a result. */
-  #hasRoomForStart({ resumes, startMillis }: Closing): boolean {
-    return !resumes && this.#resultMillis <= startMillis;
-  }
-
-  #forward(
-    value: number | undefined,
-    { atMillis: endMillis, isSilent }: Closing,
-    results: Results,
-  ): void {
+  #forward(value: number | undefined, { endMillis }: Closing, results: Results): void {
     if (value === undefined && !this.#isLive) return;
     const window = results.nextOf(this).windowAt(endMillis - 1);
     if (this.#isLive) window.liveSeries += 1;
-    if (isSilent) window.silentSeries += 1;
-    else window.newestMillis = endMillis;
     if (value !== undefined) window.accumulator.add(value, 1, 0, endMillis);
   }
 
@@ -747,7 +622,7 @@ export class Output {
     index: number,
     value: number | NativeHistogram,
     totalBefore: number | NativeHistogram | undefined,
-    { startMillis, atMillis, resumes }: Closing,
+    { startMillis, endMillis, resumes }: Closing,
     results: Results,
   ): void {
     const key = this.keys[index] ?? "";
@@ -760,12 +635,9 @@ export class Output {
       if (isZero && this.keys.length === 1) this.totalStartMillis = startMillis + 1;
       results.emit(this, key, startMillis + 1, totalBefore);
     }
-    const sinceMillis = startMillis - this.#resultMillis;
-    if (sinceMillis >= this.plan.windowMillis && sinceMillis < Infinity && this.#takesCompanions)
-      this.#hole = { startMillis: this.#resultMillis, endMillis: atMillis };
-    this.#resultMillis = atMillis;
+    this.#resultMillis = endMillis;
     this.#openResults |= 1 << index;
-    results.emit(this, key, atMillis, value);
+    results.emit(this, key, endMillis, value);
   }
 
   /** Marks an output series stale, once all its input series are. */
@@ -778,14 +650,6 @@ export class Output {
 
 function noteMixedBuckets(window: Window | undefined, results: Results): void {
   if (window?.accumulator.hasMixedBuckets?.() === true) results.adjustHistogram("mixed_buckets");
-}
-
-function hasSamples(window: Window | undefined): boolean {
-  return window !== undefined && window.newestMillis > -Infinity;
-}
-
-function hasGaps({ gaps }: Window): boolean {
-  return (gaps?.size ?? 0) > 0;
 }
 
 function isAdd(step: Plan["steps"][number]): boolean {

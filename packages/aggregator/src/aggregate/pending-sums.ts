@@ -143,7 +143,6 @@ export class PendingSums {
     for (const output of binding.outputs) {
       if (output.consumes !== "increase") continue;
       const window = output.windowAt(newestMillis);
-      if (newestMillis > window.newestMillis) window.newestMillis = newestMillis;
       if (window.accumulator instanceof IncreaseSum)
         window.accumulator.merge(slots[at + high] ?? 0, slots[at + low] ?? 0, samples);
     }

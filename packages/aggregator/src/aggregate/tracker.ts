@@ -14,14 +14,7 @@ import type { Binding, BindingTable } from "./matching/binding.ts";
 import type { Binder } from "./matching/binder.ts";
 import type { SeriesType } from "./matching/series-type.ts";
 import { absent } from "../series/interner.ts";
-import {
-  isOverdue,
-  leastShareOfInterval,
-  noteInterval,
-  realIntervalOf,
-  seriesFlags,
-  SeriesState,
-} from "../series/series-state.ts";
+import { noteInterval, seriesFlags, SeriesState } from "../series/series-state.ts";
 import type { SeriesTable } from "../series/series-table.ts";
 import {
   advanceCounter,
@@ -34,8 +27,7 @@ import {
 } from "./counter.ts";
 import { noteLate } from "./companions.ts";
 import { seriesIdOf } from "./feeds/series-feeder.ts";
-import { addGap, addMissed, isFirstGap, isGap } from "./gaps.ts";
-import { intervalAtGap, isFilled } from "./open-gaps.ts";
+import { addGap, intervalAtGap, isFirstGap, isGap } from "./gaps.ts";
 import type { CatchUp, Output, WindowGroup } from "./output.ts";
 import type { Ownership } from "../model/ownership.ts";
 import { type Rejection, Sample } from "../model/sample.ts";
@@ -44,8 +36,6 @@ import { type Rejection, Sample } from "../model/sample.ts";
 export const rowsPerStep = 20_000;
 
 export interface TrackerOptions {
-  /** The version that the log uses; see `logVersion`. */
-  readonly version: number;
   readonly ownership: Pick<Ownership, "routedSince">;
   /** A series that has had no sample for this long counts as new when it returns. */
   readonly seriesTtlMillis: number;
@@ -229,7 +219,6 @@ export class Tracker {
       const isOnTime =
         isLive &&
         (state.flags & mayHaveEnded) === 0 &&
-        !this.#hasMissed(state, endMillis, group.windowMillis) &&
         (routedMillis === undefined ||
           !wasSilentAt(state, Math.max(routedMillis, endMillis), group));
       const tally = tallies[owner] ?? 0;
@@ -248,13 +237,8 @@ export class Tracker {
         const own = lags.size === 0 ? undefined : lags.get(output);
         onlyCounts &&= own === undefined && output.consumes !== "latest";
         // A lagging output may still have open windows from before a cut-over.
-        if (own !== undefined && this.#options.version > 2)
-          this.#carryOn(row, current, state, own.untilMillis, 1, output);
-        else if (!hasLeft) {
-          const sinceMillis = Math.max(lastMillis, isLive ? fromMillis : -Infinity);
-          const afterMillis = own === undefined ? endMillis - 1 : sinceMillis;
-          this.#carry(row, output, state, afterMillis, own?.untilMillis ?? endMillis, 1);
-        }
+        if (own !== undefined) this.#carryOn(row, current, state, own.untilMillis, 1, output);
+        else if (!hasLeft) this.#carry(row, output, state, endMillis - 1, endMillis, 1);
       }
       if (onlyCounts) tallies[owner] = 1;
     }
@@ -336,7 +320,7 @@ export class Tracker {
     // A collector that restarts gives running counters a new start time, so only a fall proves a reset. The
     // exception is a counter that has had a single value since its last start, as in a job that exports once.
     const goesOn = sample.value >= state.baseline && (state.flags & mayBeNew) === 0;
-    if (!goesOn || this.#options.version < 3) restartCounter(state);
+    if (!goesOn) restartCounter(state);
   }
 
   /**
@@ -345,7 +329,7 @@ export class Tracker {
    */
   #advance(row: number, binding: Binding, state: SeriesState, sample: Sample): void {
     const { atMillis, value } = sample;
-    const isFirst = (state.flags & hasRestarted) !== 0 && value > 0 && this.#options.version > 2;
+    const isFirst = (state.flags & hasRestarted) !== 0 && value > 0;
     if (sample.canRepeat) this.#table.history.push(row, state, atMillis, this.historyMillis);
     this.#bridge(row, binding, state, sample, 1);
     if (hasInterval(binding, state, sample)) noteInterval(state, atMillis - state.lastMillis);
@@ -375,17 +359,13 @@ export class Tracker {
     const isDelta = binding.type === "delta" || binding.type === "delta-histogram";
     const { isRegular } = before;
     const fromMillis = gapStartOf(before);
-    const isReordered = atMillis <= this.#table.states.lastMillisAt(row);
     for (const output of binding.outputs) {
       if (output.consumes !== "increase") continue;
-      if (isReordered && isFilled(output.windows, row, atMillis)) continue;
       // An increase whose window is closed counts in the first open one.
       const ownMillis = isDelta ? this.#countedMillis(output, atMillis) : atMillis;
-      const isOpen = ownMillis >= output.closedMillis;
-      const countedMillis = isOpen ? ownMillis : Math.max(ownMillis, output.openMillis);
-      if (!isOpen && this.#hasEnded(row, binding, output, atMillis)) continue;
-      const window = output.windowAt(countedMillis);
-      if (countedMillis > window.newestMillis) window.newestMillis = countedMillis;
+      const isLate = ownMillis < output.closedMillis;
+      if (isLate && this.#hasEnded(row, binding, output, atMillis)) continue;
+      const window = output.windowAt(isLate ? output.closedMillis : ownMillis);
       const increases =
         histogram &&
         (isDelta
@@ -395,12 +375,11 @@ export class Tracker {
         increases?.count ?? (isDelta ? value : this.#increaseFor(output, binding, before, sample));
       const intervalMillis = this.#usualInterval(row, before, output, atMillis);
       const hasGap = isGap(atMillis - fromMillis, intervalMillis);
-      const isLate = countedMillis > ownMillis;
       const isLong =
         (isLate && isRegular) || (hasGap && isFirstGap(window, row, fromMillis, atMillis));
       const isProrated = isLong && output.plan.keepsTotal !== true;
       const series = increases === undefined ? "" : this.#identityOf(row);
-      // Every late increase is kept aside, so that the window is known to have had late samples.
+      // A late increase of a total is kept aside even without an interval, for a companion.
       if (increase > 0 && (isProrated || (isLate && weight === 1 && output.hasTotals))) {
         const gap = {
           increase,
@@ -412,7 +391,7 @@ export class Tracker {
           isLate,
         };
         addGap(window, row, gap, weight);
-        if (isLate && !sample.isRedone && this.#options.version > 2) noteLate(window, gap, hasGap);
+        if (isLate && !sample.isRedone) noteLate(window, gap, hasGap);
       } else if (increases === undefined) window.accumulator.add(increase, weight, row, atMillis);
       else window.accumulator.addHistogram?.(increases, series);
     }
@@ -421,13 +400,13 @@ export class Tracker {
   /** A series' usual interval; 0 if it has none. A gap makes a series look irregular, but keeps the interval. */
   #usualInterval(row: number, state: SeriesState, output: Output, atMillis: number): number {
     if (state.isRegular || (state.flags & hasEnded) !== 0) return state.intervalMillis;
-    return this.#options.version > 2 ? intervalAtGap(output.windows, row, atMillis) : 0;
+    return intervalAtGap(output.windows, row, atMillis);
   }
 
   /** Whether the rule of an output has ended before the window in which a late increase would count. */
   #hasEnded(row: number, binding: Binding, output: Output, atMillis: number): boolean {
-    if (output.openMillis < binding.untilMillis) return false;
-    const { outputs } = this.#bindingAt(row, binding, output.openMillis);
+    if (output.closedMillis < binding.untilMillis) return false;
+    const { outputs } = this.#bindingAt(row, binding, output.closedMillis);
     this.#binder.revalidate(binding, atMillis);
     return !outputs.includes(output);
   }
@@ -521,28 +500,12 @@ export class Tracker {
     for (let start = firstStart; start + windowMillis <= untilMillis; start += windowMillis) {
       const window = output.windowAt(start);
       window.liveSeries += weight;
-      if (this.#hasMissed(state, start + windowMillis, windowMillis)) {
-        if (lastMillis < start) window.silentSeries += weight;
-        const dueMillis = lastMillis + state.intervalMillis;
-        if (dueMillis >= start && output.consumes === "increase")
-          addMissed(window, dueMillis, weight);
-      }
       if (output.consumes !== "latest") continue;
       window.accumulator.add(lastValue, weight, row, lastMillis);
       const histogram = this.#table.histograms.get(row);
       if (histogram !== undefined)
         window.accumulator.addHistogram?.(histogram, this.#identityOf(row));
     }
-  }
-
-  /** Whether a sample was due before `endMillis`. */
-  #hasMissed(state: SeriesState, endMillis: number, windowMillis: number): boolean {
-    const { lastMillis, intervalMillis } = state;
-    const ageMillis = endMillis - lastMillis;
-    if (ageMillis < leastShareOfInterval * intervalMillis) return false;
-    if (isOverdue(state, lastMillis, endMillis)) return true;
-    const isDue = state.isRegular && realIntervalOf(intervalMillis, windowMillis) < ageMillis;
-    return isDue && ageMillis <= windowMillis && this.#options.version > 2;
   }
 
   /**
@@ -575,7 +538,6 @@ export class Tracker {
       } else if (output.consumes === "samples" && atMillis >= closedMillis && !isMarker) {
         const isTimer = binding.type === "timer";
         const window = output.windowAt(isTimer ? this.#countedMillis(output, atMillis) : atMillis);
-        if (atMillis > window.newestMillis) window.newestMillis = atMillis;
         window.accumulator.add(
           sample.value,
           sample.weight,

@@ -8,7 +8,6 @@ import {
   seriesLayout,
 } from "@quorate/samples";
 import type { Emit } from "../aggregate/aggregation.ts";
-import { totalKeyOf } from "../aggregate/companions.ts";
 import type { IngestResult, Rejected } from "../aggregate/ingester.ts";
 import { viewOf } from "../series/interner.ts";
 import type { SeriesRef } from "../series/series-ref.ts";
@@ -89,16 +88,52 @@ export function gateResults(budgets: Budgets, emit: Emit): Emit {
     candidate.plan = plan;
     candidate.intervalMillis = plan.windowMillis;
     candidate.keepsHistogramsWhole = budgets.ledger.held.keepsHistogramsWhole;
-    // A companion shares the place of its total, and does not end it.
-    const totalKey = totalKeyOf(key);
-    candidate.hasEnded = totalKey === key && typeof value === "number" && isStaleMarker(value);
+    candidate.hasEnded = typeof value === "number" && isStaleMarker(value);
     candidate.hasValue = !candidate.hasEnded;
     candidate.setTenant(plan.tenant);
-    const pool = budgets.admit(candidate.setKey(totalKey));
+    const pool = budgets.admit(candidate.setKey(key));
     if (pool === undefined) emit(key, atMillis, value, plan, startMillis);
     else if (candidate.hasValue) budgets.noteRejection(pool, candidate.series, 1);
   };
 }
+
+/**
+ * Hands each companion to `emit` if its budget has room, and otherwise to `refuse`. They keep their
+ * places until the last one is judged, since the receiver gets them all at once.
+ */
+export function* gateCompanions(
+  budgets: Budgets,
+  results: readonly Parameters<Emit>[],
+  { emit, refuse }: Readonly<Record<"emit" | "refuse", Emit>>,
+): Generator<undefined> {
+  const hasBudgets = budgets.begin();
+  const candidate = new Candidate();
+  candidate.isOutput = true;
+  const admits = ([key, , , plan]: Parameters<Emit>, hasEnded: boolean): boolean => {
+    candidate.plan = plan;
+    candidate.intervalMillis = plan.windowMillis;
+    candidate.keepsHistogramsWhole = budgets.ledger.held.keepsHistogramsWhole;
+    candidate.hasEnded = hasEnded;
+    candidate.hasValue = !hasEnded;
+    candidate.setTenant(plan.tenant);
+    return !hasBudgets || budgets.admit(candidate.setKey(key)) === undefined;
+  };
+  const admitted: Parameters<Emit>[] = [];
+  let hasRoom = false;
+  for (const [at, result] of results.entries()) {
+    const [key, , , plan] = result;
+    const before = results[at - 1];
+    if (before?.[0] !== key || before[3] !== plan) {
+      hasRoom = admits(result, false);
+      if (hasRoom) admitted.push(result);
+    }
+    (hasRoom ? emit : refuse)(...result);
+    if ((at + 1) % resultsPerSlice === 0) yield;
+  }
+  for (const result of admitted) admits(result, true);
+}
+
+const resultsPerSlice = 4_000;
 
 function describe(series: SeriesRef, { name, settings }: Pool): string {
   const { id } = prometheusMetric(decodeLabels(series.key()));

@@ -43,6 +43,8 @@ export interface Envelope {
   readonly movedMillis?: number | undefined;
   /** The newest timestamp of these pass-through samples, but no later than their arrival. */
   readonly newestMillis?: number | undefined;
+  /** Whether these results are companions, which travel apart from all others. */
+  readonly areCompanions?: boolean | undefined;
   /** What remote write 2.0 would add. If absent, a compressed body has none, and a plain one must be read. */
   readonly extras?: Extras;
 }

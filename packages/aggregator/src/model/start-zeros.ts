@@ -67,6 +67,7 @@ export async function withoutZeros(
   const requests: Uint8Array[] = [];
   for (const bytes of flush.requests) {
     const { body, destination, cursor } = open(bytes);
+    const { areCompanions } = decodeQueued(bytes);
     const parts: Uint8Array[] = [];
     while (cursor.next()) {
       if (needless[series++] === 1 && skipZero(cursor, flush.windowMillis)) {
@@ -75,7 +76,7 @@ export async function withoutZeros(
         samples -= 1;
       } else parts.push(body.subarray(cursor.begin, cursor.end));
     }
-    requests.push(encodeQueued({ destination, body: Buffer.concat(parts) }));
+    requests.push(encodeQueued({ destination, areCompanions, body: Buffer.concat(parts) }));
     await nextTurn();
   }
   return { ...flush, requests, samples };

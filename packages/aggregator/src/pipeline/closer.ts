@@ -5,20 +5,21 @@ import type { Tracer } from "@opentelemetry/api";
 import { findCollisions } from "../aggregate/collisions.ts";
 import { findIncomplete } from "../aggregate/completeness.ts";
 import { type Backlog, findBacklog, findFastRules } from "../aggregate/warnings.ts";
-import { gateResults } from "../budgets/gates.ts";
 import { closingOf, type ClosingView } from "../decide/closing.ts";
 import { type FlushWindow, passThroughWindow, type PassThroughProgress } from "../model/flush.ts";
 import type { Watermark } from "../model/routed-part.ts";
 import { patientLatenesses, tickMillis } from "../model/times.ts";
 import type { Entry, Settings } from "../storage/entry.ts";
-import { RemoteWriteFlushBuilder } from "../storage/remote-write-flush-builder.ts";
 import type { Log } from "./log.ts";
+import { flushOf } from "./result-flush.ts";
 import type { Senders } from "./senders.ts";
 import { appendAdmissions, type Term } from "./term.ts";
 
 export interface CloserOptions extends Pick<Settings, "latenessMillis" | "seriesTtlMillis"> {
   /** Whether a window is closed before its lateness is over, once all its samples have arrived. @default false */
   readonly closesEarly?: boolean;
+  /** Whether late increases go into companions, where all receivers can use them. @default true */
+  readonly writesCompanions?: boolean;
 }
 
 export interface CloserDependencies extends Pick<Runtime, "timers"> {
@@ -72,11 +73,8 @@ export class Closer {
       term.append({ kind: "step" });
     }
     const { closing } = state;
-    const builder = closing && new RemoteWriteFlushBuilder(closing);
-    if (builder !== undefined)
-      await this.#inSlices(state.results(gateResults(state.budgets, builder.add.bind(builder))));
-    const results = builder?.finish();
-    term.append({ kind: "done", results: results?.samples === 0 ? undefined : results });
+    const flushed = closing && (await this.#inSlices(flushOf(state, closing)));
+    term.append({ kind: "done", ...flushed });
   }
 
   /** Closes windows up to `endMillis`, whatever senders may still have for them. */
@@ -86,7 +84,8 @@ export class Closer {
       const window = { windowMillis, endMillis: next };
       const slowReachedMillis = log.state.deliveries.slowReachedMillis(senders.now);
       const hasSlowSenders = slowReachedMillis !== undefined || undefined;
-      const hasCompanions = receivers.every((each) => each.takesCompanions) || undefined;
+      const isWanted = this.#options.writesCompanions !== false;
+      const hasCompanions = isWanted && receivers.every((each) => each.takesCompanions);
       const close = (): Promise<void> =>
         this.#run({ kind: "close", ...window, hasSlowSenders, slowReachedMillis, hasCompanions });
       await inSpan(tracer, "close windows", window, close);

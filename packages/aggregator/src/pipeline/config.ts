@@ -9,7 +9,7 @@ import {
   encodeRuleSet,
   withRuleOptions,
 } from "@quorate/rules";
-import type { Config, Settings, StoredRules } from "../storage/entry.ts";
+import { type Config, logVersion, type Settings, type StoredRules } from "../storage/entry.ts";
 
 /** Picks the {@link Settings} from the options of an instance. */
 export function settingsOf(options: Settings): Settings {
@@ -40,6 +40,7 @@ export function configOf(
   });
   const text = placement && encodePlacement(placement);
   return {
+    version: logVersion,
     settings: settingsOf(options),
     rules: stored,
     placement: text,

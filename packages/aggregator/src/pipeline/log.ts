@@ -310,10 +310,9 @@ export class Log implements LogHead {
         // Skip other entries: earlier ones are in the checkpoint, and later ones follow a failed write or
         // power cut.
         else if (logged.index === this.index + 1) {
+          this.#keep(logged, encoded);
+          this.written = logged.index;
           state.apply(logged.entry, false);
-          const { term, index } = logged;
-          [this.term, this.index, this.written] = [term, index, index];
-          this.tail.push({ term, index, encoded });
           // A follower may lack the last entries, and cannot copy the state while the store is away.
           while (this.tail.sizeBytes > maxRecoveredBytes) this.tail.trim(this.tail.baseIndex + 1);
         }
@@ -328,10 +327,20 @@ export class Log implements LogHead {
     await (head === undefined ? this.#checkpoint() : journal.rotate());
   }
 
-  #write(logged: LogRecord, encoded: Uint8Array): void {
-    const { term, index, entry } = logged;
-    [this.term, this.index] = [term, index];
+  /** Makes an entry the last one, before it is applied. */
+  #keep({ term, index, entry }: LogRecord, encoded: Uint8Array): void {
+    this.term = term;
+    this.index = index;
     this.tail.push({ term, index, encoded });
+    const { config } = this.#state;
+    // Replicas of two releases differ after the same entries, so none may continue from before.
+    if (entry.kind === "config" && config !== undefined && config.version !== entry.config.version)
+      this.tail.trim(index);
+  }
+
+  #write(logged: LogRecord, encoded: Uint8Array): void {
+    const { index, entry } = logged;
+    this.#keep(logged, encoded);
     if (this.#journalState === "broken") return;
     try {
       this.#journal?.append(encoded);

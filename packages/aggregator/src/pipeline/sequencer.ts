@@ -250,7 +250,7 @@ export class Sequencer {
     const { state } = log;
     const isFull = (): boolean =>
       state.aggregation.seriesCount + count > state.aggregation.options.maxSeries;
-    if (!isFull() || !log.isIdle || state.isBusy || state.aggregation.options.version < 2) return;
+    if (!isFull() || !log.isIdle || state.isBusy) return;
     const closedMillis = state.aggregation.openMillis;
     if (closedMillis === this.#freedMillis) return;
     for (const endedMillis of [closedMillis - lookbackMillis, closedMillis]) {

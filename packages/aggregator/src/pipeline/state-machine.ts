@@ -22,6 +22,7 @@ import {
   staleMarker,
 } from "@quorate/samples";
 import { Aggregation, type AggregationOptions, type Emit } from "../aggregate/aggregation.ts";
+import { isCompanion } from "../aggregate/companions.ts";
 import { type Arrival, Ingester, type IngestResult } from "../aggregate/ingester.ts";
 import { Budgets } from "../budgets/budgets.ts";
 import {
@@ -39,7 +40,6 @@ import { SeriesOrder } from "../remote-write/pass-through/series-order.ts";
 import {
   type Config,
   type Entry,
-  firstLogVersion,
   logVersion,
   type RequestEntry,
   type Sending,
@@ -54,6 +54,7 @@ import { uncompress } from "../storage/state-format.ts";
 import { isSameConfig, rulesOf, settingsOf } from "./config.ts";
 import { Deliveries } from "./deliveries.ts";
 import { LastFlushes } from "./last-flushes.ts";
+import { countRefused, followResults } from "./sent-results.ts";
 
 /** A result that waits for the end of its closing. A staleness marker has no value, as a NaN could lose its bits. */
 type Result = readonly [SeriesKey, number, number | NativeHistogram | undefined, Plan, number?];
@@ -91,6 +92,8 @@ export class StateMachine {
   shardSet: number | undefined;
   /** When samples were last ingested, by any leader. */
   receivedMillis: number | undefined;
+  /** How many companions were made, and how many of those had no room. They are not saved. */
+  readonly companions: Record<"made" | "refused", number> = { made: 0, refused: 0 };
   /** An estimate of the replay cost, in samples. Samples whose rows were not guessed count twice. */
   work = 0;
   readonly #options: AggregationOptions;
@@ -106,7 +109,6 @@ export class StateMachine {
     const { ownership } = this;
     const options = {
       ...settingsOf(settings),
-      version: logVersion,
       clock,
       ownership,
       rules: () => this.#rules,
@@ -128,6 +130,11 @@ export class StateMachine {
   /** Whether an operation has begun and is not done. No checkpoint can be made meanwhile. */
   get isBusy(): boolean {
     return this.#operation !== undefined;
+  }
+
+  /** Whether the entries are those of a leader with another arithmetic. */
+  get #isForeign(): boolean {
+    return this.config !== undefined && this.config.version !== logVersion;
   }
 
   /** Whether the operation needs more steps. */
@@ -168,7 +175,8 @@ export class StateMachine {
    */
   apply(entry: Entry, isIngested: boolean): void {
     // A scan counts as one step in the log, however many steps this replica needs for it.
-    if (entry.kind === "config" || entry.kind === "request" || entry.kind === "types")
+    const changesSeries = entry.kind === "request" || entry.kind === "types";
+    if (entry.kind === "config" || changesSeries || (entry.kind === "sent" && entry.refused))
       while (this.#aggregation.isScanning) this.#step();
     switch (entry.kind) {
       case "config":
@@ -196,7 +204,8 @@ export class StateMachine {
       case "step":
         return this.#step();
       case "done":
-        return this.#finish(entry.results);
+        this.#finish(entry.results);
+        return this.#countRefused(entry.refused);
       case "admissions":
         return isIngested ? undefined : this.budgets.ledger.applyChanges(entry);
       case "sending": {
@@ -205,7 +214,8 @@ export class StateMachine {
         return void this.sending.set(entry.receiver, { ...entry, sorted: entry.sorted ?? sorted });
       }
       case "sent":
-        return this.#noteSent(entry);
+        this.#noteSent(entry);
+        return this.#countRefused(entry.refused);
       default:
         assertNever(entry);
     }
@@ -244,7 +254,7 @@ export class StateMachine {
     for (const { ruleSet, options } of config.rules)
       this.work += (ruleSet.length + (options?.length ?? 0)) / ruleBytesPerSample;
     [this.config, this.shardSet] = [config, config.shardSet];
-    Object.assign(this.#options, config.settings, { version: config.version ?? firstLogVersion });
+    Object.assign(this.#options, config.settings);
     const placement =
       config.placement === undefined ? undefined : decodePlacement(config.placement);
     this.ownership.update(placement, config.shardSet);
@@ -375,17 +385,17 @@ export class StateMachine {
     yield* aggregation.prepareClose(windowMillis, endMillis);
     // Samples for an earlier window may have arrived during the preparation.
     window.endMillis = aggregation.nextEnd(windowMillis, endMillis) ?? endMillis;
-    // A replica of 0.4.0 knows only whether some sender is slow.
-    const reachedMillis = aggregation.options.version > 2 ? slowReachedMillis : undefined;
     yield* aggregation.close(
       windowMillis,
       window.endMillis,
       (key, atMillis, value, plan, start) => {
         const isMarker = typeof value === "number" && isStaleMarker(value);
+        if (isCompanion(key, plan) && key !== results.at(-1)?.[0]) this.companions.made += 1;
         results.push([key, atMillis, isMarker ? undefined : value, plan, start ?? 0]);
       },
-      hasSlowSenders === true ? (reachedMillis ?? Infinity) : undefined,
-      hasCompanions,
+      hasSlowSenders === true ? (slowReachedMillis ?? Infinity) : undefined,
+      // The results of another release say which companions there are.
+      hasCompanions === true && !this.#isForeign,
     );
   }
 
@@ -399,9 +409,15 @@ export class StateMachine {
     while (this.hasSteps) this.#step();
     this.#operation = undefined;
     if (results === undefined) return;
+    if (this.#isForeign) followResults(this.#aggregation, results);
     this.latest.set(results.windowMillis, results);
     this.lastFlushes.offer(results);
     this.queue.hold(results);
+  }
+
+  #countRefused(requests: readonly Uint8Array[] | undefined): void {
+    if (requests !== undefined)
+      this.companions.refused += countRefused(this.#aggregation, requests);
   }
 
   #noteSent(sent: Sent): void {

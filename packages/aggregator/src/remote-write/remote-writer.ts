@@ -177,6 +177,23 @@ export class RemoteWriter {
     return tally.result();
   }
 
+  /**
+   * @internal Offers samples that may be refused without a loss, to see whether their series fit.
+   * @throws The signal's reason when it aborts.
+   */
+  async hasRoom(flush: Flush, signal: AbortSignal, options: SendOptions = {}): Promise<boolean> {
+    const { wasUnderWay = false, isInTheWay } = options;
+    for (const request of flush.requests.map(decodeQueued)) {
+      if (!isMeantFor(this.#receiver, request.destination, false)) continue;
+      const outgoing = new Outgoing(this.#addressed(request), wasUnderWay);
+      const { rejected } = await this.#sender.send(outgoing, { signal, isInTheWay }, true);
+      if (rejected === undefined || rejected.scope === "size") continue;
+      // What the previous leader has stored is too old now, but no limit applies to its series.
+      if (!wasUnderWay || rejected.cause === "limit") return false;
+    }
+    return true;
+  }
+
   /** Closes the connections to the receiver. */
   close(): void {
     this.#sender.close();

@@ -36,6 +36,7 @@ import {
 import type { SendOptions, SendResult } from "../remote-write/remote-writer.ts";
 import type { Sending, Sent } from "../storage/entry.ts";
 import { filterFlush } from "../storage/filter-flush.ts";
+import { splitCompanions } from "./companion-delivery.ts";
 import { Freshness } from "./freshness.ts";
 import { GatedQueue } from "./gated-queue.ts";
 import type { Handover } from "./handover.ts";
@@ -54,6 +55,8 @@ export interface ResultReceiver {
    * the promise is rejected only when the signal aborts.
    */
   send(flush: Flush, signal: AbortSignal, options: SendOptions): Promise<SendResult | void>;
+  /** @internal Offers the starting zeros of companions. @returns Whether it has taken all of them. */
+  hasRoom?(zeros: Flush, signal: AbortSignal, options: SendOptions): Promise<boolean>;
 }
 
 export interface DeliveryOptions extends PassThroughDelays {
@@ -325,7 +328,7 @@ export class Delivery {
     options: SendOptions,
     progress: Pick<Sent, "endMillis" | "gateMillis"> | undefined,
   ): Promise<void> {
-    const { client, term } = this.#dependencies;
+    const { client, term, receivers } = this.#dependencies;
     const { windowMillis, samples } = flush;
     await this.#whilePaused();
     const attributes = {
@@ -337,13 +340,20 @@ export class Delivery {
     const sent = inSpan(client.runtime.tracer, "send window", attributes, async () => {
       const isInTheWay = (): boolean => this.#isInTheWay(lane);
       using _wait = this.freshness.awaitReceiver(lane);
-      const result = await receiver.send(flush, term.signal, { ...options, isInTheWay });
+      const all = { ...options, isInTheWay };
+      // Totals are the same for all receivers, so they cannot take what only one of several refuses.
+      const isAsked = receivers.length === 1 && receiver.hasRoom !== undefined;
+      const parts = isAsked ? splitCompanions(flush) : undefined;
+      const result = await receiver.send(parts?.totals ?? flush, term.signal, all);
       if (result !== undefined) this.freshness.note(lane, newestOf(flush), result);
       const active = this.#lanes.get(progressId(windowMillis, lane.name));
       if (active && result !== undefined && result.accepted > 0)
         active.acceptedMillis = flush.endMillis;
+      const hasRoom = parts && (await receiver.hasRoom?.(parts.zeros, term.signal, all));
+      if (parts && hasRoom) await receiver.send(parts.rest, term.signal, all);
+      const refused = hasRoom ? undefined : parts?.companions;
       if (progress !== undefined)
-        term.append({ kind: "sent", receiver: lane.name, windowMillis, ...progress });
+        term.append({ kind: "sent", receiver: lane.name, windowMillis, ...progress, refused });
     });
     this.#underWay.add(sent);
     await sent.finally(() => this.#underWay.delete(sent));

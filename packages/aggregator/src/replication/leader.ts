@@ -27,7 +27,7 @@ import { lagMillis, tickMillis } from "../model/times.ts";
 import type { Log } from "../pipeline/log.ts";
 import type { Senders } from "../pipeline/senders.ts";
 import type { Term } from "../pipeline/term.ts";
-import { type Entry, firstLogVersion, logVersion } from "../storage/entry.ts";
+import { type Entry, logVersion } from "../storage/entry.ts";
 import { transferSilenceMillis } from "../storage/state-transfer.ts";
 import type { InSyncSet, SetKeys } from "./in-sync.ts";
 import type { FollowerMessage, LeaderMessage, Report } from "./peers.ts";
@@ -43,16 +43,12 @@ export interface LeaderDependencies {
   /** The term of the entries, if this leader resumes an earlier one without the store. It then changes no members. */
   readonly resumedTerm?: number | undefined;
   readonly senders: Senders;
-  /** Called when {@link Leader.version} has changed. */
-  onVersion(): void;
 }
 
 /** What the leader knows of one follower. */
 interface Progress {
   replica: string;
   state: "copying" | "catching up" | "joining" | "in sync";
-  /** The newest version of the log that the follower can apply; undefined until it has connected. */
-  version?: number;
   /** What it has confirmed in this term; -1 before that. */
   written: number;
   synced: number;
@@ -82,8 +78,6 @@ const maxWriteBytes = 1024 * 1024;
 
 export class Leader implements Term {
   readonly term: number;
-  /** The version of the log that all followers can apply. */
-  version: number;
   readonly #set: InSyncSet;
   readonly #dependencies: LeaderDependencies;
   readonly #ended = new AbortController();
@@ -107,8 +101,6 @@ export class Leader implements Term {
       if (replica !== log.replica) this.#add(replica);
     // A leader that resigns names its successor, so any other has died or is cut off.
     if (previous !== undefined && previous !== log.replica) this.#lose(previous, 0);
-    this.version = log.state.config?.version ?? firstLogVersion;
-    this.version = this.#commonVersion();
     log.onProgress = () => this.#advance();
     log.state.budgets.ledger.changed = [];
   }
@@ -207,6 +199,13 @@ export class Leader implements Term {
     // A follower that has missed a placement would replace its state with one that lacks its own shards.
     if ((hello.shardSet ?? shardSet) !== shardSet)
       return yield [{ kind: "refused", reason: `it is not in shard set ${hello.shardSet}` }];
+    // A follower of an earlier release would compute other totals, and must not take over with them.
+    if ((hello.version ?? 0) < logVersion) {
+      for (const each of this.#followers) if (each.replica === hello.replica) this.#forget(each);
+      return yield [
+        { kind: "refused", reason: "it runs a later release; upgrade this replica too" },
+      ];
+    }
     const connection = new AbortController();
     const follower = this.#connect(hello, connection);
     void this.#listen(follower, incoming, connection);
@@ -251,7 +250,7 @@ export class Leader implements Term {
     return follower;
   }
 
-  #connect(hello: Report & { readonly version?: number }, connection: AbortController): Progress {
+  #connect(hello: Report, connection: AbortController): Progress {
     const { log } = this.#dependencies;
     const known = [...this.#followers].find(({ replica }) => replica === hello.replica);
     const follower = known ?? this.#add(hello.replica);
@@ -262,11 +261,7 @@ export class Leader implements Term {
     follower.connection?.abort();
     follower.woken?.resolve();
     Object.assign(follower, { connection, silentTicks: 0, isHeartbeatDue: true });
-    follower.version = hello.version ?? firstLogVersion;
-    // A follower of an earlier release would compute different totals from the existing entries.
-    const isEarlier = follower.version < this.version;
-    this.#agreeOnVersion();
-    if (log.tail.continues(hello) && !isEarlier) {
+    if (log.tail.continues(hello)) {
       follower.keptIndex = hello.index;
       if (follower.state === "copying") follower.state = "catching up";
     } else {
@@ -274,19 +269,6 @@ export class Leader implements Term {
       this.#changed.resolve();
     }
     return follower;
-  }
-
-  #commonVersion(): number {
-    const versions = [...this.#followers]
-      .filter(({ replica, connection }) => connection !== undefined || this.#members.has(replica))
-      .map(({ version }) => version ?? this.version);
-    return Math.min(logVersion, ...versions);
-  }
-
-  #agreeOnVersion(): void {
-    const before = this.version;
-    this.version = this.#commonVersion();
-    if (this.version !== before) this.#dependencies.onVersion();
   }
 
   async #listen(
@@ -383,7 +365,6 @@ export class Leader implements Term {
 
   #tick(): void {
     const { log, logger, keys } = this.#dependencies;
-    this.#agreeOnVersion();
     for (const follower of this.#followers) {
       const { replica, state, connection } = follower;
       follower.isHeartbeatDue = true;

@@ -85,7 +85,6 @@ export class Leadership {
       ...dependencies,
       timers,
       keys: membership?.keys,
-      onVersion: () => this.configure(),
     }));
     this.#sequencer = new Sequencer(options, { ...dependencies, term, timers });
     this.closer = new Closer(options, { ...dependencies, term, timers, tracer, problem });
@@ -126,8 +125,7 @@ export class Leadership {
   /** Appends the present rules and placement. The caller must call it after each change of those. */
   configure(): void {
     if (this.leader.signal.aborted) return;
-    const config = { ...this.#dependencies.config(), version: this.leader.version };
-    this.leader.append({ kind: "config", config });
+    this.leader.append({ kind: "config", config: this.#dependencies.config() });
   }
 
   /**

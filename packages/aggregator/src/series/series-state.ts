@@ -51,15 +51,6 @@ export class SeriesState {
 /** The part of a series' state that says how often it is scraped. */
 export type Cadence = Pick<SeriesState, "intervalMillis" | "isRegular">;
 
-/** A real interval is at least this share of the stored one. */
-export const leastShareOfInterval: number = 16 / 17;
-
-/** Undoes the rounding of a stored interval, if it may divide the window, as real ones mostly do. */
-export function realIntervalOf(intervalMillis: number, windowMillis: number): number {
-  const millis = windowMillis / Math.ceil(windowMillis / intervalMillis);
-  return millis >= leastShareOfInterval * intervalMillis ? millis : intervalMillis;
-}
-
 /** Records the time between a series' last two samples. It is rounded up by at most 6 %, to what can be stored. */
 export function noteInterval(cadence: Cadence, millis: number): void {
   cadence.isRegular = Math.abs(millis - cadence.intervalMillis) < cadence.intervalMillis / 4;

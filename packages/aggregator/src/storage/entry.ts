@@ -26,14 +26,15 @@ import {
 } from "./saved-senders.ts";
 
 /**
- * The version of the rules by which replicas apply entries. A leader uses the newest that all its followers know.
+ * Names the arithmetic by which this release turns entries into results. Raise it with every change
+ * of that. No code asks for a certain version:
  *
- * 1. 0.3.0 leaves out the increases of gaps.
- * 2. 0.4.0 spreads them, lets outputs wait for slow senders, and frees the rows of ended series.
- * 3. 0.5.0 writes them into companions, lets more outputs wait, and doubts start times and OTLP attributes.
+ * - A replica applies the entries of any other version in its own way, and goes on from the totals
+ *   in their results; see `sent-results.ts`.
+ * - A leader writes its own version, which followers then copy its state for, and it refuses
+ *   followers of an earlier one.
  */
-export const logVersion = 3;
-export const firstLogVersion = 1;
+export const logVersion = 4;
 
 /** The flags that decide how samples are aggregated. All replicas use their leader's. */
 export type Settings = Pick<
@@ -122,6 +123,11 @@ export interface Sent extends FlushWindow {
   readonly gateMillis?: number | undefined;
 }
 
+/** The queued requests with the companions that had no room, so that their totals count them. */
+interface Refused {
+  readonly refused?: readonly Uint8Array[] | undefined;
+}
+
 /**
  * One change of a shard set's state. Closing windows and forgetting series take long, so they are done in
  * steps, with requests in between. Each step is an entry, and so has the same place on all replicas:
@@ -148,11 +154,11 @@ export type Entry =
       readonly endedMillis?: number | undefined;
     }
   | { readonly kind: "step" }
-  | { readonly kind: "done"; readonly results?: Flush | undefined }
+  | ({ readonly kind: "done"; readonly results?: Flush | undefined } & Refused)
   /** The series that budgets have admitted or freed. */
   | ({ readonly kind: "admissions" } & Omit<SavedPlaces, "part">)
   | ({ readonly kind: "sending" } & Sending)
-  | ({ readonly kind: "sent" } & Sent);
+  | ({ readonly kind: "sent" } & Sent & Refused);
 
 /** The place of an entry in the log. Two logs with an entry at the same position are equal up to there. */
 export interface Position {
@@ -264,6 +270,10 @@ export const sentFields: Fields<Sent> = {
   gateMillis: ["gateMillis", optional(number)],
 };
 
+const refused: Fields<Refused> = {
+  refused: ["refused", optional<readonly Uint8Array[]>(list(bytes))],
+};
+
 export const recordCodec: Codec<LogRecord> = record<LogRecord>({
   term: ["term", number],
   index: ["index", number],
@@ -286,10 +296,14 @@ export const recordCodec: Codec<LogRecord> = record<LogRecord>({
         endedMillis: ["endedMillis", optional(number)],
       }),
       step: record({ kind: ["kind", oneOf("step")] }),
-      done: record({ kind: ["kind", oneOf("done")], results: ["results", optional(flushCodec)] }),
+      done: record({
+        kind: ["kind", oneOf("done")],
+        results: ["results", optional(flushCodec)],
+        ...refused,
+      }),
       admissions: record({ kind: ["kind", oneOf("admissions")], ...placesFields }),
       sending: record({ kind: ["kind", oneOf("sending")], ...sendingFields }),
-      sent: record({ kind: ["kind", oneOf("sent")], ...sentFields }),
+      sent: record({ kind: ["kind", oneOf("sent")], ...sentFields, ...refused }),
     }),
   ],
 });

@@ -1,10 +1,10 @@
 /**
- * How a window's gaps and missed samples are stored in a checkpoint. After an outage every series has one,
+ * How a window's gaps are stored in a checkpoint. After an outage every series has one,
  * so they are rows in a flat list of numbers, which is several times faster to write than records.
  * The strings and the order of the columns in this file are the stored format: keep them.
  */
 import { type Gap, GapTable } from "../aggregate/gap-table.ts";
-import type { Debt } from "../aggregate/gaps.ts";
+import type { Debt } from "../aggregate/output.ts";
 import { histogramCodec } from "../aggregate/value-codecs.ts";
 import { type Codec, list, map, number, optional, record, text } from "../model/record-codec.ts";
 
@@ -61,34 +61,15 @@ export const gapsCodec: Codec<GapTable> = {
   },
 };
 
-/** The codec of an output's debts. */
+/** The codec of `SavedOutput.debts`. */
 export const debtsCodec: Codec<readonly Debt[]> = list(
   record<Debt>({
     row: ["row", number],
     increase: ["increase", number],
     histogram: ["histogram", optional(histogramCodec)],
     series: ["series", text],
-    waitMillis: ["waitMillis", number],
-    leftMillis: ["leftMillis", number],
   }),
 );
-
-/** The codec of `Window.missed`. A row holds a time, and how many series have missed a sample then. */
-export const missedCodec: Codec<number[]> = {
-  write: (missed) => {
-    const all: number[] = [];
-    for (const entry of missed) all.push(Math.abs(entry), Math.sign(entry));
-    return all;
-  },
-  read: (stored) => {
-    const missed: number[] = [];
-    readRows(cells.read(stored), 2, (cell) => {
-      for (let left = Math.abs(cell(1)); left > 0; left--)
-        missed.push(Math.sign(cell(1)) * cell(0));
-    });
-    return missed;
-  },
-};
 
 /** Reads rows of `width` numbers. @throws TypeError if one is cut off. */
 function readRows(

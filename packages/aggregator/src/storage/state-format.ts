@@ -16,7 +16,6 @@ import { messageOf } from "@quorate/platform";
 import { type Input, type NativeHistogram, type Scratch, unpack } from "@quorate/samples";
 import { compressSync } from "snappy";
 import type { Arrival } from "../aggregate/ingester.ts";
-import type { Period } from "../aggregate/kinds/accumulator.ts";
 import type { Lag, OutputTotals, SavedOutput, SavedWindow } from "../aggregate/output.ts";
 import type { BindingDefinition } from "../aggregate/matching/binding.ts";
 import { seriesTypes } from "../aggregate/matching/series-type.ts";
@@ -33,7 +32,7 @@ import {
   typesCodec,
 } from "./entry.ts";
 import { oldPartCodec } from "./format-1.ts";
-import { debtsCodec, gapsCodec, missedCodec } from "./gap-codecs.ts";
+import { debtsCodec, gapsCodec } from "./gap-codecs.ts";
 import { planCodec } from "./plan-codec.ts";
 import { deliveriesCodec } from "./saved-senders.ts";
 import {
@@ -199,9 +198,6 @@ const window = record<SavedWindow>({
   endMillis: ["endMillis", number],
   liveSeries: ["liveSeries", number],
   accumulator: ["accumulator", checkedLater],
-  silentSeries: ["silentSeries", optional(number)],
-  missed: ["missedCounts", optional(missedCodec)],
-  newestMillis: ["newestMillis", optional(number)],
   gaps: ["gapTable", optional(gapsCodec)],
   late: ["late", optional(gapsCodec)],
 });
@@ -215,7 +211,6 @@ const outputTotals: Fields<OutputTotals> = {
   openResults: ["openResults", number],
   resultMillis: ["resultMillis", optional(number)],
   totalStartMillis: ["totalStartMillis", optional(number)],
-  lateWindows: ["lateWindows", optional(number)],
 };
 
 const output = record<SavedOutput>({
@@ -236,12 +231,6 @@ const output = record<SavedOutput>({
   isRenamed: ["isRenamed", boolean],
   debts: ["debts", optional(debtsCodec)],
   companionEnds: ["companionEnds", optional<readonly number[]>(list(number))],
-  hole: [
-    "hole",
-    optional(
-      record<Period>({ startMillis: ["startMillis", number], endMillis: ["endMillis", number] }),
-    ),
-  ],
   inheritedMillis: ["inheritedMillis", optional(number)],
   feeder: ["feeder", optional(checkedLater)],
 });

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { noBuckets } from "@quorate/samples";
 import { type Gap, GapTable } from "../../src/aggregate/gap-table.ts";
-import { gapsCodec, missedCodec } from "../../src/storage/gap-codecs.ts";
+import { gapsCodec } from "../../src/storage/gap-codecs.ts";
 
-test("gaps of counters and of histograms, and missed samples, are read as they were written", () => {
+test("gaps of counters and of histograms are read as they were written", () => {
   const times = { fromMillis: 5_000, toMillis: 65_000, intervalMillis: 10_000 };
   const counts = { count: 3, sum: 0, zeroCount: 3, positive: noBuckets, negative: noBuckets };
   const histogram = {
@@ -37,8 +37,4 @@ test("gaps of counters and of histograms, and missed samples, are read as they w
   const plain = (gap: Gap | undefined): unknown => JSON.parse(JSON.stringify(gap));
   assert.deepEqual([read.size, copy.size], [gaps.size, gaps.size]);
   for (const [row, gap] of gaps) assert.deepEqual(plain(read.get(row)), plain(gap), `row ${row}`);
-  const missed = [15_000, 15_000, 12_000, -12_000];
-  assert.deepEqual(missedCodec.read([15_000, 2, 12_000, 0]), [15_000, 15_000]);
-  assert.deepEqual(missedCodec.read(missedCodec.write(missed)), missed);
-  assert.throws(() => missedCodec.read([15_000]), /expected a number/);
 });

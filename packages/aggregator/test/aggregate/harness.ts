@@ -14,7 +14,6 @@ import { staleMarker } from "../../../samples/src/stale-marker.ts";
 import { Aggregation, type AggregationOptions } from "../../src/aggregate/aggregation.ts";
 import { type Arrival, Ingester } from "../../src/aggregate/ingester.ts";
 import type { Share } from "../../src/model/routed-part.ts";
-import { logVersion } from "../../src/storage/entry.ts";
 import { Restorer } from "../../src/storage/restorer.ts";
 import type { SavedState } from "../../src/storage/saved-state.ts";
 import { snapshotOf } from "../../src/storage/snapshot.ts";
@@ -72,7 +71,6 @@ export class Harness {
         signature: "",
         routedSince: () => undefined,
       },
-      version: logVersion,
       passesOriginals: false,
       latenessMillis: 15_000,
       maxSeries: 1_000,

@@ -29,8 +29,6 @@ export class BucketFeeder implements Feeder {
     for (const bucket of this.#buckets) {
       const target = context.target(withLabel(this.#plan.key, "vmrange", rangeOf(bucket)));
       target.liveSeries += liveSeries;
-      target.silentSeries += window?.silentSeries ?? 0;
-      target.newestMillis = window?.newestMillis ?? -Infinity;
       target.accumulator.add(counts?.get(bucket) ?? 0, 1, 0, endMillis);
     }
   }

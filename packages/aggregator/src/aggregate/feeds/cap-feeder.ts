@@ -37,8 +37,6 @@ export class CapFeeder implements Feeder {
     const result = resultOf(window, this.#plan);
     const target = context.target(this.isAdmitted ? undefined : overflowKeyOf(key, this.feed));
     target.liveSeries += window.liveSeries;
-    target.silentSeries += window.silentSeries;
-    target.newestMillis = Math.max(target.newestMillis, window.newestMillis);
     if (typeof result === "number") target.accumulator.add(result, 1, 0, endMillis);
     else if (result !== undefined) target.accumulator.addHistogram?.(result, key);
   }

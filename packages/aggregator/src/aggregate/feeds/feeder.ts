@@ -16,16 +16,12 @@ export interface Feeder {
 
 /** What a {@link Feeder} can ask of the aggregation while it closes a window. */
 export interface FeedContext {
-  /** The version that the log uses. */
-  readonly version: number;
   /**
    * Returns the window that is being closed, in the output that receives the feeder's values.
    *
    * @param key - The receiving output's labels, if they differ from the feeding output's.
    */
   target(key?: SeriesKey): Window;
-  /** Tells the target output that this feeder still feeds it, even if this window has no values. */
-  keepTarget(): void;
   /** When the version of `rule` with the cut-over `sinceMillis` ends. */
   endOf(rule: string, sinceMillis: number): number;
   /** The feeders that deduplicate for the same output series, and have closed up to a time. */

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { type Plan, type SeriesFeed } from "@quorate/planner";
 import { decodeLabels, encodeLabels, type SeriesKey } from "@quorate/samples";
-import { type Cadence, isOverdue, noteInterval, seriesFlags } from "../../series/series-state.ts";
+import { type Cadence, noteInterval, seriesFlags } from "../../series/series-state.ts";
 import {
   boolean,
   list,
@@ -90,7 +90,7 @@ export class SeriesFeeder implements Feeder {
     return this.#tracks.size > 0;
   }
 
-  /** Whether the target output spreads the increases of gaps. */
+  /** Whether the target output keeps the increases of gaps aside. */
   get #hasGaps(): boolean {
     return outputKinds[this.#feed.kind].consumes === "increase" && this.#plan.keepsTotal !== true;
   }
@@ -99,7 +99,7 @@ export class SeriesFeeder implements Feeder {
     const { rangeMillis, dedupMillis, rule, sinceMillis } = this.#feed;
     const hasEnded = context.endOf(rule, sinceMillis) <= endMillis - this.#plan.windowMillis;
     // After a change of rules, either version may be the first to close a window.
-    if (context.version > 2 && rangeMillis === 0 && (hasEnded || !this.isActive))
+    if (rangeMillis === 0 && (hasEnded || !this.isActive))
       for (const other of context.others(hasEnded ? -Infinity : sinceMillis)) {
         if (!(other instanceof SeriesFeeder)) continue;
         if (hasEnded) other.#succeed(this, context);
@@ -109,7 +109,6 @@ export class SeriesFeeder implements Feeder {
     // would look active until the lookback delta has passed.
     if (hasEnded) return this.#tracks.clear();
     const arrived = this.#copiesOf(window);
-    if (this.#hasGaps && this.#tracks.size > 0) context.keepTarget();
     for (const id of arrived.keys()) if (!this.#tracks.has(id)) this.#tracks.set(id, createTrack());
     // A range that reaches back before the rule's first samples would give too low a result.
     const startMillis = endMillis - rangeMillis;
@@ -122,11 +121,8 @@ export class SeriesFeeder implements Feeder {
       });
       const made = this.#follow([id, track], samples, endMillis, context);
       const value = rangeMillis > 0 ? this.#evaluate(track, startMillis, endMillis) : made;
-      if (rangeMillis > 0 ? isCovered && value !== undefined : isLive(track, endMillis)) {
-        const wasDue = rangeMillis === 0 && isOverdue(track, track.lastMillis, endMillis);
+      if (rangeMillis > 0 ? isCovered && value !== undefined : isLive(track, endMillis))
         context.target().liveSeries += 1;
-        if (wasDue && samples.length === 0) context.target().silentSeries += 1;
-      }
       if (isCovered && value !== undefined)
         context.target().accumulator.add(value, 1, 0, endMillis);
       if (endMillis - track.lastMillis > Math.max(rangeMillis, 2 * lookbackMillis))
@@ -190,8 +186,6 @@ export class SeriesFeeder implements Feeder {
     const { consumes } = outputKinds[kind];
     const isCounter =
       consumes === "increase" || ["window-rate", "rate", "irate", "increase"].includes(quantity);
-    // Such samples give the window a result, even if their series ends and all others are silent.
-    const countsAfterEnd = rangeMillis === 0 && (consumes !== "latest" || quantity !== "samples");
     let [fromMillis, increase, count] = [track.lastMillis, 0, 0];
     for (const { replica, atMillis, value: given, isMarker, mayBeReset = false } of samples) {
       const hadEnded = (track.flags & seriesFlags.hasEnded) !== 0;
@@ -203,8 +197,7 @@ export class SeriesFeeder implements Feeder {
       const isOther = replica !== track.replica;
       const isFromOther = isOther && !track.wasLagging && !hadEnded;
       // If its clock is ahead, it lags for several scrapes. A counter that was reset is nearer to 0.
-      const lagsOn =
-        (track.wasLagging || isOther) && 2 * value > track.baseline && context.version > 2;
+      const lagsOn = (track.wasLagging || isOther) && 2 * value > track.baseline;
       // After a staleness marker, a scraper lags only if its own values go on rising. A track from a former rule has
       // ended without a marker.
       const hasRestarted = hadEnded && mayBeReset && track.lastMillis >= sinceMillis;
@@ -225,7 +218,6 @@ export class SeriesFeeder implements Feeder {
         const step = this.#increase(track, value, atMillis, context);
         if (!this.#setAside([id, track], step, atMillis, context)) increase += step;
       }
-      if (consumes === "increase" || countsAfterEnd) context.target().newestMillis = atMillis;
       if (!isDelta && !hadEnded && track.lastMillis > -Infinity && atMillis > track.lastMillis)
         noteInterval(track, atMillis - track.lastMillis);
       track.lastMillis = atMillis;

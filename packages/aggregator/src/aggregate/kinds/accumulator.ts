@@ -56,16 +56,7 @@ export interface Window {
   readonly accumulator: Accumulator;
   /** The number of input series that are not stale at the window's end. */
   liveSeries: number;
-  /** How many of `liveSeries` have no sample in the window, although one was due. */
-  silentSeries: number;
-  /** The timestamp of the newest sample that has added an increase or a value; -Infinity if there is none. */
-  newestMillis: number;
-  /**
-   * The time at which a sample was due, for each series that has missed one in the window and has no later one
-   * in it. A negative entry takes back an earlier one.
-   */
-  missed: number[] | undefined;
-  /** The increases that may count only in part, by row; see `gaps.ts`. */
+  /** The increases that began before the window, by row; see `gaps.ts`. */
   gaps: GapTable | undefined;
   /** The late ones among them again, by the windows that they belong to; see `companions.ts`. */
   late?: GapTable | undefined;

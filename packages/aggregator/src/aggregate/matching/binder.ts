@@ -20,8 +20,6 @@ import { type Selection, Selector, typeNumber } from "./selector.ts";
 import { MetricTypes, type SeriesType } from "./series-type.ts";
 
 export interface BinderOptions extends PlanOptions {
-  /** The version that the log uses. */
-  readonly version: number;
   /** The rules that this instance currently knows, by namespace. */
   rules(): ReadonlyMap<string, CompiledRules>;
   /** Tells which output series belong to this instance's shards. */
@@ -194,9 +192,8 @@ export class Binder {
       output.isRenamed ||= output.name !== name;
       // Opens the window at the cut-over, so that known series count in it even if their next samples
       // are later. An active output closes that window anyway, and would take it for the end of its lag.
-      const goesOn = output.isActive && this.#options.version > 2;
       if (
-        !goesOn &&
+        !output.isActive &&
         scope.fromMillis >= Math.max(output.group.closedMillis, atMillis - maxCatchUpMillis)
       )
         output.windowAt(scope.fromMillis);
