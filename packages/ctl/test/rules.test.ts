@@ -294,6 +294,24 @@ describe("quoratectl rules", () => {
     assert.match(none.stderr, /^There are no series to try it on: expected --series FILE/m);
   });
 
+  test("says which results must be read through sum", async () => {
+    const series = file(
+      "kinds.txt",
+      ["a_total", "b_total", "c_total", "d"].map((name) => `${name}{pod="1"}\n`).join(""),
+    );
+    const all = [
+      { match: ["a_total", "d"] },
+      { match: "b_total", record: "e_total" },
+      { match: "c_total", gaps: "keep-total" },
+    ];
+    const path = file(
+      "kinds.yaml",
+      JSON.stringify({ rules: all.map((each) => ({ ...each, without: ["pod"] })) }),
+    );
+    const found = await output(["dry-run", "-f", path, "--series", series]);
+    assert.match(found, /^Read a_total through sum\(\): after missed scrapes/m);
+  });
+
   test("deletes rules and namespaces, and creates them", async () => {
     const path = file("old.yaml", connections);
     await output(["create", "old"]);

@@ -1,5 +1,5 @@
 import type { DryRunResult, Unchecked } from "@quorate/operations/advice";
-import { counted, expressionSource } from "@quorate/operations/text";
+import { counted, expressionSource, firstOf } from "@quorate/operations/text";
 import type { ExpressionReport, SeriesList } from "@quorate/rule-tools";
 import { describeDelay } from "@quorate/rule-tools/internal";
 import type { Output } from "../program/output.ts";
@@ -47,7 +47,8 @@ export function uncheckedText({ kind, message }: Unchecked): string {
   return kind === "no-expressions" ? `${message}: see --expressions.` : message;
 }
 
-function remarks({ series, aggregator, bucketed, colliding }: DryRunResult): readonly string[] {
+function remarks(result: DryRunResult): readonly string[] {
+  const { series, aggregator, bucketed, withCompanions, colliding } = result;
   const { sampled, overflowing } = series;
   const policies = aggregator.storagePolicies;
   return [
@@ -58,6 +59,9 @@ function remarks({ series, aggregator, bucketed, colliding }: DryRunResult): rea
     overflowing > 0 && `Caps put ${counted(overflowing, "result")} into overflow series.`,
     bucketed.length > 0 &&
       `More will arrive: each series of ${bucketed.join(", ")} becomes one for each bucket that has samples.`,
+    withCompanions.length > 0 &&
+      `Read ${firstOf(withCompanions, 3).join(", ")} through sum(): after missed scrapes, ` +
+        "a short-lived companion series holds the missed increase.",
     colliding.count > 0 &&
       `${colliding.count} series would collide with an input or another rule's result. ` +
         "Drop the inputs, or give the results another name:",

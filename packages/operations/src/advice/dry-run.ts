@@ -87,6 +87,8 @@ export interface DryRunResult {
   readonly rules: readonly RuleCount[];
   /** Output metrics that are counted as one series, but are sent as one series per bucket. */
   readonly bucketed: readonly string[];
+  /** The counters whose totals can get companions, and so must be read through `sum`. */
+  readonly withCompanions: readonly string[];
   readonly warnings: readonly DryRunWarning[];
   readonly cutOverEffects: readonly CutOverEffect[];
   /** The effect on dashboards and alerts; absent if none were given. */
@@ -123,6 +125,7 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
   const counts = new RuleCounts(before, after, options);
   const doubts = new DoubtfulSums();
   const bucketed = new Set<string>();
+  const withCompanions = new Set<string>();
   const inputs = new AggregatedInputs(settings.latenessMillis);
   const summary = await visitSeries(sources, [before, after], options, (metric, type) => {
     const old = predict(before, metric, options, type);
@@ -134,6 +137,9 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
     check?.add(metric, old, current);
     inputs.add(metric, current);
     for (const result of current.results) if (result.hasBuckets) bucketed.add(result.metric.name);
+    for (const result of current.results)
+      if (result.metric.name === metric.name && isRateTotal(result))
+        withCompanions.add(metric.name);
   });
   const { cadences, warnings: late } = await inputs.finish(summary);
   const effect = tally.finish();
@@ -164,6 +170,7 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
       .finish(effect.after)
       .filter((each) => namespaces.includes(each.namespace) || each.matches !== each.matched),
     bucketed: [...bucketed],
+    withCompanions: [...withCompanions],
     warnings: [
       ...doubts.warnings.values(),
       ...late,
@@ -261,4 +268,10 @@ async function visitSeries(
     visit(metric, summary.types.typeOf(metric.name));
   }
   return summary;
+}
+
+/** Whether a result is a total of counters that keeps their rate after a gap. */
+function isRateTotal({ meaning: { simple }, plans }: Prediction["results"][number]): boolean {
+  const isTotal = simple?.type === "counter" && simple.output === "sum";
+  return isTotal && !plans.some(({ keepsTotal }) => keepsTotal);
 }

@@ -350,6 +350,9 @@ export const dryRunResult: z.ZodType<DryRunResult> = named(
         makes: count.describe("Output series that the rule would produce."),
       }),
     ),
+    withCompanions: strings.describe(
+      "The counters whose totals can get companions, and so must be read through sum.",
+    ),
     bucketed: strings.describe(
       "Output metrics that count as one series here, but have one per bucket.",
     ),
