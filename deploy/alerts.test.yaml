@@ -138,10 +138,6 @@ tests:
         values: "0x100 1500x20"
       - series: 'quorate_aggregator_lost_state_timestamp_seconds{instance="b1"}'
         values: "0x10 150x110"
-      - series: 'quorate_aggregator_left_out_increase_total{instance="a1", metric="often"}'
-        values: "0+1x120"
-      - series: 'quorate_aggregator_left_out_increase_total{instance="a1", metric="once"}'
-        values: "0x100 9x20"
       - { series: 'quorate_aggregator_rules_silent_seconds{instance="a1"}', values: "9x120" }
       - { series: 'quorate_aggregator_rules_silent_seconds{instance="a2"}', values: "90x120" }
       - { series: 'quorate_aggregator_rules_are_lost{instance="a1"}', values: "0x120" }
@@ -184,8 +180,6 @@ tests:
           - { labels: '{alertname="QuorateAggregatorNoSamples", instance="a2"}', value: 1 }
           - { labels: '{alertname="QuorateAggregatorOutOfSync", instance="a2"}', value: 1 }
           - labels: '{alertname="QuorateAggregatorTotalsRestarted", instance="a1"}'
-            value: 1
-          - labels: '{alertname="QuorateAggregatorIncreasesLeftOut", instance="a1", metric="often"}'
             value: 1
           - { labels: '{alertname="QuorateAggregatorRulesUncertain", instance="a2"}', value: 1 }
           - { labels: '{alertname="QuorateAggregatorRulesLost", instance="a2"}', value: 1 }

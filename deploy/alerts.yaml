@@ -224,15 +224,6 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has begun to lead without the state of its shard set"
           description: No replica had it. Open windows and unsent samples are lost, and totals restart from 0, which rate() treats as a counter reset.
-      - alert: QuorateAggregatorIncreasesLeftOut
-        expr: >-
-          rate(quorate_aggregator_left_out_increase_total[5m]) > 0
-          and on (job, instance) quorate_aggregator_is_leader == 1
-        for: 15m
-        labels: { severity: warning }
-        annotations:
-          summary: "Increases keep being left out of {{ $labels.metric }}"
-          description: "Targets or senders stay away for more than five minutes. Repair them, or give the rule `gaps: keep-total`."
       - alert: QuorateAggregatorRulesUncertain
         expr: quorate_aggregator_rules_silent_seconds > 60
         for: 1m

@@ -36,7 +36,7 @@ test("pods that miss 1 to 15 scrapes in a row hide none of their errors", async 
 
   await using results = await Prometheus.start();
   await using aggregator = await AggregatorProgram.start({
-    rules: { rules: [rule, { ...rule, record: "spread_total" }] },
+    rules: { rules: [rule, { ...rule, record: "renamed_total" }] },
     flags: [`--remote-write-url=${results.url}/api/v1/write`, "--originals=drop"],
   });
   const targets = [`127.0.0.1:${(pods.address() as AddressInfo).port}`];
@@ -57,13 +57,11 @@ test("pods that miss 1 to 15 scrapes in a row hide none of their errors", async 
   // Errors are unknown until their pod is back. After seven minutes, each pod has returned from a whole gap.
   const lastMillis = illMillis + 13.5 * 60_000;
   await pause(lastMillis + 35_000 - Date.now());
-  // Spread gaps are right from then on. Companions are right from the start, up to the gaps that are still open.
-  const designs = [
-    ["spread_total", 7, lastMillis],
-    ["requests_total", 0.5, lastMillis - 4 * 60_000],
-  ] as const;
+  // Companions are right from the start, up to the gaps that are still open. A result that is renamed
+  // has none, and shows spikes; it must only fire the alert.
+  const names = ["renamed_total", "requests_total"];
   for (const minutes of [1, 5])
-    for (const [name, firstMinute, untilMillis] of designs)
+    for (const name of names)
       await t.test(`${name} over ${minutes}m`, async () => {
         const sum = (selector: string) => `sum by (job) (rate(${selector}[${minutes}m]))`;
         const ratio = (metric: string) => `100 * ${sum(`${metric}{code="500"}`)} / ${sum(metric)}`;
@@ -76,8 +74,9 @@ test("pods that miss 1 to 15 scrapes in a row hide none of their errors", async 
           (await firing(raw, "requests_total")).filter((job) => !fired.includes(job)),
           [],
         );
-        const firstMillis = illMillis + (firstMinute + minutes) * 60_000;
-        const steps = { ...whole, firstMillis, lastMillis: untilMillis };
+        if (name === "renamed_total") return;
+        const firstMillis = illMillis + (0.5 + minutes) * 60_000;
+        const steps = { ...whole, firstMillis, lastMillis: lastMillis - 4 * 60_000 };
         const found = await results.evaluate(ratio(name), steps);
         const [all = [], ofRaw = []] = [
           found,

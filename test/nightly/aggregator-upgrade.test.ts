@@ -1,7 +1,7 @@
 /**
- * Aggregators and routers of 0.3.0 and later are upgraded one process at a time, while a sender
- * writes. Those of 0.2.0 are all stopped first. No acknowledged sample is lost, and no total
- * restarts.
+ * Aggregators and routers of 0.5.0 are upgraded one process at a time, while a sender writes. Those
+ * of earlier releases are all stopped first, as they are to go back. No acknowledged sample is lost,
+ * and no total restarts.
  */
 import assert from "node:assert/strict";
 import { rm } from "node:fs/promises";
@@ -151,7 +151,7 @@ async function upgrade(order: readonly Part[], course: Course = {}): Promise<voi
       const leaders = await leadersOf(replicas);
       const followers = replicas.filter((each) => !leaders.includes(each));
       const ordered = order.flatMap((part) => ({ routers, followers, leaders })[part]);
-      if (earlier === second) {
+      if (!(earlier === laterReleases.bdfbae34 && release === thisRelease)) {
         for (const instance of course.isHasty === true ? followers : []) {
           await instance.stop();
           instance.launch(release);
@@ -260,7 +260,7 @@ describe("an upgrade from b6510989 loses nothing", { concurrency: 2 }, () => {
 
 for (const [commit, programs] of Object.entries(laterReleases))
   describe(
-    `an upgrade from ${commit} loses nothing, restarts no total, and does not stall`,
+    `an upgrade from ${commit} loses nothing, and restarts no total`,
     { concurrency: 2 },
     () => {
       const releases = [programs, thisRelease];

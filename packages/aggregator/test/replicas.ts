@@ -27,6 +27,8 @@ interface Launch {
   readonly peers?: Partial<Peers>;
   readonly send?: ResultReceiver["send"];
   readonly takesCompanions?: boolean;
+  readonly hasRoom?: ResultReceiver["hasRoom"];
+  readonly flags?: readonly string[];
 }
 
 export class Replicas extends SimulatedStore {
@@ -69,7 +71,7 @@ export class Replicas extends SimulatedStore {
     const { clock } = client.runtime;
     const logger = new RecordingLogger();
     const flags = [`--id=${id}`, "--remote-write-url=none", "--lateness=2s", "--originals=send"];
-    const parsed = commandLine.parse(flags, {});
+    const parsed = commandLine.parse([...flags, ...(rest.flags ?? [])], {});
     assert.ok(parsed.kind === "run");
     const { options } = parsed;
     const matcher = new Matcher(client, { onChange: () => replica.onRules() });
@@ -77,7 +79,9 @@ export class Replicas extends SimulatedStore {
     const replica: Replica = new Replica(options, {
       ...{ client, matcher, logger, files },
       peers: { ...this.#peers(life.signal), ...rest.peers },
-      receivers: [{ name: "r", send, takesCompanions }],
+      receivers: [
+        { name: "r", send, takesCompanions, ...(rest.hasRoom && { hasRoom: rest.hasRoom }) },
+      ],
     });
     this.#running.set(url, { replica, death: life.signal });
     const input = () => ({ source: "s", receivedMillis: clock.wallMillis() });

@@ -260,25 +260,19 @@ test("a leader gives its state to no follower that has missed its move to anothe
   assert.deepEqual(value, [{ kind: "refused", reason: "it is not in shard set 0" }]);
 });
 
-test("a leader uses the first version of the log while a follower of 0.3.0 is there, and gives it a copy", async () => {
+test("a leader refuses a follower of an earlier release, and goes on without it", async () => {
   const { world, a, b } = await createPair();
-  const versionOf = ({ replica }: Instance) => replica.log?.state.config?.version;
-  assert.deepEqual([versionOf(a), versionOf(b)], [3, 3]);
   const files = b.kill();
   const follow: Peers["follow"] = async (...given) => {
     const { write, messages } = await world.peers.follow(...given);
-    const strip = (message: object) =>
-      JSON.parse(JSON.stringify({ ...message, version: undefined }));
-    return { messages, write: (message) => write(strip(message)) };
+    return { messages, write: (message) => write({ ...message, version: 3 } as typeof message) };
   };
-  const earlier = await world.start("b", { files, peers: { follow } });
+  const earlier = world.launch("b", { files, peers: { follow } });
   await world.wait(3);
-  assert.deepEqual([versionOf(a), versionOf(earlier), earlier.replica.isReady], [1, 1, true]);
-  assert.notEqual(earlier.replica.log?.replica, b.replica.log?.replica);
+  assert.deepEqual(a.replica.shardSet?.keys.stored?.members, [a.replica.log?.replica]);
+  assert.deepEqual([a.replica.isReady, earlier.replica.isReady], [true, false]);
   const upgraded = await world.start("b", { files: earlier.kill() });
-  await world.wait(3);
-  assert.deepEqual([versionOf(a), versionOf(upgraded)], [3, 3]);
-  assert.equal(upgraded.replica.log?.replica, earlier.replica.log?.replica);
+  assert.equal(upgraded.replica.isReady, true);
 });
 
 test("the next owner of a shard learns the types of metrics from the former one", async () => {

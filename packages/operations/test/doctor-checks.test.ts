@@ -143,8 +143,6 @@ const rejecting = (ageMillis: number) =>
       },
     ],
   });
-const leavingOut = (ageMillis: number) =>
-  aggregator({ leftOut: [{ metric: "x_total", increase: 60, lastMillis: now - ageMillis }] });
 const refusing = (cause: string, ageMillis: number) =>
   aggregator({ refusedSamples: { [cause]: 4 }, lastRefusedMillis: { [cause]: now - ageMillis } });
 
@@ -289,8 +287,6 @@ const cases: readonly (readonly [name: string, facts: Partial<Facts>, codes: str
   ["a change of leader", aggregator({ state: "waiting for the leader" }), ""],
   ["a lost state", aggregator({ lostStateMillis: now - minute }), "totals-restarted"],
   ["a state lost yesterday", aggregator({ lostStateMillis: now - day }), ""],
-  ["increases left out", leavingOut(minute), "increases-left-out", /60 of x_total/],
-  ["increases left out yesterday", leavingOut(day), ""],
   ["one of two routers down", routed({ error: "refused" }, {}), "router-down", /"warning".*quoratectl del a\/routers\/r0/],
   ["the only router down", routed({ error: "refused" }), "router-down", /"critical"/],
   ["a placement that routers refuse", routed({ problem: "expected an upgrade" }), "router-refusing", /an upgrade/],

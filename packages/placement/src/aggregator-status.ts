@@ -68,7 +68,7 @@ export interface AggregatorStatus {
       number
     >
   >;
-  /** The ten metrics from which increases were left out most recently. */
+  /** Empty, except in 0.4.0 and 0.5.0, which left out the increases of long gaps. */
   readonly leftOut?: readonly LeftOutStatus[];
   /** The labels that explode anywhere in the cluster. */
   readonly explosions?: readonly Explosion[] | undefined;

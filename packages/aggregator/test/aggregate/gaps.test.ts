@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { NativeHistogram } from "@quorate/samples";
 import { findIncomplete } from "../../src/aggregate/completeness.ts";
 import { type Given, Harness } from "./harness.ts";
 import { rulesOf } from "./rules-of.ts";
@@ -25,114 +24,27 @@ function begun(...pods: string[]): Harness {
   return it;
 }
 
-/** The increases from one result to the next. */
-const steps = (results: Record<string, unknown>) =>
-  (Object.values(results) as number[]).flatMap((value, at, all) =>
-    at ? value - (all[at - 1] ?? 0) : [],
-  );
-
-test("a pod that returns beside others loses nothing, and counts for at most twice its rate", () => {
-  const stale = (at: number): Given => ['x_total{pod="b"}', at, "stale"];
-  for (const markers of [[stale(45)], [stale(85), stale(95)], []]) {
-    const it = begun("a", "b");
-    it.add([...scrapes("a", 45, 215), ...markers, ...scrapes("b", 105, 215)]);
-    assert.deepEqual(it.close(120), totals({ 60: 80, 80: 100, 100: 120, 120: 170 }));
-    it.restart();
-    assert.deepEqual(it.close(200), totals({ 140: 230, 160: 290, 180: 340, 200: 380 }));
-    assert.equal(it.aggregation.leftOut.size, 0);
-  }
-});
-
-test("a pod that was scraped only once before it was away makes no spike either", () => {
-  const it = begun("a");
-  it.add([...scrapes("a", 45, 135), ...scrapes("b", 45, 45), ['x_total{pod="b"}', 55, "stale"]]);
-  it.add(scrapes("b", 105, 135));
-  assert.deepEqual(it.close(140), totals({ 60: 50, 80: 70, 100: 90, 120: 140, 140: 200 }));
-});
-
-test("gaps that follow each other are spread one after the other, also with deduplication", () => {
-  for (const more of ["", ", dedupInterval: 1s"]) {
-    const it = new Harness(rules.replace("20s", `20s${more}`));
-    const times = [
-      [5, 35],
-      [195, 225],
-      [285, 595],
-    ] as const;
-    it.add([...scrapes("a", 5, 595), ...times.flatMap(([from, to]) => scrapes("b", from, to))]);
-    const results = it.close(600);
-    assert.equal(Math.max(...steps(results)), 20 + 2 * 20, more);
-    assert.equal(results["x_total @600"], 2 * 590, more);
-  }
-});
-
-test("a total goes on until it has counted a gap, even if all its inputs end", () => {
-  for (const more of ["", ", dedupInterval: 1s"]) {
-    const it = new Harness(rules.replace("20s", `20s${more}`));
-    it.add([...scrapes("a", 5, 115), ...scrapes("b", 5, 35), ...scrapes("b", 115, 115)]);
-    it.add(["a", "b"].map((pod): Given => [`x_total{pod="${pod}"}`, 118, "stale"]));
-    it.close(120);
-    assert.deepEqual(it.close(300), totals({ 140: 180, 160: 200, 180: 220, 200: "stale" }), more);
-  }
-});
-
-test("what is still owed counts in the last result before the rule ends or the shard moves", () => {
-  const { ownership } = new Harness(rules).aggregation.options;
-  const owns = (_: string, startMillis: number) => startMillis < 140_000;
-  for (const it of [
-    new Harness(rulesOf("rules: []", rulesOf(rules), 140)),
-    new Harness(rules, { ownership: { ...ownership, owns } }),
-  ]) {
-    it.add([...scrapes("a", 5, 195), ...scrapes("b", 5, 35), ...scrapes("b", 115, 195)]);
-    assert.equal(it.close(200)["x_total @140"], 2 * 130);
-    assert.equal(it.aggregation.leftOut.size, 0);
-  }
-});
-
-test("a counter that stays away for more than five minutes has ended, and its gap is left out", () => {
-  for (const [back, leftOut] of [
-    [335, []],
-    [345, [["x_total", 290]]],
+test("without a companion, the increase of a gap or a backlog counts at once, however long it was", () => {
+  const stale: Given = ['x_total{pod="b"}', 45, "stale"];
+  for (const [back, before] of [
+    [105, []],
+    [105, [stale]],
+    [105, scrapes("b", 45, 95)],
+    [705, []],
   ] as const) {
     const it = begun("a", "b");
-    it.add([...scrapes("a", 45, 795), ...scrapes("b", back, 795)]);
-    assert.equal(it.close(800)["x_total @800"], 2 * 790 - (leftOut[0]?.[1] ?? 0));
-    assert.deepEqual([...it.aggregation.leftOut], leftOut);
+    it.add(scrapes("a", 45, 795));
+    assert.equal(it.close(back - 5)[`x_total @${back - 5}`], back - 15 + 30);
+    it.add([...before, ...scrapes("b", back, 795)]);
+    it.restart();
+    assert.equal(it.close(800)[`x_total @${back + 15}`], 2 * (back + 5));
   }
 });
 
-test("the first version of the log leaves all but one window's share of a gap out", () => {
-  const it = new Harness(rules, { version: 1 });
-  it.add([...scrapes("a", 5, 135), ...scrapes("b", 5, 35), ...scrapes("b", 105, 135)]);
-  it.close(100);
-  assert.deepEqual(it.close(140), totals({ 120: 160, 140: 200 }));
-  assert.deepEqual([...it.aggregation.leftOut], [["x_total", 60]]);
-});
-
-test("the gap of a native histogram is spread in whole observations", () => {
-  const it = new Harness("rules: [{ match: h, without: [pod], interval: 20s }]");
-  const histograms = (pod: string, from: number, to: number) =>
-    scrapes(pod, from, to, "h").map(([series, at]): Given => {
-      const positive = { indexes: [0, 1], counts: [at, 2 * at] };
-      const empty = { zeroThreshold: 0, zeroCount: 0, negative: { indexes: [], counts: [] } };
-      const histogram = { ...empty, schema: 0, count: 3 * at, sum: at, positive, hasReset: false };
-      return [series, at, { ...histogram, kind: "counter" }];
-    });
-  it.add([...histograms("a", 5, 215), ...histograms("b", 5, 35), ...histograms("b", 105, 215)]);
-  it.close(120);
-  it.restart();
-  const results = Object.values(it.close(200)) as NativeHistogram[];
-  const expected = [230, 290, 340, 380].map((count) => [count, 2 * count]);
-  assert.deepEqual(
-    results.map(({ positive }) => positive.counts),
-    expected,
-  );
-});
-
-test("if all pods were away, their increase goes into the hole, and nothing is left out", () => {
+test("if all pods were away, their increase goes into the hole", () => {
   const it = begun("a");
   it.add([['x_total{pod="a"}', 45, "stale"], ...scrapes("a", 105, 135)]);
   assert.deepEqual(it.close(140), totals({ 60: "stale", 120: 110, 140: 130 }));
-  assert.equal(it.aggregation.leftOut.size, 0);
 });
 
 test("a series that begins and ends in one window counts, though all others are silent", () => {
@@ -149,11 +61,10 @@ test("a series that begins and ends in one window counts, though all others are 
 test("a silent sender gives no results, and its delayed samples fill in their own windows", () => {
   const it = begun("a");
   it.add(scrapes("a", 45, 45));
-  // The samples break off in the window, so its result comes before the first missing one.
-  assert.deepEqual(it.close(100), totals({ 50: 40 }));
+  assert.deepEqual(it.close(100), totals({ 60: 40 }));
   it.restart();
   assert.deepEqual(it.add(scrapes("a", 55, 115)), {});
-  assert.deepEqual(it.close(120), totals({ 60: 50, 80: 70, 100: 90, 120: 110 }));
+  assert.deepEqual(it.close(120), totals({ 80: 70, 100: 90, 120: 110 }));
 });
 
 test("a backlog that arrives after a cut-over counts at the new owner alone", () => {
@@ -164,10 +75,10 @@ test("a backlog that arrives after a cut-over counts at the new owner alone", ()
     it.add(scrapes("a", 5, 45));
     it.close(100);
     it.add(scrapes("a", 55, 115));
-    return [it.close(120), [...it.aggregation.leftOut]];
+    return it.close(120);
   });
-  assert.deepEqual(former, [{}, []]);
-  assert.deepEqual(next, [totals({ 100.001: 0, 120: 40 }), []]);
+  assert.deepEqual(former, {});
+  assert.deepEqual(next, totals({ 100.001: 0, 120: 70 }));
 });
 
 test("a total starts from 0 when its shard returns, even if it was idle all the time", () => {
@@ -178,14 +89,6 @@ test("a total starts from 0 when its shard returns, even if it was idle all the 
   it.close(100);
   it.add(scrapes("b", 105, 115));
   assert.deepEqual(it.close(120), totals({ 100.001: 0, 120: 10 }));
-});
-
-test("the backlog of one sender among others makes no spike", () => {
-  const it = begun("a", "b");
-  it.add(scrapes("a", 45, 175));
-  assert.deepEqual(it.close(100), totals({ 60: 80, 80: 100, 100: 120 }));
-  it.add(scrapes("b", 45, 175));
-  assert.deepEqual(it.close(180), totals({ 120: 180, 140: 240, 160: 300, 180: 340 }));
 });
 
 test("a slow sender with two queues delays only its own outputs, and they lose nothing", () => {
@@ -261,12 +164,15 @@ test("a sender that is always late loses nothing", () => {
   assert.deepEqual(last, totals({ 200: 190 + 170 }));
 });
 
-test("a sum of silent gauges has no results until it is stale", () => {
+test("a sum of silent gauges waits for them, and then ends where PromQL would end it", () => {
   const it = new Harness(rules);
   it.add(scrapes("a", 5, 35, "g"));
   assert.deepEqual(it.close(400), { "g @20": 1_015, "g @40": 1_035 });
-  // PromQL shows it no longer either way, and an early marker would stand in the way of a backlog.
-  assert.deepEqual(it.close(2_740), { "g @340": "stale" });
+  // Earlier results would stand in the way of a backlog.
+  assert.deepEqual(Object.entries(it.close(2_740)).slice(-2), [
+    ["g @320", 1_035],
+    ["g @340", "stale"],
+  ]);
 });
 
 test("half an hour of backlog gives the results of samples on time, and delays no other output", () => {
@@ -321,15 +227,6 @@ test("a window is complete when each scraped series has delivered its last sampl
   assert.equal(isComplete(120_000), false);
 });
 
-test("the time of a result does not depend on which later samples a replica has already", () => {
-  for (const later of [[], scrapes("a", 65, 65)]) {
-    const it = begun("a");
-    it.add([...scrapes("a", 45, 45), ...later]);
-    it.restart();
-    assert.deepEqual(it.close(60), totals({ 50: 40 }));
-  }
-});
-
 test("a sample far out of order changes no total, though another output wants single samples", () => {
   const rule = "match: x_total, by: [], record: '${output}', outputs: [sum, count_samples]";
   const it = new Harness(`rules: [{ ${rule}, interval: 20s }]`);
@@ -337,7 +234,6 @@ test("a sample far out of order changes no total, though another output wants si
   it.close(200);
   assert.deepEqual(it.add(scrapes("a", 35, 35)), { late: 1 });
   assert.equal(it.close(220)["sum @220"], 210);
-  assert.deepEqual([...it.aggregation.leftOut], []);
 });
 
 test("under a rule that is faster than its scrapes, the first window of an outage waits for the backlog", () => {

@@ -65,55 +65,17 @@ function samplesOf(turn: number, collector: number, hasInstance: boolean): reado
 
 const turnsOf = <T>(turn: fc.Arbitrary<T>) => fc.array(turn, { minLength: 24, maxLength: 24 });
 
-test("no mix of versions, routers and restarts changes the results of a stored series", () => {
-  const turns = turnsOf(fc.tuple(fc.constantFrom(2, 3), fc.boolean(), fc.boolean()));
+test("no mix of routers and restarts changes the results of a stored series", () => {
+  const turns = turnsOf(fc.tuple(fc.boolean(), fc.boolean()));
   fc.assert(
     fc.property(turns, fc.constantFrom({}, { dedupInterval: "10s" }), (drawn, options) => {
       const [mixed, plain] = [new Harness(rulesWith(options)), new Harness(rulesWith(options))];
-      for (const [turn, [version, isNewRouter, restarts]] of drawn.entries()) {
-        for (const { aggregation } of [mixed, plain])
-          Object.assign(aggregation.options, { version });
-        mixed.add(
-          samplesOf(turn, turn > 0 && version === 3 && isNewRouter ? turn : 0, isNewRouter),
-        );
+      for (const [turn, [isNewRouter, restarts]] of drawn.entries()) {
+        mixed.add(samplesOf(turn, turn > 0 && isNewRouter ? turn : 0, isNewRouter));
         plain.add(samplesOf(turn, 0, false));
         if (restarts) mixed.restart();
         assert.deepEqual(mixed.close(10 * turn), plain.close(10 * turn));
       }
-    }),
-    { numRuns: 20 },
-  );
-});
-
-test("a series that is stored once for each collector counts once from the upgrade on, on all replicas", () => {
-  fc.assert(
-    fc.property(turnsOf(fc.tuple(fc.nat(3), fc.boolean())), (drawn) => {
-      const [steady = {}, restarted] = [false, true].map((mayRestart) => {
-        // To version 2, turns between collectors are gaps, whose increases must not move into later windows.
-        const harness = new Harness(rulesWith({ gaps: "keep-total" }));
-        const results: Record<string, unknown> = {};
-        for (const [turn, [collector, restarts]] of drawn.entries()) {
-          Object.assign(harness.aggregation.options, { version: turn < 12 ? 2 : 3 });
-          harness.add(samplesOf(turn, collector, true));
-          if (restarts && mayRestart) harness.restart();
-          const end = 10 * turn + 10;
-          // A total with a silent input has a timestamp before its window's end.
-          for (const [id, value] of Object.entries(harness.close(end)))
-            results[id.replace(/@.*/, `@${end}`)] = value;
-        }
-        const collectors = new Set(drawn.slice(0, 12).map(([collector]) => collector));
-        assert.equal(results["connections{job=shop} @120"], 50 * collectors.size, "as in 0.4.0");
-        for (const _ of harness.aggregation.forget(3_600_000 + 200_000));
-        harness.add(samplesOf(24, 9, true));
-        assert.equal(harness.aggregation.seriesCount, 2);
-        return results;
-      });
-      assert.deepEqual(restarted, steady);
-      const totalAt = (seconds: number) => Number(steady[`requests_total{job=shop} @${seconds}`]);
-      assert.deepEqual(
-        [totalAt(240) - totalAt(120), steady["connections{job=shop} @180"]],
-        [120, 50],
-      );
     }),
     { numRuns: 20 },
   );

@@ -3,11 +3,15 @@ import { test } from "node:test";
 import type { Placement } from "@quorate/placement";
 import { prometheusMetric } from "@quorate/rules";
 import { decodeLabels, hashedLayoutOf, readInput, seriesLayout } from "@quorate/samples";
+import type { Emit } from "../../src/aggregate/aggregation.ts";
 import { Ingester } from "../../src/aggregate/ingester.ts";
 import { Budgets } from "../../src/budgets/budgets.ts";
-import { gatePassThrough, gateResults } from "../../src/budgets/gates.ts";
+import { gatePassThrough } from "../../src/budgets/gates.ts";
 import { InputGuard } from "../../src/budgets/input-guard.ts";
 import { spreadOfLabels } from "../../src/model/ownership.ts";
+import { seriesIn } from "../../src/model/queued-series.ts";
+import { flushOf } from "../../src/pipeline/result-flush.ts";
+import { countRefused } from "../../src/pipeline/sent-results.ts";
 import { batchOf, Harness, type Value } from "../aggregate/harness.ts";
 import { rulesOf } from "../aggregate/rules-of.ts";
 
@@ -58,11 +62,18 @@ function instance(
   /** @returns The last result of each output series in the windows that have ended. */
   const close = (): Map<string, unknown> => {
     const results = new Map<string, unknown>();
-    const emit = gateResults(budgets, (key, _, value) => results.set(idOf(key), value));
     const { aggregation } = harness;
     for (let due; (due = aggregation.nextDue(() => 1_000 * seconds));) {
-      Array.from(aggregation.prepareClose(due.windowMillis, due.endMillis));
-      Array.from(aggregation.close(due.windowMillis, due.endMillis, emit, undefined, true));
+      const { windowMillis, endMillis } = due;
+      Array.from(aggregation.prepareClose(windowMillis, endMillis));
+      const close = (emit: Emit) =>
+        aggregation.close(windowMillis, endMillis, emit, undefined, true);
+      const steps = flushOf({ budgets, results: close }, due);
+      let step;
+      while (!(step = steps.next()).done);
+      for (const { key, samples } of seriesIn(step.value.results?.requests ?? []))
+        results.set(idOf(key), samples.at(-1)?.[1]);
+      countRefused(aggregation, step.value.refused ?? []);
     }
     return results;
   };
@@ -259,17 +270,28 @@ test("a replica admits the leader's series, from its changes or from a checkpoin
   assert.equal(ledger.takeChanges(), undefined);
 });
 
-test("a companion needs no place of its own in a full pool", () => {
-  const { write, wait, close, budgets } = instance(
-    `${perJob}\nrules: [{ match: x_total, without: [pod] }]`,
-  );
-  const pod = (name: string) => users("a", 100).map((id) => id.replace(",", `,pod="${name}",`));
-  const sizes = [];
-  for (let minute = 0; minute < 9; minute++) {
-    write([...pod("1"), ...(minute < 4 || minute > 6 ? pod("2") : [])], minute);
-    wait(60);
-    sizes.push(close().size);
+test("a companion needs room in its pool, and otherwise its total takes the increase", () => {
+  for (const [totals, companions] of [
+    [100, 0],
+    [70, 30],
+  ] as const) {
+    const { write, wait, close, budgets } = instance(
+      `${perJob}\nrules: [{ match: x_total, without: [pod] }]`,
+    );
+    const pod = (name: string) =>
+      users("a", totals).map((id) => id.replace(",", `,pod="${name}",`));
+    const flushes = [];
+    for (let minute = 0; minute < 9; minute++) {
+      write([...pod("1"), ...(minute < 4 || minute > 6 ? pod("2") : [])], minute);
+      wait(60);
+      flushes.push(close());
+    }
+    const [pool] = budgets.status();
+    assert.deepEqual(
+      [flushes[7]?.size, pool?.series, pool?.rejectedSamples],
+      [totals + companions, totals, 0],
+    );
+    const whole = [...(flushes[8]?.values() ?? [])].filter((total) => total === 2 * 8);
+    assert.equal(whole.length, totals - companions);
   }
-  const [pool] = budgets.status();
-  assert.deepEqual([sizes.slice(-2), pool?.series, pool?.rejectedSamples], [[200, 100], 100, 0]);
 });

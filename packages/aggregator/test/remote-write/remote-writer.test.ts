@@ -498,3 +498,18 @@ describe("RemoteWriter", () => {
     }
   });
 });
+
+test("an offer that a full receiver refuses is no loss, and one that it has already has room", async (t) => {
+  const mock = new MockReceiver();
+  const writer = new RemoteWriter({ url: await mock.start() }, dependencies());
+  t.after(() => (writer.close(), mock.stop()));
+  const { signal } = new AbortController();
+  const zeros = flushOf(minute, new Map([["late", 0]]));
+  mock.judge = () => [400, "user=shop: per-user series limit of 20 exceeded"];
+  assert.equal(await writer.hasRoom(zeros, signal, { wasUnderWay: true }), false);
+  mock.judge = () => undefined;
+  assert.equal(await writer.hasRoom(zeros, signal), true);
+  await writer.send(flushOf(2 * minute, new Map([["late", 5]])), signal);
+  assert.equal(await writer.hasRoom(zeros, signal, { wasUnderWay: true }), true);
+  assert.deepEqual(new Set(Object.values(writer.status.refused)), new Set([0]));
+});

@@ -62,23 +62,6 @@ const checks: readonly Check[] = [
     casesOf: ({ lostStateMillis = 0 }, sinceMillis) =>
       lostStateMillis >= sinceMillis ? [`it began without it at ${timeOf(lostStateMillis)}`] : [],
   },
-  {
-    code: "increases-left-out",
-    severity: "notice",
-    summary:
-      "Increases were left out, because counters were away for more than five minutes, or rules or shards changed during a gap. Totals are too low by as much.",
-    steps: [
-      step("Look for targets that could not be scraped, and for senders that were delayed."),
-      step("Where the total matters more than the rate, give the rule `gaps: keep-total`."),
-    ],
-    casesOf: ({ state, leftOut = [] }, sinceMillis) =>
-      leftOut
-        .filter(({ lastMillis }) => state === "leader" && lastMillis >= sinceMillis)
-        .map(
-          ({ metric, increase, lastMillis }) =>
-            `${Number(increase.toPrecision(6))} of ${metric}, the last at ${timeOf(lastMillis)}`,
-        ),
-  },
 ];
 
 /** Findings about the instances that have reported their status. */
