@@ -6,10 +6,8 @@
  * - It has no results while its rule is removed. When that returns, it begins anew, at 0 or at its last value.
  *   Each input counts from its first sample after that, even if it has missed the first windows.
  * - It may restart from 0 when shards move.
- * - An input that has missed scrapes adds at least the share of its increase since the total's last result. The
- *   rest follows within the length of the gap, unless that is over five minutes.
- * - That increase may instead lie within the gap, in the total or in a companion, which counts as part of it.
- *   Otherwise a total never leads its inputs.
+ * - The increase of an input that has missed scrapes counts with its next sample, or else lies within the gap, in
+ *   a companion. A total and its companions are judged together. The total itself never leads its inputs.
  */
 import type { Matrix } from "../prometheus.ts";
 import type { Fault, Span } from "./verdicts.ts";
@@ -27,8 +25,6 @@ export interface TotalsOptions {
   /** The spans from the cut-over of each removal of the rule to that of its return. */
   readonly withoutRule: readonly Span[];
 }
-
-const spreadMillisMax = 300_000;
 
 type Points = readonly (readonly [atMillis: number, value: number])[];
 
@@ -81,8 +77,7 @@ function* faultsOf(
   let resultMillis: number | undefined;
   // The bounds of the total after each window since it was last known to be right.
   let [lows, high] = [[0], 0];
-  // The least value once the increases of all gaps have been added, and the time by which they must be.
-  let [settled, dueMillis] = [0, -Infinity];
+  let lent = 0;
   const firstEnd = Math.ceil(firstMillis / windowMillis) * windowMillis;
   for (let end = firstEnd; end <= options.lastMillis; end += windowMillis) {
     const begin = end - windowMillis;
@@ -92,56 +87,42 @@ function* faultsOf(
     if (removal !== undefined) {
       if ((own.length > 0 || aside > 0) && begin >= removal.beginMillis + marginMillis)
         yield [end, "has a result, but no rule"];
-      [resultMillis, lows, high, settled] = [undefined, [before], before, before];
+      resultMillis = undefined;
+      lows = [before];
+      high = before;
       continue;
     }
     const rise = riseOf(inputs, { beginMillis: begin, endMillis: end }, resultMillis, options);
     lows.push((lows.at(-1) ?? 0) + rise.least);
     lows = lows.map((each) => each - aside);
     high += rise.most - aside;
-    settled += rise.settled - aside;
-    dueMillis = Math.max(dueMillis, rise.dueMillis);
+    // What companions have of gaps that are still open is not missing from the total.
+    lent = Math.min(rise.ahead, lent + aside);
     const mayRestart = resultMillis === undefined || movesMillis.includes(begin);
     // Just after the window's beginning, a total may say what it starts from.
     const start = own[0]?.[0] === begin + 1 ? own.shift()?.[1] : undefined;
-    // A hole is filled from the end of the window in which the samples broke off.
-    const [broken, filled] = own;
-    if (
-      rise.isInGap &&
-      broken &&
-      filled?.[0] === end &&
-      isWithin(broken[1], start ?? (mayRestart ? 0 : before), filled[1])
-    )
-      own.shift();
     const [result, ...more] = own;
     if (result === undefined) {
       if (rise.newestMillis >= begin) yield [end, "has no result for this window"];
       continue;
     }
     const [at, value] = result;
-    const isSpreading = begin < dueMillis;
-    const low = Math.max(
-      before,
-      lows.at(-1 - Math.ceil(marginMillis / windowMillis)) ?? 0,
-      marginMillis === 0 && !isSpreading ? settled : 0,
-    );
-    const isRestart = mayRestart && isWithin(value + aside, rise.least, rise.most + rise.ahead);
+    const low = Math.max(before, lows.at(-1 - Math.ceil(marginMillis / windowMillis)) ?? 0);
+    const isRestart = mayRestart && isWithin(value + aside, rise.least, rise.most + lent);
     if (more.length > 0) yield [end, `has ${own.length} results for this window`];
-    else if (at + marginMillis <= rise.newestMillis) yield [at, "is stamped before its inputs"];
+    else if (at !== end) yield [at, "is not stamped with the end of its window"];
     else if (start !== undefined && start !== (isRestart ? 0 : before))
       yield [begin, `went from ${before} to ${start}`];
-    else if (!isRestart && !isWithin(value, low, high + rise.ahead)) {
-      const expected = low === high + rise.ahead ? low : `${low} to ${high + rise.ahead}`;
+    else if (!isRestart && !isWithin(value, low, high + lent)) {
+      const expected = low === high + lent ? low : `${low} to ${high + lent}`;
       yield [at, `went from ${before} to ${value}, expected ${expected}`];
     }
     [resultMillis, before] = result;
     if (isRestart) high = rise.most - aside;
-    // What a total has counted ahead is not owed again when the input returns.
-    const counted = rise.ahead > 0 ? Math.min(value, high) : value;
-    if (marginMillis === 0 || isRestart) lows = [counted];
-    // A total that has restarted may still get the rest of a gap in its first window.
-    if (isRestart) [high, settled] = [isSpreading ? high : counted, counted];
-    else if (marginMillis === 0 && !isSpreading) [high, settled] = [counted, counted];
+    if (marginMillis > 0 && !isRestart) continue;
+    // What companions have counted ahead is not owed again when the input returns.
+    high = rise.ahead > 0 ? Math.min(value, high) : value;
+    lows = [high];
   }
 }
 
@@ -152,35 +133,28 @@ function riseOf(
   resultMillis: number | undefined,
   { scrapeMillis, withoutRule }: TotalsOptions,
 ) {
-  const rise = { least: 0, settled: 0, most: 0, newestMillis: -Infinity, dueMillis: -Infinity };
-  // The gaps that span the window's end. Their increase up to one window later may be counted already.
-  const open = { isInGap: false, ahead: 0 };
+  // `ahead` is of the gaps that span the window's end. Companions may have their increase up to one window later.
+  const rise = { least: 0, most: 0, ahead: 0, newestMillis: -Infinity };
   for (const points of inputs) {
     for (const [index, [at, value]] of points.entries()) {
       if (at < beginMillis) continue;
       const [from, before] = points[index - 1] ?? [at, value];
       if (at >= endMillis) {
         if (from >= endMillis || at - from <= 1.5 * scrapeMillis) break;
-        open.isInGap = true;
-        open.ahead +=
+        rise.ahead +=
           Math.min(1, (2 * endMillis - beginMillis - from) / (at - from)) * (value - before);
         break;
       }
-      let share = 1;
-      if (resultMillis === undefined) share = from < beginMillis ? 0 : 1;
-      else if (withoutRule.some((each) => from < each.endMillis && each.endMillis <= at)) share = 0;
-      else if (at - from > 1.5 * scrapeMillis) {
-        share = Math.min(1, (at - resultMillis) / (at - from));
-        if (at - from <= spreadMillisMax) rise.settled += (1 - share) * (value - before);
-        rise.dueMillis = Math.max(rise.dueMillis, endMillis + (at - from));
-      }
-      rise.settled += share * (value - before);
-      rise.least += share * (value - before);
+      const mayLack =
+        resultMillis === undefined
+          ? from < beginMillis
+          : withoutRule.some((each) => from < each.endMillis && each.endMillis <= at);
+      if (!mayLack) rise.least += value - before;
       rise.most += value - before;
       rise.newestMillis = Math.max(rise.newestMillis, at);
     }
   }
-  return { ...rise, ...open };
+  return rise;
 }
 
 /** A sum of fractions depends on its order, in the last bits. */
