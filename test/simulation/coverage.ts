@@ -30,7 +30,7 @@ const promises: readonly string[] = [
     "B17",
   ],
   ...["R6 equal", "R6 bounded", "R7", "R8 equal", "R8 bounded", "R9", "R10", "R11", "R12", "R13"],
-  "R12 restored",
+  ...["R7 companions", "R12 restored"],
   ...["X1", "X2", "X3", "X4", "X5", "X6", "X7"],
   ...["H1", "H2", "H3", "H4", "H5", "H6", "H8", "H9", "L8"],
   ...["N1", "N2", "N3", "Q1", "Q2"],
@@ -116,6 +116,8 @@ export class Coverage {
       const text = `results of ${what}: ${equal} compared with equality, ${bounded} only with bounds\n`;
       return equal + bounded > 0 ? text : [];
     });
+    const runs = this.#counts.sometimes.get("aggregator: a companion was written") ?? 0;
+    if (runs > 0) parts.push(`companions: ${countOf("R7 companions")} in ${runs} runs\n`);
     return parts.join("");
   }
 

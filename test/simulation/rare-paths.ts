@@ -17,6 +17,8 @@ export const rarePaths = [
   "an operator made space (B5)",
   "aggregator: a budget rejected series",
   "aggregator: a change was missed",
+  "aggregator: a companion found no room",
+  "aggregator: a companion was written",
   "aggregator: a new owner could not find the former one",
   "aggregator: a replica began with an empty disk",
   "aggregator: a result ended",

@@ -4,7 +4,12 @@ import { test } from "node:test";
 
 import type { Sample } from "../../support/traffic/write-request.ts";
 import { Coverage } from "../coverage.ts";
-import { type Input, type ReceiverHistory, seriesOf } from "../history/aggregator-history.ts";
+import {
+  type Input,
+  type ReceiverHistory,
+  type Refusal,
+  seriesOf,
+} from "../history/aggregator-history.ts";
 import { resultsOf, type RuleVersion } from "../history/aggregator-terms.ts";
 import { checkResults } from "./aggregator-checker.ts";
 import { inputSeriesOf } from "./aggregator-inputs.ts";
@@ -54,7 +59,7 @@ function receiverOf(requests: readonly (readonly Sample[])[]): ReceiverHistory {
     if (sample.atMillis > Math.max(...values.keys())) values.set(sample.atMillis, sample.value);
   }
   const arrivals = requests.map((samples) => ({ sender: "a1", atMillis: 40_000, samples }));
-  return { name: "r1", windows: [], stored, arrivals };
+  return { name: "r1", takesCompanions: true, refusals: [], windows: [], stored, arrivals };
 }
 
 function judge(
@@ -141,6 +146,70 @@ test("checkResults lets late samples count later, but once, and no others", () =
   assert.throws(() => judge("Total", shifted(20, 0)), { promise: "R8" });
   assert.throws(() => judge("Total", shifted(21, 0), { isStalling: true }), { promise: "R8" });
   assert.throws(() => judge("Total", shifted(0, 20), { isStalling: true }), { promise: "R8" });
+});
+
+type Samples = readonly (readonly [atMillis: number, value: Sample["value"]])[];
+
+/** Judges a total that keeps its inputs' name, lacks 20 of the stalled sender, and has `back` more from 14 s on. */
+function judgeCompanion(
+  companion: Samples,
+  { back = 0, takesCompanions = true, refusals = [] as readonly Refusal[] } = {},
+): void {
+  const rule = {
+    metric: "m",
+    name: "m",
+    is: "Total",
+    keepsTotal: false,
+    cutoverMillis: 0,
+  } as const;
+  const changes = { rules: [{ atMillis: 0, value: [rule] }], placements: [] };
+  const own = { __name__: "m", service: "cart" };
+  const total = changed((value, at) => value - (at >= 6_000 ? 20 : 0) + (at >= 14_000 ? back : 0));
+  const samples = [
+    ...total(right.Total).map((each) => ({ ...each, labels: own })),
+    ...companion.map(([atMillis, value]) => {
+      return { labels: { ...own, pod: "quorate-late-1" }, atMillis, value };
+    }),
+  ];
+  const history = {
+    inputs: inputSeriesOf(sendersWith(true), timing),
+    results: resultsOf(changes, ["cart"], timing, false),
+    receiver: { ...receiverOf([samples]), takesCompanions, refusals },
+  };
+  checkResults({ ...history, timing }, new Coverage());
+}
+
+function companionOf(increase: number, endMillis = 6_000): Samples {
+  return [
+    [endMillis - 1_998, 0],
+    [endMillis - 1, increase],
+    [endMillis, increase],
+    [endMillis + 1, "stale"],
+  ];
+}
+
+test("checkResults adds a companion to its total, so that nothing is lost or counts twice", () => {
+  judgeCompanion(companionOf(20));
+  const wrong = [[], companionOf(19), companionOf(21), companionOf(20, 20_000)];
+  for (const companion of wrong) assert.throws(() => judgeCompanion(companion), { promise: "R8" });
+  for (const options of [{ back: 20 }, { takesCompanions: false }])
+    assert.throws(() => judgeCompanion(companionOf(20), options), { promise: "R8" });
+});
+
+test("checkResults rejects a companion that lacks its 0, its repeated value or its marker, or that falls", () => {
+  const whole = companionOf(20);
+  const wrong = [0, 1, 3].map((place) => whole.toSpliced(place, 1));
+  for (const companion of [...wrong, whole.toSpliced(1, 0, [5_000, 30])])
+    assert.throws(() => judgeCompanion(companion), { promise: "R7" });
+});
+
+test("checkResults demands the increase of a refused companion soon after the refusal", () => {
+  const refusedAt = (atMillis: number) => [
+    { total: "m cart", fromMillis: 4_002, endMillis: 10_000, atMillis },
+  ];
+  judgeCompanion([], { back: 20, refusals: refusedAt(11_000) });
+  const wrong = [{ refusals: refusedAt(11_000) }, { back: 20, refusals: refusedAt(9_000) }];
+  for (const options of wrong) assert.throws(() => judgeCompanion([], options), { promise: "R8" });
 });
 
 test("checkResults rejects a window that counts a sample which was sent after it had arrived", () => {

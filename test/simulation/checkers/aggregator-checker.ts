@@ -10,16 +10,12 @@ import {
   type ReceiverHistory,
   seriesOf,
   type Stored,
+  totalOf,
 } from "../history/aggregator-history.ts";
 import type { Result, Terms } from "../history/aggregator-terms.ts";
 import type { Truth } from "../history/truth.ts";
-import {
-  type Point,
-  type Series,
-  spacing,
-  type Standing,
-  standingOf,
-} from "./aggregator-inputs.ts";
+import { type Growth, readCompanions } from "./aggregator-companions.ts";
+import { type Point, type Series, type Standing, standingOf } from "./aggregator-inputs.ts";
 import { type Reading, TotalChecker } from "./aggregator-totals-checker.ts";
 import { check, CheckFailure } from "./check-failure.ts";
 
@@ -51,7 +47,7 @@ export function checkResults(history: AggregatorHistory, coverage: Coverage): vo
   const { results, receiver, timing } = history;
   const names = new Map(results.map((result) => [`${result.name} ${result.service}`, result]));
   const arrivals = new Map<string, number>();
-  /** When the last sample of each window of each result first arrived: late samples can give a total a second one in its window. */
+  /** When the last sample of each window of each result first arrived. */
   const [wholeMillis, seen] = [new Map<string, number>(), new Set<string>()];
   for (const { sender, samples, atMillis: arrivedMillis } of receiver.arrivals) {
     for (const sample of samples) {
@@ -59,7 +55,7 @@ export function checkResults(history: AggregatorHistory, coverage: Coverage): vo
       if (isOriginal(sample) || atMillis > timing.lastEndMillis) continue;
       const name = seriesOf(sample);
       const firstMillis =
-        (names.get(name)?.windows[0]?.endMillis ?? Infinity) - timing.windowMillis;
+        (names.get(totalOf(name))?.windows[0]?.endMillis ?? Infinity) - timing.windowMillis;
       check(atMillis > firstMillis, "R6", () => `no rule makes "${name}" at ${atMillis}`);
       const window = `${name} ${Math.ceil(atMillis / timing.windowMillis)}`;
       if (!seen.has(`${name} ${atMillis}`)) wholeMillis.set(window, arrivedMillis);
@@ -125,7 +121,12 @@ function checkResult(
     ([first]) => first?.labels["__name__"] === metric && first.labels["service"] === service,
   );
   const stored: Stored = receiver.stored.get(name) ?? new Map();
-  const total = new TotalChecker(name, own, timing, coverage);
+  const companions = {
+    areTaken: receiver.takesCompanions,
+    growths: readCompanions(name, receiver, coverage),
+    refusals: receiver.refusals.filter((each) => each.total === name),
+  };
+  const total = new TotalChecker(name, own, companions, timing, coverage);
   let isShown = false;
   for (const [place, terms] of windows.entries()) {
     // A series that a cut-over removes still counts in the window before it.
@@ -142,13 +143,16 @@ function checkResult(
     if (samples.length > 0) isShown = readings.length === samples.length;
     try {
       const arrivedMillis = arrivalOf(terms.endMillis);
-      checkWindow(name, window, { samples, readings, isShown, mayOwe: total.mayOwe });
+      const mayOwe = total.mayOwe(terms.endMillis);
+      checkWindow(name, window, { samples, readings, isShown, mayOwe });
+      const isAside = ({ atMillis, increase }: Growth): boolean =>
+        increase > 0 && window.startMillis < atMillis && atMillis <= terms.endMillis;
+      check(terms.rule?.is === "Total" || !companions.growths.some(isAside), "R8", () => {
+        return `"${name}" has a companion in the window until ${terms.endMillis}, but no total`;
+      });
       if (terms.rule?.is === "Total") {
         const isDivided = terms.endMillis >= dividedMillis;
-        const hasEnded = readings.length < samples.length;
-        const next = windows[place + 1];
-        const isLast = next && (next.rule === undefined || next.freshMillis === terms.endMillis);
-        total.judge(terms, readings, { isDivided, hasEnded, isLast, arrivedMillis });
+        total.judge(terms, readings, { isDivided, arrivedMillis });
       } else if (readings[0] !== undefined) {
         const mayCount = ({ isLate, sentMillis }: Point) => !isLate || sentMillis <= arrivedMillis;
         const after = own.map((series) => standingOf(series, terms, terms.endMillis, mayCount));
@@ -156,7 +160,7 @@ function checkResult(
         checkGauge(name, { ...window, after, points }, readings[0][1], coverage);
       }
     } catch (error) {
-      if (error instanceof CheckFailure) error.stack += `\n${describe(own, stored, terms)}`;
+      if (error instanceof CheckFailure) error.stack += `\n${describe(name, own, receiver, terms)}`;
       throw error;
     }
   }
@@ -171,7 +175,7 @@ function checkWindow(
     readonly readings: readonly Reading[];
     /** Whether PromQL shows the result afterwards. */
     readonly isShown: boolean;
-    /** Whether a total may still count some of an earlier gap. */
+    /** Whether a total may count the increase of a refused companion. */
     readonly mayOwe: boolean;
   },
 ): void {
@@ -195,15 +199,9 @@ function checkWindow(
   );
   const hasEnded = rule === undefined || (window.after.every(isStale) && values.length === 0);
   expect(!hasEnded || !isShown, "a staleness marker");
-  // A total's last result comes just before its marker, if both are in a window without samples.
-  const isFinal =
-    readings.length < samples.length && window.sure.every((each) => !Number.isFinite(each.value));
-  const times =
-    rule?.is === "Total" ? [...timesOf(window), ...(isFinal ? [endMillis - 1] : [])] : [endMillis];
-  const isSingle = values.length <= 1 || window.late.length > 0;
   expect(
-    isSingle && values.every(([at]) => times.includes(at)),
-    `one result at ${times.join(" or ")}`,
+    values.every(([at]) => at === endMillis),
+    `one result at ${endMillis}`,
   );
 }
 
@@ -218,12 +216,20 @@ function checkGauge(name: string, window: WindowInputs, value: number, coverage:
 }
 
 /** A result and its inputs around a window, with times relative to its end. */
-function describe(inputs: readonly Series[], stored: Stored, terms: Terms): string {
+function describe(
+  name: string,
+  inputs: readonly Series[],
+  { stored }: ReceiverHistory,
+  terms: Terms,
+): string {
   const { endMillis } = terms;
   const isNear = (millis: number): boolean => endMillis - 8_000 <= millis && millis <= endMillis;
-  const results = [...stored].flatMap(([at, value]) =>
-    isNear(at) ? `${value}@${at - endMillis}` : [],
-  );
+  const results = [...stored]
+    .filter(([each]) => totalOf(each) === name)
+    .map(([each, samples]) => {
+      const near = [...samples].filter(([at]) => isNear(at));
+      return `${each}: ${near.map(([at, value]) => `${value}@${at - endMillis}`).join(" ")}`;
+    });
   const lines = inputs.flatMap((series) => {
     const shown = series.filter(({ atMillis }, index) => {
       const isLast =
@@ -236,7 +242,7 @@ function describe(inputs: readonly Series[], stored: Stored, terms: Terms): stri
     });
     return shown[0] === undefined ? [] : `${seriesOf(shown[0])}: ${texts.join(" ")}`;
   });
-  return [`terms: ${JSON.stringify(terms)}`, `results: ${results.join(" ")}`, ...lines].join("\n");
+  return [`terms: ${JSON.stringify(terms)}`, ...results, ...lines].join("\n");
 }
 
 /** @param sweptMillis - That of the window before. */
@@ -279,32 +285,6 @@ function isResultDue(window: WindowInputs, mayOwe: boolean): boolean | undefined
   const areOverdue = after.every((each) => isStale(each) || each.isOverdue === true);
   const isQuiet = points.length === 0 && late.length === 0 && !terms.isCutover;
   return isSilent && areOverdue && isQuiet ? false : undefined;
-}
-
-/** The times that a total's result can have: the end, or just after the last sample if the samples break off. */
-function timesOf({
-  startMillis,
-  terms,
-  after,
-  points,
-  sure,
-  late,
-}: WindowInputs): readonly number[] {
-  const timeAfter = (millis: number): number => Math.max(startMillis + 2, millis + 1);
-  const times = points.filter(({ value }) => Number.isFinite(value)).map((each) => each.atMillis);
-  if (late.length > 0 || sure.length < points.length)
-    return [terms.endMillis, ...[startMillis, ...times].map(timeAfter)];
-  const newestMillis = Math.max(...times);
-  const missing = after.filter((each) => !isStale(each) && each.isOverdue !== false);
-  if (times.length === 0 || missing.length === 0) return [terms.endMillis];
-  const breaksOff = missing.some(
-    (each) =>
-      isLive(each) &&
-      each.isOverdue === true &&
-      each.last !== undefined &&
-      each.last.atMillis + spacing.min * each.last.scrapeMillis > newestMillis + 1,
-  );
-  return [timeAfter(newestMillis), ...(breaksOff ? [] : [terms.endMillis])];
 }
 
 /** Every `sum()` that the series can have at the end of a window. */

@@ -1,12 +1,13 @@
 /**
  * Judges the values of one total, window by window. It falls only where it restarts for a cause (R7), and over
- * any range of windows it grows by what its inputs have (R8).
+ * any range of windows it and its companions together grow by what its inputs have (R8).
  */
 import type { Coverage } from "../coverage.ts";
-import type { AggregatorTiming } from "../history/aggregator-history.ts";
+import type { AggregatorTiming, Refusal } from "../history/aggregator-history.ts";
 import type { Terms } from "../history/aggregator-terms.ts";
-import { type Bounds, type Increase, increasesOf } from "./aggregator-increases.ts";
-import type { Series } from "./aggregator-inputs.ts";
+import type { Growth } from "./aggregator-companions.ts";
+import { type Increase, increasesOf } from "./aggregator-increases.ts";
+import { endOf, type Series } from "./aggregator-inputs.ts";
 import { check } from "./check-failure.ts";
 
 /** A sample of a total. */
@@ -16,27 +17,32 @@ interface WindowArrival {
   readonly arrivedMillis: number;
   /** Whether it arrived after a first placement had given the total to another shard set. */
   readonly isDivided: boolean;
-  /** Whether it has a staleness marker, by which all that is owed must have counted. */
-  readonly hasEnded: boolean;
-  /** Whether the next window has another owner, or no rule. This one then counts all that is being spread. Undefined if that is not judged. */
-  readonly isLast: boolean | undefined;
 }
 
-/** An increase whose first window has come. */
-interface Due extends Omit<Increase, "course"> {
-  readonly course: ReturnType<Increase["course"]>;
-  /** The number of its first window, and how much of it has counted by the end of each since, until it is over. */
-  readonly first: number;
-  readonly counted: Bounds[];
-  isOver: boolean;
+/** What a receiver has of a total's companions. */
+export interface Companions {
+  readonly areTaken: boolean;
+  readonly growths: readonly Growth[];
+  readonly refusals: readonly Refusal[];
 }
 
-/** The shares of an increase are rounded to a thousandth, in each of a few windows. */
-const rounding = 0.02;
+/** An increase, and the first windows in which it can show: in the total itself, and in any series. */
+interface Due extends Increase {
+  inTotalMillis: number;
+  firstMillis: number;
+}
+
+/** By how much a total has grown in a window, and by how much its companions have. */
+interface Grown {
+  readonly endMillis: number;
+  readonly total: number;
+  readonly companions: number;
+}
 
 export class TotalChecker {
   readonly #name: string;
   readonly #inputs: readonly Series[];
+  readonly #companions: Companions;
   readonly #timing: AggregatorTiming;
   readonly #coverage: Coverage;
   #last: Reading | undefined;
@@ -44,26 +50,29 @@ export class TotalChecker {
   #hasCause = false;
   /** Whether a first placement may still make it restart, once. */
   #mayDivide = true;
-  /** The increases that are not due yet, those that are, and the windows since the last cut-over. */
-  #coming: readonly Increase[] | undefined;
-  #due: Due[] = [];
-  #windows: { readonly endMillis: number; readonly increase: number }[] = [];
+  /** The increases that can count since the last cut-over, and the windows since then. */
+  #due: readonly Due[] | undefined;
+  #windows: Grown[] = [];
 
   constructor(
     name: string,
     inputs: readonly Series[],
+    companions: Companions,
     timing: AggregatorTiming,
     coverage: Coverage,
   ) {
     this.#name = name;
     this.#inputs = inputs;
+    this.#companions = companions;
     this.#timing = timing;
     this.#coverage = coverage;
   }
 
-  /** Whether the next window may count some of an earlier gap. */
-  get mayOwe(): boolean {
-    return this.#due.some(({ maySpread, isOver }) => maySpread && !isOver);
+  /** Whether a window may count the increase of a companion that found no room. */
+  mayOwe(endMillis: number): boolean {
+    return this.#companions.refusals.some(
+      (refusal) => refusal.fromMillis < endMillis && endMillis <= this.#returnOf(refusal),
+    );
   }
 
   /**
@@ -72,47 +81,60 @@ export class TotalChecker {
    * @param readings - Its samples, with the one that tells where a total starts from, 1 ms after its start.
    */
   judge(terms: Terms, readings: readonly Reading[], arrival: WindowArrival): void {
-    const { isDivided, hasEnded, isLast, arrivedMillis } = arrival;
     const { endMillis, isCutover } = terms;
     const startMillis = endMillis - this.#timing.windowMillis;
-    if (isCutover || this.#coming === undefined) {
-      this.#coming = this.#inputs.flatMap((series) => increasesOf(series, terms, this.#timing));
-      [this.#hasCause, this.#due, this.#windows] = [true, [], []];
+    if (isCutover || this.#due === undefined) {
+      this.#due = this.#dueFrom(terms);
+      this.#hasCause = true;
+      this.#windows = [];
     }
-    const mayRestart = this.#hasCause || (isDivided && this.#mayDivide);
-    const lastMillis = this.#last?.[0] ?? startMillis;
-    const since: Bounds = [lastMillis, mayRestart ? startMillis : lastMillis];
-    for (const each of this.#coming) {
-      const isEarlier = each.firstMillis < endMillis;
-      const overMillis = each.maySpread ? lastMillis : startMillis;
-      if (each.firstMillis > endMillis || (isEarlier && each.lastMillis <= overMillis)) continue;
-      const bounds: Bounds = isEarlier ? [0, each.bounds[1]] : each.bounds;
-      const first = this.#windows.length;
-      this.#due.push({
-        ...each,
-        bounds,
-        course: each.course(since),
-        first,
-        counted: [],
-        isOver: false,
-      });
+    for (const due of this.#due) {
+      if (due.sentMillis <= arrival.arrivedMillis || due.inTotalMillis > endMillis) continue;
+      if (!this.#mayBeCompanion(due, terms))
+        due.firstMillis = endMillis + this.#timing.windowMillis;
+      due.inTotalMillis = endMillis + this.#timing.windowMillis;
     }
-    this.#coming = this.#coming.filter(({ firstMillis }) => firstMillis > endMillis);
-    this.#windows.push({ endMillis, increase: this.#read(readings, startMillis, mayRestart) });
-    const readMillis = hasEnded ? endMillis : (this.#last?.[0] ?? startMillis);
-    for (const due of this.#due.filter(({ isOver }) => !isOver)) {
-      if (due.sentMillis > arrivedMillis) {
-        due.counted.fill([0, 0]).push([0, 0]);
-        continue;
-      }
-      const isAll = hasEnded || (isLast === true && readings.length > 0);
-      const [lower] = due.course(isAll ? Infinity : readMillis);
-      const [, upper] = due.course(isAll || isLast === undefined ? Infinity : readMillis);
-      due.isOver = (due.maySpread ? readMillis : endMillis) >= due.lastMillis || lower === 1;
-      const [least, most] = due.bounds;
-      due.counted.push(due.isOver ? due.bounds : [lower * least, upper * most]);
-    }
-    this.#checkRanges(endMillis, readings.length > 0);
+    const mayRestart = this.#hasCause || (arrival.isDivided && this.#mayDivide);
+    const companions = this.#companions.growths
+      .filter(({ atMillis }) => startMillis < atMillis && atMillis <= endMillis)
+      .reduce((sum, { increase }) => sum + increase, 0);
+    check(companions === 0 || this.#takesCompanions(terms), "R8", () => {
+      return `"${this.#name}" has a companion in the window until ${endMillis}, expected none`;
+    });
+    const total = this.#read(readings, startMillis, mayRestart);
+    this.#windows.push({ endMillis, total, companions });
+    this.#checkRanges(this.#due, endMillis, readings.length > 0);
+  }
+
+  #takesCompanions({ rule }: Terms): boolean {
+    return this.#companions.areTaken && rule?.keepsTotal === false && rule.name === rule.metric;
+  }
+
+  #mayBeCompanion({ beganMillis }: Increase, terms: Terms): boolean {
+    return beganMillis !== undefined && this.#takesCompanions(terms);
+  }
+
+  /** The last window in which the increase of a refused companion counts. A leader's clock may be ahead. */
+  #returnOf({ atMillis }: Refusal): number {
+    return endOf(atMillis, this.#timing) + this.#timing.windowMillis;
+  }
+
+  /** The increases that can count from a cut-over on. Those of earlier samples may have counted before it. */
+  #dueFrom(terms: Terms): readonly Due[] {
+    const increases = this.#inputs.flatMap((series) => increasesOf(series, terms, this.#timing));
+    return increases.flatMap((each) => {
+      const { ownMillis, beganMillis = ownMillis } = each;
+      const mayBeCompanion = this.#mayBeCompanion(each, terms);
+      const returns = this.#companions.refusals
+        .filter(({ fromMillis }) => mayBeCompanion && fromMillis < each.lastMillis)
+        .filter(({ endMillis }) => ownMillis <= endMillis)
+        .map((refusal) => this.#returnOf(refusal));
+      const lastMillis = Math.max(each.lastMillis, ...returns);
+      if (lastMillis < terms.endMillis) return [];
+      const least = ownMillis < terms.endMillis ? 0 : each.least;
+      const firstMillis = Math.max(terms.endMillis, mayBeCompanion ? beganMillis : ownMillis);
+      return { ...each, least, firstMillis, inTotalMillis: ownMillis, lastMillis };
+    });
   }
 
   /** @returns The increase that PromQL sees, which takes each fall for a restart from 0. */
@@ -142,24 +164,30 @@ export class TotalChecker {
   }
 
   /** Checks each range that ends now, so that a late sample may count in one of several windows, but only once. */
-  #checkRanges(endMillis: number, hasResult: boolean): void {
-    let increase = 0;
-    for (const [from, window] of [...this.#windows.entries()].reverse()) {
-      let [lower, upper, slack] = [0, 0, 0];
-      for (const { first, counted, isOver, maySpread } of this.#due) {
-        if (isOver && first + counted.length <= from) continue;
-        const [before = [0, 0], after = [0, 0]] = [counted[from - first - 1], counted.at(-1)];
-        lower += Math.max(0, after[0] - before[1]);
-        upper += after[1] - before[0];
-        if (maySpread) slack += rounding;
+  #checkRanges(all: readonly Due[], endMillis: number, hasResult: boolean): void {
+    const begun = all.filter(({ firstMillis }) => firstMillis <= endMillis);
+    const grown = { total: 0, together: 0 };
+    for (const { endMillis: fromMillis, total, companions } of this.#windows.toReversed()) {
+      const bounds = { least: 0, most: 0, mostInTotal: 0 };
+      for (const { firstMillis, inTotalMillis, lastMillis, least, most } of begun) {
+        if (lastMillis < fromMillis) continue;
+        if (fromMillis <= firstMillis && lastMillis <= endMillis) bounds.least += least;
+        if (inTotalMillis <= endMillis) bounds.mostInTotal += most;
+        bounds.most += most;
       }
-      increase += window.increase;
-      check(lower - slack <= increase && increase <= upper + slack, "R8", () => {
-        const wanted = lower === upper ? lower : `${lower} to ${upper}`;
-        return `"${this.#name}" grows by ${increase} from ${window.endMillis - this.#timing.windowMillis} to ${endMillis}, expected ${wanted}`;
+      grown.total += total;
+      grown.together += total + companions;
+      const { least, most, mostInTotal } = bounds;
+      const range = `from ${fromMillis - this.#timing.windowMillis} to ${endMillis}`;
+      check(least <= grown.together && grown.together <= most, "R8", () => {
+        const wanted = least === most ? least : `${least} to ${most}`;
+        return `"${this.#name}" and its companions grow by ${grown.together} ${range}, expected ${wanted}`;
       });
-      if (hasResult && window.endMillis === endMillis)
-        this.#coverage.checked(upper - lower <= slack ? "R8 equal" : "R8 bounded");
+      check(grown.total <= mostInTotal, "R8", () => {
+        return `"${this.#name}" grows by ${grown.total} ${range}, expected at most ${mostInTotal}`;
+      });
+      if (hasResult && fromMillis === endMillis)
+        this.#coverage.checked(least === most ? "R8 equal" : "R8 bounded");
     }
   }
 }

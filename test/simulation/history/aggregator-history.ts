@@ -47,12 +47,25 @@ export interface SentWindow {
   readonly sender: string;
 }
 
+/** A companion that a receiver was offered, among others of which at least one found no room. */
+export interface Refusal {
+  /** Its total, by {@link seriesOf}. */
+  readonly total: string;
+  /** The time of its 0, and the end of its flush. */
+  readonly fromMillis: number;
+  readonly endMillis: number;
+  /** When the sender got the response. */
+  readonly atMillis: number;
+}
+
 /** The values of one series at a receiver, by time. */
 export type Stored = ReadonlyMap<number, Sample["value"]>;
 
 export interface ReceiverHistory {
   readonly name: string;
+  readonly takesCompanions: boolean;
   readonly arrivals: readonly Arrival[];
+  readonly refusals: readonly Refusal[];
   /** The windows that were sent, in the order of time. */
   readonly windows: readonly SentWindow[];
   /** The series, by {@link seriesOf}. */
@@ -69,21 +82,33 @@ export interface AggregatorTiming {
   readonly lastEndMillis: number;
 }
 
+const companionPrefix = "quorate-late-";
 const names = new WeakMap<Sample["labels"], string>();
 
-/** The values of its labels in the order of their names, such as `memory_bytes:all cart`. */
+/** The values of its labels in the order of their names, such as `memory_bytes:all cart`. A companion's ends with ` +pod=quorate-late-1`. */
 export function seriesOf({ labels }: Pick<Sample, "labels">): string {
   let name = names.get(labels);
   if (name !== undefined) return name;
-  name = Object.keys(labels)
-    .sort()
-    .map((each) => labels[each])
-    .join(" ");
+  const all = Object.keys(labels).sort();
+  const marks = all.filter((each) => labels[each]?.startsWith(companionPrefix));
+  name = [
+    ...all.filter((each) => !marks.includes(each)).map((each) => labels[each]),
+    ...marks.map((each) => `+${each}=${labels[each]}`),
+  ].join(" ");
   names.set(labels, name);
   return name;
 }
 
+/** The total of a companion, both by {@link seriesOf}. Any other series is its own. */
+export function totalOf(series: string): string {
+  return series.split(" +")[0] ?? series;
+}
+
+export function isCompanion(sample: Pick<Sample, "labels">): boolean {
+  return seriesOf(sample).includes(" +");
+}
+
 /** Whether it is a sample of a sender. Results have no label `job`. */
 export function isOriginal({ labels }: Pick<Sample, "labels">): boolean {
-  return "job" in labels;
+  return "job" in labels && !isCompanion({ labels });
 }

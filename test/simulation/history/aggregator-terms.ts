@@ -37,8 +37,6 @@ export interface Terms {
   readonly ownerBeganMillis: number;
   /** The latest cut-over at which series that have vanished leave the result. */
   readonly sweptMillis: number;
-  /** The last cut-over at which the result had a new owner or a new name, and so owed nothing. @default none */
-  readonly freshMillis?: number;
 }
 
 /** An output series. */
@@ -124,7 +122,6 @@ function termsOf(
   const versions = rules.at(-1)?.value.filter((each) => each.metric === metric) ?? [];
   const windows: Terms[] = [];
   let [knownMillis, ownerBeganMillis, sweptMillis] = [-Infinity, beganMillis, -Infinity];
-  let freshMillis = -Infinity;
   let start = Math.ceil(beganMillis / windowMillis) * windowMillis;
   for (; start < lastEndMillis; start += windowMillis) {
     const [startMillis, endMillis] = [start, start + windowMillis];
@@ -152,8 +149,7 @@ function termsOf(
       sweptMillis = Math.max(sweptMillis, rule?.cutoverMillis ?? 0, ...cutovers);
     }
     const isCutover = isChanged || hasMoved;
-    if (hasMoved || isRenamed) freshMillis = startMillis;
-    const times = { knownMillis, ownerBeganMillis, sweptMillis, freshMillis };
+    const times = { knownMillis, ownerBeganMillis, sweptMillis };
     windows.push({ endMillis, rule, isCutover, ...times });
   }
   return windows;

@@ -199,7 +199,7 @@ async function start({ world, random }: Stage, { closesEarly = false }: Situatio
     ...{ world, random, signal: new AbortController().signal, count: () => [] },
     ...{ nowMillis: () => world.scheduler.nowMillis, connect: (name) => world.connect(name) },
   };
-  const receiver = new AggregatorReceiver("r1", world, random.split("r1"), false);
+  const receiver = new AggregatorReceiver("r1", world, random.split("r1"));
   const aggregator = {
     ...{ latenessMillis: 3_000, closesEarly, settlingMillis: 10_000 },
     ...{ maxSeries: 100, seriesTtlMillis: 3_600_000, passesOriginals: false },

@@ -43,7 +43,11 @@ export interface FixedChoices {
   readonly hasBudget: boolean;
   /** The counters whose rules have `gaps: keep-total`. */
   readonly keptTotals: readonly string[];
+  /** Whether totals have the names of their inputs in place of the suffix `all`, and so can have companions. */
+  readonly keepsNames: boolean;
 }
+
+const counters: readonly string[] = scrapedMetrics.slice(0, 2);
 
 export class AggregatorOperator {
   readonly fixed: FixedChoices;
@@ -61,7 +65,8 @@ export class AggregatorOperator {
     const random = surroundings.random.split("gaps");
     this.fixed = {
       hasBudget,
-      keptTotals: scrapedMetrics.slice(0, 2).filter(() => random.chance(0.5)),
+      keptTotals: counters.filter(() => random.chance(0.25)),
+      keepsNames: random.chance(0.9),
     };
     this.#surroundings = surroundings;
     this.#machine = machine;
@@ -180,12 +185,15 @@ function toInstance({ name, url }: AggregatorReplica): NewInstance {
 }
 
 /** Rules that make sums of all pods of a service. */
-function rulesWith({ type, suffix }: RuleChoices, { hasBudget, keptTotals }: FixedChoices): string {
+function rulesWith(
+  { type, suffix }: RuleChoices,
+  { hasBudget, keptTotals, keepsNames }: FixedChoices,
+): string {
   const rules = scrapedMetrics.map((name) => {
     const aggregation = [name === "cache_hit_ratio" ? type : "Sum"];
-    const pipeline = [
-      { rollup: { newName: `${name}:${suffix}`, groupBy: ["service"], aggregation } },
-    ];
+    const keepsName = keepsNames && suffix === "all" && counters.includes(name);
+    const newName = keepsName ? name : `${name}:${suffix}`;
+    const pipeline = [{ rollup: { newName, groupBy: ["service"], aggregation } }];
     const targets = [{ pipeline, storagePolicies: [`${windowMillis / 1_000}s:2d`] }];
     const gaps = keptTotals.includes(name) ? "keep-total" : undefined;
     return { name, filter: `__name__:${name} service:*`, targets, gaps };

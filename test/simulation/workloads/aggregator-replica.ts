@@ -9,7 +9,7 @@ import type { StateChecker } from "../checkers/aggregator-state-checker.ts";
 import type { ClientMachine } from "../world/client-machine.ts";
 import { Disk } from "../world/disk.ts";
 import { type Cut, peersOf } from "./aggregator-network.ts";
-import type { AggregatorReceiver } from "./aggregator-receiver.ts";
+import type { AggregatorReceiver, Origin } from "./aggregator-receiver.ts";
 import { prefix, ruleKeys, ttlSeconds, windowMillis } from "./aggregator-settings.ts";
 import { type Life, type Respond, Supervisor } from "./aggregator-supervisor.ts";
 import type { Surroundings } from "./workload.ts";
@@ -158,18 +158,20 @@ export class AggregatorReplica {
       keys: ruleKeys,
       onChange: () => replica.onRules(),
     });
+    const originOf = (signal: AbortSignal): Origin => {
+      const clocks = this.#options.replicas.map((each) => each.machine?.client.runtime.clock);
+      const clockMillis = Math.min(...clocks.flatMap((clock) => clock?.wallMillis() ?? []));
+      return { name: this.name, shardSet: this.shardSetKey ?? "", clockMillis, timers, signal };
+    };
     const replica: Replica = new Replica(
       { ...aggregator, id: this.name, prefix, ttlSeconds, dataDirectory: "/data" },
       {
         ...{ client, matcher, files: this.#files, logger: world.story.logger(this.name) },
         receivers: receivers.map((receiver) => ({
           name: receiver.name,
-          send: (flush, signal) => {
-            const shardSet = this.shardSetKey ?? "";
-            const clocks = this.#options.replicas.map((each) => each.machine?.client.runtime.clock);
-            const clockMillis = Math.min(...clocks.flatMap((clock) => clock?.wallMillis() ?? []));
-            return receiver.send(flush, { name: this.name, shardSet, clockMillis, timers, signal });
-          },
+          takesCompanions: receiver.takesCompanions,
+          send: (flush, signal) => receiver.send(flush, originOf(signal)),
+          hasRoom: (flush, signal) => receiver.hasRoom(flush, originOf(signal)),
         })),
         peers: peersOf(
           {

@@ -8,6 +8,7 @@ import { checkOriginals } from "../checkers/aggregator-originals-checker.ts";
 import { checkShares } from "../checkers/aggregator-shares-checker.ts";
 import { check, CheckFailure } from "../checkers/check-failure.ts";
 import { Coverage } from "../coverage.ts";
+import { isCompanion } from "../history/aggregator-history.ts";
 import { changesOf, resultsOf } from "../history/aggregator-terms.ts";
 import type { Truth } from "../history/truth.ts";
 import { pauseAfter } from "./aggregator-backoff.ts";
@@ -205,6 +206,15 @@ function judge(
   if (routers.length > 0 && shardSets > 0) checkShares(inputs, kept, changes, coverage);
   const hasMoved = cutoversMillis.some((millis) => millis > 0);
   const points = [...inputs.values()].flat();
+  const arrived = receivers.flatMap(({ arrivals }) => arrivals.flatMap(({ samples }) => samples));
+  coverage.sometimes(
+    "aggregator: a companion was written",
+    arrived.some((sample) => sample.value === "stale" && isCompanion(sample)),
+  );
+  coverage.sometimes(
+    "aggregator: a companion found no room",
+    receivers.some(({ refusals }) => refusals.length > 0),
+  );
   coverage.sometimes("aggregator: shards moved", hasMoved);
   coverage.sometimes(
     "aggregator: a new owner could not find the former one",

@@ -2,7 +2,7 @@
 import { StateChecker } from "../checkers/aggregator-state-checker.ts";
 import { type Backend, balancerOf } from "./aggregator-balancer.ts";
 import { AggregatorOperator } from "./aggregator-operator.ts";
-import { AggregatorReceiver } from "./aggregator-receiver.ts";
+import { AggregatorReceiver, drawCompanions } from "./aggregator-receiver.ts";
 import { AggregatorReplica } from "./aggregator-replica.ts";
 import { catchUpMillis, runSenders } from "./aggregator-run.ts";
 import { AggregatorSender } from "./aggregator-sender.ts";
@@ -20,9 +20,14 @@ export const aggregatorWorkload: Workload = async (surroundings) => {
   const machine = connect("operator");
   const latenessMillis = random.pick([1_000, 3_000]);
   const delayMillis = latenessMillis > 1_000 && random.chance(0.7) ? 1_500 : 0;
-  const receivers = ["r1", "r2"]
-    .slice(0, random.between(1, 2))
-    .map((name) => new AggregatorReceiver(name, world, random.split(name), delayMillis > 0));
+  const names = ["r1", "r2"].slice(0, random.between(1, 2));
+  const behaviour = {
+    ...drawCompanions(random.split("companions"), names.length),
+    allowsDisorder: delayMillis > 0,
+  };
+  const receivers = names.map(
+    (name) => new AggregatorReceiver(name, world, random.split(name), behaviour),
+  );
   const isLossy = random.split("losses").chance(0.4);
   const passesOriginals = random.split("originals").chance(0.3);
   const settlingMillis = random.pick([10_000, 300_000]);

@@ -4,7 +4,7 @@ import type { SeededRandom } from "@quorate/platform/sim";
 import { StateChecker } from "../checkers/aggregator-state-checker.ts";
 import { balancerOf } from "./aggregator-balancer.ts";
 import { AggregatorOperator } from "./aggregator-operator.ts";
-import { AggregatorReceiver } from "./aggregator-receiver.ts";
+import { AggregatorReceiver, drawCompanions } from "./aggregator-receiver.ts";
 import { AggregatorReplica } from "./aggregator-replica.ts";
 import { AggregatorRouter } from "./aggregator-router.ts";
 import { catchUpMillis, runSenders } from "./aggregator-run.ts";
@@ -36,9 +36,10 @@ export const routersWorkload: Workload = async (surroundings) => {
   const hasBudget = passesOriginals && random.chance(0.5);
   const operator = new AggregatorOperator(surroundings, machine, { leadMillis, hasBudget });
   const replicas: AggregatorReplica[] = [];
+  const companions = drawCompanions(random.split("companions"), 1);
   const options = {
     ...{ replicas, states: new StateChecker(world), troubles: new Troubles(world) },
-    receivers: [new AggregatorReceiver("r1", world, random.split("r1"), false)],
+    receivers: [new AggregatorReceiver("r1", world, random.split("r1"), companions)],
     aggregator: {
       ...{ latenessMillis, settlingMillis: random.pick([10_000, 10_000, 300_000]) },
       ...{ maxSeries: 10_000, seriesTtlMillis: 3_600_000, passesOriginals },
