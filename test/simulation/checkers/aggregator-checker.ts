@@ -144,7 +144,8 @@ function checkResult(
     try {
       const arrivedMillis = arrivalOf(terms.endMillis);
       const mayOwe = total.mayOwe(terms.endMillis);
-      checkWindow(name, window, { samples, readings, isShown, mayOwe });
+      const isEarly = () => arrivedMillis < resumedMillis(own, windows.slice(place), timing);
+      checkWindow(name, window, { samples, readings, isShown, mayOwe, isEarly });
       const isAside = ({ atMillis, increase }: Growth): boolean =>
         increase > 0 && window.startMillis < atMillis && atMillis <= terms.endMillis;
       check(terms.rule?.is === "Total" || !companions.growths.some(isAside), "R8", () => {
@@ -177,6 +178,8 @@ function checkWindow(
     readonly isShown: boolean;
     /** Whether a total may count the increase of a refused companion. */
     readonly mayOwe: boolean;
+    /** Whether it arrived before anything could end a wait for its inputs. */
+    readonly isEarly: () => boolean;
   },
 ): void {
   const { samples, readings, isShown } = found;
@@ -188,7 +191,7 @@ function checkWindow(
     });
   // A total that begins or resumes says first where it starts from.
   const values = readings.filter(([at]) => rule?.is !== "Total" || at > window.startMillis + 1);
-  const isDue = isResultDue(window, found.mayOwe);
+  const isDue = isResultDue(window, found.mayOwe, found.isEarly);
   expect(isDue !== true || values.length > 0, "a result");
   expect(readings.length === 0 || (isDue !== false && values.length > 0), "no result");
   const mayEnd = isCutover || rule === undefined || !window.after.some(isLive);
@@ -266,7 +269,7 @@ function inputsOf(
 }
 
 /** Whether a window has a result; undefined if the inputs leave that open. */
-function isResultDue(window: WindowInputs, mayOwe: boolean): boolean | undefined {
+function isResultDue(window: WindowInputs, mayOwe: boolean, isEarly: () => boolean): boolean | undefined {
   const { startMillis, terms, before, after, points, sure, late } = window;
   const is = terms.rule?.is;
   if (is === undefined) return false;
@@ -280,11 +283,23 @@ function isResultDue(window: WindowInputs, mayOwe: boolean): boolean | undefined
     isOverdue === false || (last !== undefined && last.atMillis >= startMillis && !last.isLate);
   const hasOneEnded = before.some((each, index) => isLive(each) && isStale(after[index] ?? each));
   if (live.some(isHeard) || (live.length > 0 && hasOneEnded && late.length === 0)) return true;
-  // If all inputs have missed their scrapes, a result would claim that nothing has happened.
+  // If all inputs have missed their scrapes, a result would claim that nothing has happened. So it waits.
   const isSilent = [...before, ...after].every(({ values }) => values.length === 1);
   const areOverdue = after.every((each) => isStale(each) || each.isOverdue === true);
   const isQuiet = points.length === 0 && late.length === 0 && !terms.isCutover;
-  return isSilent && areOverdue && isQuiet ? false : undefined;
+  return isSilent && areOverdue && isQuiet && isEarly() ? false : undefined;
+}
+
+/** When an output may first stop waiting to close `windows[0]`: an input is heard again, or a cut-over is next. */
+function resumedMillis(
+  inputs: readonly Series[],
+  [first, ...later]: readonly Terms[],
+  { windowMillis, lastEndMillis }: AggregatorTiming,
+): number {
+  const heard = inputs.flat().filter(({ atMillis }) => atMillis >= (first?.endMillis ?? 0));
+  const cutover = later.find((each) => each.isCutover || each.sweptMillis !== first?.sweptMillis);
+  const cutoverMillis = cutover === undefined ? lastEndMillis : cutover.endMillis - windowMillis;
+  return Math.min(cutoverMillis - windowMillis, ...heard.map(({ sentMillis }) => sentMillis));
 }
 
 /** Every `sum()` that the series can have at the end of a window. */
