@@ -269,7 +269,11 @@ function inputsOf(
 }
 
 /** Whether a window has a result; undefined if the inputs leave that open. */
-function isResultDue(window: WindowInputs, mayOwe: boolean, isEarly: () => boolean): boolean | undefined {
+function isResultDue(
+  window: WindowInputs,
+  mayOwe: boolean,
+  isEarly: () => boolean,
+): boolean | undefined {
   const { startMillis, terms, before, after, points, sure, late } = window;
   const is = terms.rule?.is;
   if (is === undefined) return false;

@@ -240,11 +240,11 @@ export const serviceMutants: readonly Mutant[] = [
     row: "C52",
     fault: "records results as sent before they are",
     file: "packages/aggregator/src/replication/delivery.ts",
-    find: "      const result = await receiver.send(flush, term.signal, { ...options, isInTheWay });\n",
+    find: "      const result = await receiver.send(parts?.totals ?? flush, term.signal, all);\n",
     replace:
       "      if (progress !== undefined)\n" +
       '        term.append({ kind: "sent", receiver: lane.name, windowMillis, ...progress });\n' +
-      "      const result = await receiver.send(flush, term.signal, { ...options, isInTheWay });\n",
+      "      const result = await receiver.send(parts?.totals ?? flush, term.signal, all);\n",
   },
   {
     name: "former-owner-overtaken",
@@ -322,10 +322,30 @@ export const serviceMutants: readonly Mutant[] = [
     needsSeeds: true,
     focus: "aggregator",
     row: "R8",
-    fault: "forgets the rest of a gap's increase",
-    file: "packages/aggregator/src/aggregate/gaps.ts",
-    find: "if (hasEnded) return void (leftOut += increase);",
-    replace: "if (true) return void (leftOut += increase);",
+    fault: "forgets a late increase for which no companion is possible",
+    file: "packages/aggregator/src/aggregate/output.ts",
+    find: "!this.#writeCompanion(window, results)) countAtOnce(window);",
+    replace: "!this.#writeCompanion(window, results)) void window;",
+  },
+  {
+    name: "companion-counted-twice",
+    needsSeeds: true,
+    focus: "aggregator",
+    row: "R8",
+    fault: "counts the increase of a companion in its total too",
+    file: "packages/aggregator/src/aggregate/output.ts",
+    find: "    return ends !== undefined;",
+    replace: "    return false;",
+  },
+  {
+    name: "refused-companion-lost",
+    needsSeeds: true,
+    focus: "aggregator",
+    row: "R8",
+    fault: "forgets the increase of a companion that found no room",
+    file: "packages/aggregator/src/replication/delivery.ts",
+    find: "hasRoom ? undefined : parts?.companions;",
+    replace: "undefined;",
   },
   {
     name: "committed-without-followers",
