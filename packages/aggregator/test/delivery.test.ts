@@ -12,6 +12,7 @@ import { Log } from "../src/pipeline/log.ts";
 import type { SendOptions } from "../src/remote-write/remote-writer.ts";
 import type { ResultReceiver } from "../src/replication/delivery.ts";
 import { GatedQueue } from "../src/replication/gated-queue.ts";
+import { batchOf } from "./aggregate/harness.ts";
 import { key, rowsOf } from "./remote-write/harness.ts";
 import { type Instance, Replicas } from "./replicas.ts";
 
@@ -57,11 +58,11 @@ async function createPair() {
       await world.wait(5);
     }
   };
+  const gotOf = (tenant: string, name: string) => got.get(tenant + key(name)) ?? [];
   /** The timestamps of a tenant's pass-through samples and of its results, in the order of their arrival. */
-  const timesOf = (tenant: string) =>
-    ["up", "x_total"].map((name) => got.get(tenant + key(name)) ?? []);
+  const timesOf = (tenant: string) => ["up", "x_total"].map((name) => gotOf(tenant, name));
   await feed(30);
-  return { world, a, b, faults, waiting, feed, timesOf };
+  return { world, a, b, faults, waiting, feed, timesOf, gotOf };
 }
 
 test("a failing tenant holds back no other, and after a change of leader each gets everything once", async () => {
@@ -219,6 +220,43 @@ test("a receiver that has recovered is not blamed for samples that the aggregato
   t.mock.method(GatedQueue.prototype, "next", async () => undefined);
   await feed(40);
   assert.deepEqual(causesOf(a), ["", "the aggregator itself has held them up"]);
+});
+
+test("only the sender whose backlog has overtaken a request waits, and a new leader sends what has waited", async () => {
+  for (const isKilled of [false, true]) {
+    const { world, a, b, feed, timesOf, gotOf } = await createPair();
+    const began = Math.floor(b.clock.wallMillis() / 1_000);
+    const send = async (...seconds: number[]) => {
+      for (const second of seconds) {
+        const { bytes } = batchOf([["edge", began + second, 1]]);
+        const input = { source: "s", tenant: "good", receivedMillis: b.clock.wallMillis(), bytes };
+        await world.settle(
+          b.replica.write({ ...input, format: "prometheus-1", sender: "vmagent" }),
+        );
+      }
+    };
+    const sent = () => gotOf("good", "edge").map((millis) => millis / 1_000 - began);
+    for (const second of [0, 10, 20]) {
+      await send(second);
+      await feed(10);
+    }
+    await feed(40);
+    await send(40, 50, 60, 70);
+    await feed(40);
+    await send(30, 110);
+    await feed(5);
+    assert.deepEqual(sent(), [0, 10, 20]);
+    assert.ok(b.clock.wallMillis() - (timesOf("good")[0]?.at(-1) ?? 0) < 7_000);
+    assert.equal(causesOf(a)?.[1], "a sender's backlog waits for its oldest requests");
+    if (isKilled) {
+      a.kill();
+      await world.wait(12);
+    }
+    await send(120);
+    await feed(30);
+    assert.deepEqual(sent(), [0, 10, 20, 30, 40, 50, 60, 70, 110, 120]);
+    assert.deepEqual(timesOf("good")[0], timesOf("bad")[0]);
+  }
 });
 
 test("a queue that is opened again knows its tenants, and is crowded before it is full", async () => {

@@ -93,14 +93,14 @@ test("Sequencer takes an old sample for a copy if its sender's other queue is pa
 });
 
 test("Sequencer lets a backlog with a hole wait only if its sender overtakes its own retries", async () => {
-  for (const [backoff, waitMillis] of [
-    [undefined, undefined],
-    [backoffs.vmagent, 70_000],
-    [backoffs.collector, 70_000],
+  for (const [backoff, waits] of [
+    [undefined, false],
+    [backoffs.vmagent, true],
+    [backoffs.collector, true],
   ] as const) {
     const { write, queued } = await start(true);
     for (const ageMinutes of [7, 6, 5, 2]) await write(ageMinutes, "one", undefined, backoff);
-    assert.equal(queued.map(decodeQueued).at(-1)?.waitMillis, waitMillis);
+    assert.equal(queued.map(decodeQueued).at(-1)?.movedMillis !== undefined, waits);
   }
 });
 

@@ -30,8 +30,6 @@ export interface Envelope {
   readonly round?: number;
   /** Whether this pass-through request has a sample older than one that its series had earlier. */
   readonly isLate?: boolean;
-  /** How long this pass-through request waits for older ones that it seems to have overtaken. */
-  readonly waitMillis?: number | undefined;
   /**
    * Whether all samples of this pass-through request arrived too late to be sent before their series' newer
    * ones.
@@ -39,7 +37,10 @@ export interface Envelope {
   readonly isOld?: boolean;
   /** Whether such old samples have probably come through another replica before. */
   readonly mayBeCopy?: boolean;
-  /** When the series of this pass-through request moved here from another shard set, if they did lately. */
+  /**
+   * When the series of this pass-through request moved here from another shard set, or when their wait for
+   * overtaken requests ends, whichever is later. Gates go by it; see `gated-queue.ts`.
+   */
   readonly movedMillis?: number | undefined;
   /** The newest timestamp of these pass-through samples, but no later than their arrival. */
   readonly newestMillis?: number | undefined;

@@ -89,6 +89,11 @@ export class Sequencer {
     );
   }
 
+  /** The end of the first wait for overtaken requests that is not over, or Infinity. */
+  get waitEndMillis(): number {
+    return this.#passThrough.gateMillis(this.#dependencies.senders.clock.wallMillis());
+  }
+
   /** Why samples cannot be accepted now; undefined if they can. */
   problem(canRepeat: boolean = true): string | undefined {
     const { log, term, hasCurrentRules } = this.#dependencies;

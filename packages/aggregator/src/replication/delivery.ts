@@ -76,6 +76,8 @@ export interface DeliveryDependencies {
   readonly receivers: readonly ResultReceiver[];
   /** How far the queue of pass-through samples is complete. */
   passThroughProgress(): PassThroughProgress;
+  /** The end of the first wait for overtaken requests that is not over, or Infinity. */
+  waitEndMillis(): number;
 }
 
 /** Sends what is due. @returns False if there was nothing. */
@@ -251,10 +253,11 @@ export class Delivery {
   }
 
   #passThroughStep(receiver: ResultReceiver, lane: Lane): Step {
-    const { client, log, senders } = this.#dependencies;
+    const { client, log, senders, waitEndMillis } = this.#dependencies;
     const [{ state }, { name }] = [log, lane];
     const id = progressId(passThroughWindow, receiver.name);
-    const gateMillis = (): number => this.#gateMillis(passThroughWindow, id);
+    const gateMillis = (): number =>
+      Math.min(this.#gateMillis(passThroughWindow, id), waitEndMillis());
     const dependencies = {
       clock: senders.clock,
       expectsDisorder: () => log.state.deliveries.expectsDisorder(senders.now),
@@ -436,7 +439,13 @@ export class Delivery {
         }
         let gatedMillis = Infinity;
         for (const lane of lanesOf(state, name, passThroughWindow)) {
-          const gates = [{ endMillis: lane.sentMillis, gateMillis: Infinity }, ...lane.ahead]
+          // Unlike a move's gate, that of a wait also withholds samples from before its time.
+          const ahead = lane.ahead.filter(({ gateMillis }) =>
+            state.ownership.formerPassThroughOwners.some(
+              (each) => each.cutoverMillis === gateMillis,
+            ),
+          );
+          const gates = [{ endMillis: lane.sentMillis, gateMillis: Infinity }, ...ahead]
             .filter(({ endMillis }) => lane.nextEndMillis(endMillis) > goal.lastEndMillis)
             .map(({ gateMillis = 0 }) => gateMillis);
           gatedMillis = Math.min(gatedMillis, Math.max(...gates));

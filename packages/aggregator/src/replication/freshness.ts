@@ -36,8 +36,9 @@ export class Freshness {
   awaitReceiver(lane: Lane): Disposable {
     const id = idOf(lane);
     const overdueMillis = this.#dueMillis(lane.windowMillis) - lane.nextEndMillis();
+    const isGated = this.#gateOf(lane) !== undefined;
     this.#waits.set(id, {
-      millis: Math.min(this.#waitedMillis(lane), Math.max(0, overdueMillis)),
+      millis: isGated ? 0 : Math.min(this.#waitedMillis(lane), Math.max(0, overdueMillis)),
       sinceMillis: this.#dependencies.clock.monotonicMillis(),
     });
     return { [Symbol.dispose]: () => this.#waits.set(id, { millis: this.#waitedMillis(lane) }) };
@@ -131,17 +132,26 @@ export class Freshness {
       yield [dueMillis - finishedMillis - windowMillis, windowsWaitFor];
     for (const lane of lanesOf(state, receiver, windowMillis)) {
       const overdueMillis = dueMillis - lane.nextEndMillis();
-      yield [overdueMillis, this.#causeOf(lane, overdueMillis)];
+      yield [overdueMillis, this.#gateOf(lane) ?? this.#causeOf(lane, overdueMillis)];
     }
     for (const [lane, [firstMillis, lastMillis]] of this.#rejected)
       if (lane.receiver === receiver && lane.windowMillis === windowMillis)
         yield [lastMillis - firstMillis, `the receiver rejects everything${forTenant(lane)}`];
   }
 
-  #causeOf(lane: Lane, overdueMillis: number): string {
-    const shardSet = this.#dependencies.awaitedBy(lane);
+  /** What some of a lane's samples are withheld for, if any are. */
+  #gateOf(lane: Lane): string | undefined {
+    const { clock, awaitedBy } = this.#dependencies;
+    const shardSet = awaitedBy(lane);
     if (shardSet !== undefined)
       return `shard set ${shardSet} has not sent its last samples of the shards that moved`;
+    const isWaiting =
+      lane.windowMillis === passThroughWindow &&
+      lane.ahead.some(({ gateMillis = 0 }) => gateMillis > clock.wallMillis());
+    return isWaiting ? "a sender's backlog waits for its oldest requests" : undefined;
+  }
+
+  #causeOf(lane: Lane, overdueMillis: number): string {
     // A new leader does not know what the delay before its term was spent on.
     return this.#waitedMillis(lane) > Math.min(overdueMillis / 2, this.#delays.latenessMillis)
       ? `the receiver fails or is slow${forTenant(lane)}`

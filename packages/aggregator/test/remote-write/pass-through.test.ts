@@ -6,12 +6,13 @@ import { rereadBatch, type SeriesBatch } from "@quorate/samples";
 import fc from "fast-check";
 import { compressSync } from "snappy";
 import { filterFlush } from "../../src/storage/filter-flush.ts";
+import { defaultDestination } from "../../src/model/destination.ts";
 import { type Flush, passThroughWindow } from "../../src/model/flush.ts";
 import { FlushQueue } from "../../src/storage/flush-queue.ts";
 import { PassThroughWriter } from "../../src/remote-write/pass-through/pass-through-writer.ts";
 import { SeriesOrder } from "../../src/remote-write/pass-through/series-order.ts";
 import { PassThroughFeed } from "../../src/remote-write/pass-through/pass-through-feed.ts";
-import { decodeQueued, plainBody } from "../../src/model/queued-request.ts";
+import { decodeQueued, encodeQueued, plainBody } from "../../src/model/queued-request.ts";
 import { flushOf, key, rowsOf } from "./harness.ts";
 import { decodeRequest, encodeRequest, type Series } from "./messages.ts";
 
@@ -32,10 +33,11 @@ async function createSetting(isDisorderExpected = false) {
   let feed = new PassThroughFeed({ latenessMillis }, 0, dependencies);
   const rewind = () => (feed = new PassThroughFeed({ latenessMillis }, 0, dependencies, feed));
   const rounds: Flush[] = [];
-  /** Advances time while reading the feed, as a leader does. */
+  /** Advances time while reading the feed, as a leader does. A wait holds up the only sender. */
   const pass = async (millis: number): Promise<void> => {
     for (let left = millis; left > 0; left -= 250) {
-      for (let next; (next = await feed.next()) !== undefined;) rounds.push(...next.rounds);
+      if (writer.gateMillis(clock.wallMillis()) === Infinity)
+        for (let next; (next = await feed.next()) !== undefined;) rounds.push(...next.rounds);
       await scheduler.advanceAndDrain(250);
     }
   };
@@ -298,6 +300,16 @@ test("filterFlush keeps the destinations of the remaining series", async () => {
     requests.map((each) => decodeQueued(each).destination.tenant),
     ["shop"],
   );
+});
+
+test("a request that release 0.5.0 has queued with a wait is sent like any other", async () => {
+  const { queue, rounds, pass } = await createSetting();
+  const body = encodeRequest({ timeseries: [sample("a", 1)] });
+  const request = { destination: defaultDestination, waitMillis: 70_000, body };
+  const requests = [encodeQueued(request)];
+  queue.hold({ windowMillis: passThroughWindow, endMillis: 1, requests, samples: 1 });
+  await pass(1_000);
+  assert.deepEqual(rowsOf(rounds.flatMap((each) => each.requests)), [[key("a"), 1, 0]]);
 });
 
 /** A series that has had a sample every 10 s, until second 30. */

@@ -7,6 +7,9 @@
  * first worker                      50 60 70 80     50 is late, and follows a hole
  * other workers               30 40                 up to a minute later
  * ```
+ *
+ * Such a request waits behind a gate (see `gated-queue.ts`), and so does each later one that shares a series
+ * with a waiting one. Series tell senders apart even if all come through one proxy.
  */
 import type { SeriesBatch } from "@quorate/samples";
 import { acceptedMillis, patienceMillis } from "../../model/times.ts";
@@ -15,45 +18,72 @@ import type { Position } from "./series-order.ts";
 /** More than the longest default pause between two tries: 45 s for the collector, and 66 s for vmagent. */
 const backoffMillis = 70_000;
 
-/** Decides on the waits of one leader. */
+/** A wait may be this much shorter to end with the one before, since each end makes the queue be read again. */
+const sharedMillis = 3_000;
+
+/** Decides on the waits of one leader. The next leader sends what has waited at once. */
 export class Overtaking {
+  /**
+   * When the wait of each request ends, by its number in `SeriesOrder`. Series pass that time on to their
+   * next requests for ten minutes, and do not wait again meanwhile.
+   */
+  readonly waits: Map<number, number> = new Map();
   readonly #usualMillis: number;
   #firstRequestMillis: number | undefined;
-  /** When the waits for the last outage began and end, and the oldest timestamp before its holes. */
-  #waits = { fromMillis: -Infinity, untilMillis: -Infinity, holeMillis: Infinity };
+  /** The ends of the waits that are not over, in ascending order. */
+  #ends: readonly number[] = [];
 
   /** @param usualMillis - The longest that samples are held back at other times. */
   constructor(usualMillis: number) {
     this.#usualMillis = usualMillis;
   }
 
-  /** How far back samples can still be put in order. */
-  heldMillis(nowMillis: number): number {
-    const { untilMillis, holeMillis } = this.#waits;
-    return Math.max(this.#usualMillis, nowMillis < untilMillis ? nowMillis - holeMillis : 0);
+  /** The end of the first wait that is not over; Infinity if there is none. */
+  gateMillis(nowMillis: number): number {
+    this.#ends = this.#ends.filter((end) => end > nowMillis && end <= nowMillis + backoffMillis);
+    return this.#ends[0] ?? Infinity;
   }
 
-  /** How long a request should wait for older ones; undefined if it has overtaken none. */
-  waitFor(
+  /** The end of a request's wait for older ones; undefined if its series have not waited lately. */
+  waitUntil(request: SeriesBatch, found: Position, arrival: Arrival): number | undefined {
+    const { nowMillis } = arrival;
+    this.#firstRequestMillis ??= nowMillis;
+    for (const [number, endMillis] of this.waits) {
+      if (Math.abs(nowMillis - endMillis) < patienceMillis) break;
+      this.waits.delete(number);
+    }
+    let endMillis = found.waitEndMillis;
+    if (Math.abs(nowMillis - endMillis) >= patienceMillis) {
+      if (!this.#hasOvertaken(request, found, arrival)) return undefined;
+      // Pauses grow with the outage.
+      endMillis = this.#begin(nowMillis, 2 * (nowMillis - found.holeMillis));
+    }
+    this.waits.set(found.request, endMillis);
+    return endMillis;
+  }
+
+  #hasOvertaken(
     request: SeriesBatch,
     { holes, holeMillis }: Position,
-    { nowMillis, mayOvertake }: { readonly nowMillis: number; readonly mayOvertake: boolean },
-  ): number | undefined {
-    const isNewLeader = nowMillis - (this.#firstRequestMillis ??= nowMillis) < this.#usualMillis;
+    { nowMillis, mayOvertake }: Arrival,
+  ): boolean {
     if (!mayOvertake || 2 * holes <= request.seriesCount || nowMillis - holeMillis > acceptedMillis)
-      return undefined;
+      return false;
+    const isNewLeader = nowMillis - (this.#firstRequestMillis ?? nowMillis) < this.#usualMillis;
     // A process or a sender that restarts leaves a hole too, but then delivers on time.
-    if (!isNewLeader && nowMillis - (request.numbers[0] ?? 0) <= this.#usualMillis)
-      return undefined;
-    if (nowMillis - this.#waits.fromMillis > patienceMillis)
-      this.#waits = { fromMillis: nowMillis, untilMillis: nowMillis, holeMillis };
-    const waits = this.#waits;
-    // A sender that is always late and irregular must not delay the others for good.
-    if (nowMillis - waits.fromMillis > backoffMillis) return undefined;
-    // Pauses grow with the outage.
-    const waitMillis = Math.min(backoffMillis, 2 * (nowMillis - holeMillis));
-    waits.untilMillis = Math.max(waits.untilMillis, nowMillis + waitMillis);
-    waits.holeMillis = Math.min(waits.holeMillis, holeMillis);
-    return waitMillis;
+    return isNewLeader || nowMillis - (request.numbers[0] ?? 0) > this.#usualMillis;
   }
+
+  /** @returns The end of the new wait. */
+  #begin(nowMillis: number, millis: number): number {
+    const endMillis = nowMillis + Math.min(backoffMillis, millis);
+    const shared = this.#ends.find((each) => each > Math.max(nowMillis, endMillis - sharedMillis));
+    if (shared === undefined) this.#ends = [...this.#ends, endMillis];
+    return shared ?? endMillis;
+  }
+}
+
+interface Arrival {
+  readonly nowMillis: number;
+  readonly mayOvertake: boolean;
 }

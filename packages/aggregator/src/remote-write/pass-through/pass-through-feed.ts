@@ -7,7 +7,7 @@
  * - Usually the rounds are those assigned on arrival, and no request is decompressed.
  * - Each flush waits for a short delay. If an out-of-order request arrives meanwhile, its late series are
  *   sorted. The delay then becomes the lateness, until no request has been late for ten minutes.
- * - After an outage, a request may ask for a longer delay; see `overtaking.ts`.
+ * - Requests that have waited for older ones are sorted with all that arrived meanwhile; see `overtaking.ts`.
  * - Samples that come too late for that are sent in requests of their own, after any that were sorted.
  * - A backlog of small rounds is merged into one, since each round costs a round trip to the receiver.
  */
@@ -107,8 +107,8 @@ export class PassThroughFeed {
   #sortedMillis = 0;
   /** The `endMillis` of the last flush with an out-of-order request, and when that flush was read. */
   #late = { endMillis: -Infinity, readMillis: -Infinity };
-  /** The flush that waits longest for requests that it has overtaken. */
-  #ahead = { endMillis: 0, readMillis: 0, waitMillis: 0 };
+  /** The latest time until which a request that was read has waited for older ones. */
+  #waitEndMillis = 0;
 
   /**
    * @param afterMillis - Flushes that end at or before this time are skipped.
@@ -194,14 +194,15 @@ export class PassThroughFeed {
 
   /**
    * Reads flushes from the queue until they have `samplesMax` samples. It also reads those that
-   * arrived within the delay after them, which may have older samples of the same series.
+   * arrived within the delay or the wait after them, which may have older samples of the same series.
    */
   async #read(samplesMax: number): Promise<void> {
     let batchEndMillis = Infinity;
     let batchSamples = 0;
     for (let at = 0; !this.#isFull(); at += 1) {
       if (at === this.#waiting.length) {
-        if (this.#readEndMillis - batchEndMillis > this.#delayMillis() + backlogMillis) return;
+        const delayEndMillis = batchEndMillis + this.#delayMillis() + backlogMillis;
+        if (this.#readEndMillis > Math.max(delayEndMillis, this.#waitEndMillis)) return;
         const flush = await this.#queue.next(passThroughWindow, this.#readEndMillis);
         if (flush === undefined) return;
         this.#add(flush);
@@ -224,9 +225,8 @@ export class PassThroughFeed {
     this.#waitingBytes += sizeBytes;
     this.#readEndMillis = endMillis;
     if (requests.some(({ isLate }) => isLate)) this.#late = { endMillis, readMillis };
-    for (const { waitMillis = -Infinity } of requests)
-      if (endMillis + waitMillis > this.#ahead.endMillis + this.#ahead.waitMillis)
-        this.#ahead = { endMillis, readMillis, waitMillis };
+    for (const { movedMillis = 0 } of requests)
+      this.#waitEndMillis = Math.max(this.#waitEndMillis, movedMillis);
   }
 
   #takeDue(samplesMax: number): readonly Waiting[] {
@@ -250,7 +250,7 @@ export class PassThroughFeed {
   }
 
   /** How long a flush has waited. A backward step of the wall clock does not shorten it. */
-  #ageOf({ endMillis, readMillis }: Pick<Waiting, "endMillis" | "readMillis">): number {
+  #ageOf({ endMillis, readMillis }: Waiting): number {
     return Math.max(this.#clock.monotonicMillis() - readMillis, this.#readEndMillis - endMillis);
   }
 
@@ -260,9 +260,7 @@ export class PassThroughFeed {
       this.#expectsDisorder?.() === true ? latenessMillis : Math.min(500, latenessMillis);
     const { originalsDelayMillis = usualMillis } = this.#delays;
     const isDisordered = this.#clock.monotonicMillis() - this.#late.readMillis < patienceMillis;
-    const { waitMillis } = this.#ahead;
-    const aheadMillis = this.#ageOf(this.#ahead) < waitMillis ? waitMillis : 0;
-    return Math.max(originalsDelayMillis, aheadMillis, isDisordered ? latenessMillis : 0);
+    return Math.max(originalsDelayMillis, isDisordered ? latenessMillis : 0);
   }
 
   #isFull(): boolean {

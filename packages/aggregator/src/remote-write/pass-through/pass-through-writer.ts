@@ -36,6 +36,7 @@ const stepMillis = 2 ** -8;
 export class PassThroughWriter {
   readonly #order: SeriesOrder;
   readonly #overtaking: Overtaking;
+  readonly #heldMillis: number;
   readonly #scratch = new Scratch();
   #round = 0;
 
@@ -43,7 +44,13 @@ export class PassThroughWriter {
   constructor(order: SeriesOrder, heldMillis: number) {
     this.#order = order;
     this.#overtaking = new Overtaking(heldMillis);
+    this.#heldMillis = heldMillis;
     order.endRound();
+  }
+
+  /** Requests whose `movedMillis` is this or later wait for older ones; Infinity if none do. */
+  gateMillis(nowMillis: number): number {
+    return this.#overtaking.gateMillis(nowMillis);
   }
 
   /**
@@ -79,7 +86,7 @@ export class PassThroughWriter {
       requests.push(encoded);
       samples += part.sampleCount;
     };
-    for (const [movedMillis, moved] of byMove(batch, arrival)) {
+    for (const [cutoverMillis, moved] of byMove(batch, arrival)) {
       if (moved === undefined) continue;
       const part = moved.isHashed
         ? moved
@@ -88,15 +95,18 @@ export class PassThroughWriter {
         tenant,
         part,
         nowMillis,
-        this.#overtaking.heldMillis(nowMillis),
+        this.#heldMillis,
+        this.#overtaking.waits,
       );
       // The number of a round is derived from the time, so that it differs from those of earlier leaders.
       if (found.beginsRound) this.#round = Math.max(this.#round + 1, Math.ceil(endMillis * 1_000));
       const { isLate, verdicts: all } = found;
-      const waitMillis = this.#overtaking.waitFor(part, found, arrival);
+      const waitEndMillis = this.#overtaking.waitUntil(part, found, arrival);
+      const movedMillis =
+        waitEndMillis === undefined ? cutoverMillis : Math.max(waitEndMillis, cutoverMillis ?? 0);
       add(
         all === undefined ? part : select(part, all, verdicts.send, true, this.#scratch),
-        { isLate, waitMillis, movedMillis },
+        { isLate, movedMillis },
         found.lateSeries.map((series) => hashAt(part.layout, series)),
       );
       if (all?.includes(verdicts.old) === true)

@@ -39,6 +39,10 @@ export const verdicts = {
 
 /** How a request relates to the requests that arrived before it. */
 export interface Position {
+  /** The request's sequence number. */
+  readonly request: number;
+  /** The latest end of a wait among the last requests of its series; see `overtaking.ts`. */
+  waitEndMillis: number;
   /** Whether the request may share a series with the current round, and so must wait until that is sent. */
   beginsRound: boolean;
   /** Whether a sample to send is older than one that its series had earlier. */
@@ -107,14 +111,23 @@ export class SeriesOrder {
    * Records the samples of a request, and returns how it relates to earlier requests.
    *
    * @param heldMillis - The longest that samples are held back for older ones.
+   * @param waits - When the waits of earlier requests end, by their sequence numbers.
    */
-  add(tenant: string, request: SeriesBatch, nowMillis: number, heldMillis: number): Position {
+  add(
+    tenant: string,
+    request: SeriesBatch,
+    nowMillis: number,
+    heldMillis: number,
+    waits?: ReadonlyMap<number, number>,
+  ): Position {
     if (this.#request === 0x7fff_ffff) this.#startAgain();
     this.#request += 1;
     let seed = this.#seed;
     for (let i = 0; i < tenant.length; i += 1) seed = mix(seed ^ tenant.charCodeAt(i));
     const layout = hashedLayoutOf(request);
     const found: Position = {
+      request: this.#request,
+      waitEndMillis: -Infinity,
       beginsRound: false,
       isLate: false,
       lateSeries: [],
@@ -126,7 +139,7 @@ export class SeriesOrder {
       const count = Math.min(request.seriesCount - first, scanSeriesMax);
       this.#hash(layout, first, count, seed);
       this.#reserve(count, secondOf(nowMillis));
-      this.#note(request, first, count, { nowMillis, heldMillis }, found);
+      this.#note(request, first, count, { nowMillis, heldMillis, waits }, found);
     }
     found.beginsRound ||= this.#forgottenUntil >= this.#roundBegin;
     if (found.beginsRound) this.#roundBegin = this.#request;
@@ -174,6 +187,7 @@ export class SeriesOrder {
     const [words, times, hashes, request] = [this.#words, this.#times, this.#hashes, this.#request];
     const bits = new Int32Array(numbers.buffer, numbers.byteOffset, 4 * sampleCount);
     const second = secondOf(time.nowMillis);
+    const waits = time.waits?.size === 0 ? undefined : time.waits;
     let sample = first === 0 ? 0 : (layout[(first - 1) * stride + samplesEnd] ?? 0);
     for (let i = 0, at = -entryWords; i < count; i += 1) {
       const low = hashes[2 * i] ?? 0;
@@ -183,6 +197,9 @@ export class SeriesOrder {
         at < this.#count * entryWords && words[at] === low && words[at + word.high] === high;
       if (!isNext) at = this.#obtain(low, high);
       const end = layout[(first + i) * stride + samplesEnd] ?? 0;
+      const seenIn = words[at + word.request] ?? 0;
+      if (waits !== undefined)
+        found.waitEndMillis = Math.max(found.waitEndMillis, waits.get(seenIn) ?? -Infinity);
       let isSent = sample === end;
       for (; sample < end; sample += 1) {
         const atMillis = numbers[2 * sample] ?? 0;
@@ -196,14 +213,13 @@ export class SeriesOrder {
           isSent = true;
           continue;
         }
-        const verdict = this.#judge(at, -millis, checksum, time);
+        const verdict = this.#judge(at, -millis, checksum, time, found);
         if (verdict === verdicts.send) {
           isSent = found.isLate = true;
           found.lateSeries.push(first + i);
         } else (found.verdicts ??= new Uint8Array(sampleCount))[sample] = verdict;
       }
       if (!isSent) continue;
-      const seenIn = words[at + word.request] ?? 0;
       if (seenIn !== 0 && seenIn >= this.#roundBegin && seenIn < request) found.beginsRound = true;
       words[at + word.request] = request;
     }
@@ -243,7 +259,13 @@ export class SeriesOrder {
   }
 
   /** The verdict on a sample that is `millis` older than the newest one of its series. */
-  #judge(at: number, millis: number, checksum: number, { nowMillis, heldMillis }: Time): number {
+  #judge(
+    at: number,
+    millis: number,
+    checksum: number,
+    { nowMillis, heldMillis }: Time,
+    { waitEndMillis }: Position,
+  ): number {
     const words = this.#words;
     const both = words[at + word.steps] ?? 0;
     if (millis === 0) return (both & 0xffff) === checksum ? verdicts.repeated : verdicts.old;
@@ -256,6 +278,7 @@ export class SeriesOrder {
     const isOnRun = span < 0 && steps < sureSteps ? back === steps : back >= 1 && back <= steps;
     if (isOnRun && Math.abs(millis - back * stepMillis) <= toleranceMillis)
       return verdicts.repeated;
+    if (nowMillis < waitEndMillis) return verdicts.send;
     const waitedMillis = 1_000 * (((secondOf(nowMillis) - (words[at + word.second] ?? 0)) | 0) - 1);
     // While a sender catches up, samples that lie far apart arrive together.
     const ageMillis = nowMillis - (this.#times[(at + word.newest) >> 1] ?? 0);
@@ -324,6 +347,7 @@ const randomSeed = randomInt(2 ** 32) | 0;
 interface Time {
   readonly nowMillis: number;
   readonly heldMillis: number;
+  readonly waits: ReadonlyMap<number, number> | undefined;
 }
 
 /**
