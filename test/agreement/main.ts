@@ -2,15 +2,16 @@
 import { randomInt } from "node:crypto";
 import { parseArgs } from "node:util";
 import { Prometheus } from "../support/prometheus.ts";
-import { type Finding, judge, kinds } from "./judge.ts";
-import { drawJobs } from "./plan.ts";
-import { play } from "./play.ts";
+import { playAndJudge, takesCompanions } from "./day.ts";
+import { type Finding, kinds } from "./judge.ts";
+import { drawJobs, drawReceiver, type Receiver } from "./plan.ts";
 
 const { values: flags } = parseArgs({
   options: {
     seed: { type: "string", default: String(randomInt(1, 1_000_000)) },
     days: { type: "string", default: "10" },
     gaps: { type: "string" },
+    "no-companions": { type: "boolean" },
     verbose: { type: "boolean" },
   },
 });
@@ -27,22 +28,38 @@ await using prometheus = await Prometheus.start(
     ],
   },
 );
-const all: Finding[] = [];
+interface Counted extends Finding {
+  readonly receiver: Receiver;
+  readonly hasCompanions: boolean;
+}
+const all: Counted[] = [];
+const stored = { series: 0, companions: 0 };
+let faultyDays = 0;
 for (let at = 0; at < Number(flags.days); at++) {
   const seed = Number(flags.seed) + at;
-  const day = { seed, jobs: drawJobs(seed), begin: 1_600_002_000 + at * 10_800, gaps: flags.gaps };
-  const rejected = await play(day, prometheus.url);
-  if (rejected > 0) console.log(`${seed}: ${rejected} results were out of order`);
-  if (rejected > 0) process.exitCode = 1;
-  for (const finding of await judge(day, prometheus)) {
-    all.push(finding);
+  const receiver = drawReceiver(seed);
+  const day = {
+    seed,
+    jobs: drawJobs(seed),
+    begin: 1_600_002_000 + at * 10_800,
+    receiver,
+    hasCompanions: flags["no-companions"] !== true,
+    gaps: flags.gaps,
+  };
+  const { findings, tenant, faults } = await playAndJudge(day, prometheus.url);
+  for (const fault of faults) console.log(`${seed}: ${fault}`);
+  if (faults.length > 0) faultyDays += 1;
+  stored.series += tenant.series;
+  stored.companions += tenant.companions;
+  for (const finding of findings) {
+    all.push({ ...finding, receiver, hasCompanions: takesCompanions(day, finding) });
     const { kind, job, slot, text } = finding;
-    if (kind !== "missed" && kind !== "results only" && flags.verbose !== true) continue;
-    const { name, path, scrapeSeconds, ruleSeconds } = job;
+    if (!["missed", "results only", "inflated"].includes(kind) && flags.verbose !== true) continue;
+    const { name, path, scrapeSeconds, ruleSeconds, prefix } = job;
     const trouble =
       slot && `${slot.trouble.kind} from ${slot.trouble.from} to ${slot.trouble.to} s`;
     console.log(
-      `${seed} ${kind}: ${text}; ${name}, ${path}, ${scrapeSeconds} s, rule ${ruleSeconds} s; ${trouble}`,
+      `${seed} ${kind}: ${text}; ${receiver}, ${prefix}${name}, ${path}, ${scrapeSeconds} s, rule ${ruleSeconds} s; ${trouble}`,
     );
   }
 }
@@ -52,6 +69,7 @@ const count = (some: readonly Finding[]) =>
 for (const nameOf of [
   ({ job }: Finding) => job.path,
   ({ slot }: Finding) => slot?.trouble.kind ?? "none",
+  ({ receiver, job }: Counted) => (job.prefix === "" ? receiver : `${receiver}, renamed`),
 ]) {
   const names = [...new Set(all.map(nameOf))].sort();
   console.table(
@@ -60,8 +78,17 @@ for (const nameOf of [
     ),
   );
 }
-const { incident = 0, missed = 0, both = 0, "results only": alone = 0 } = count(all);
+for (const hasCompanions of [true, false]) {
+  const some = all.filter((each) => each.hasCompanions === hasCompanions);
+  if (some.length === 0) continue;
+  const { incident = 0, missed = 0, both = 0, "results only": alone = 0 } = count(some);
+  console.log(
+    `${hasCompanions ? "With" : "Without"} companions, ${missed} of ${incident} incidents were missed, and ${alone} of ${both + alone} alerts fired on the results alone.`,
+  );
+  if (missed > 0 || (hasCompanions && alone > 0.01 * (both + alone))) process.exitCode = 1;
+}
+const { inflated = 0 } = count(all);
 console.log(
-  `From seed ${flags.seed}: ${missed} of ${incident} incidents were missed, and ${alone} of ${both + alone} alerts fired on the results alone.`,
+  `From seed ${flags.seed}: ${stored.companions} of ${stored.series} series were companions, ${inflated} panels were inflated, and ${faultyDays} days stored wrong results.`,
 );
-if (missed > 0 || alone > 0.01 * (both + alone)) process.exitCode = 1;
+if (inflated > 0 || faultyDays > 0) process.exitCode = 1;

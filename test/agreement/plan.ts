@@ -53,7 +53,23 @@ export interface Job {
   readonly ruleSeconds: number;
   /** How far the clock of an HA pair's second scraper is ahead. */
   readonly skewSeconds: number;
+  /** What the rule's `record` puts before the metrics' names; empty if it keeps them. */
+  readonly prefix: string;
   readonly slots: readonly Slot[];
+}
+
+/** The tenants are at their limit of series, and their data are read through Prometheus. */
+export const receivers = [
+  "Prometheus",
+  "VictoriaMetrics",
+  "full tenant",
+  "full tenant with a budget",
+] as const;
+export type Receiver = (typeof receivers)[number];
+
+export function drawReceiver(seed: number): Receiver {
+  const random = new SeededRandom(BigInt(seed)).split("receiver");
+  return random.chance(0.6) ? "Prometheus" : random.pick(receivers);
 }
 
 export function drawJobs(seed: number): readonly Job[] {
@@ -70,6 +86,7 @@ export function drawJobs(seed: number): readonly Job[] {
       slots: Array.from({ length: slots }, (_, at) =>
         drawSlot(random, quietSeconds + at * slotSeconds, { path, senders, pods }),
       ),
+      prefix: random.chance(0.15) ? "job:" : "",
     };
   });
 }

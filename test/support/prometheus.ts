@@ -86,44 +86,54 @@ export class Prometheus implements AsyncDisposable {
   }
 
   /** The values of an expression at each step. */
-  async evaluate(query: string, { firstMillis, lastMillis, stepMillis }: Steps): Promise<Matrix> {
-    const [start, end] = [`${firstMillis / 1_000}`, `${lastMillis / 1_000}`];
-    return await this.#ask("query_range", { query, start, end, step: `${stepMillis}ms` });
+  async evaluate(query: string, steps: Steps): Promise<Matrix> {
+    return await evaluate(this.url, query, steps);
   }
 
   /** The samples of the last three hours, without staleness markers. */
   async samples(selector: string): Promise<Matrix> {
-    return await this.#ask("query", { query: `${selector}[3h]` });
+    return await ask(this.url, "query", { query: `${selector}[3h]` });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#program[Symbol.asyncDispose]();
     await rm(this.#directory, { recursive: true, force: true });
   }
+}
 
-  async #ask(path: string, parameters: Record<string, string>): Promise<Matrix> {
-    const response = await fetch(`${this.url}/api/v1/${path}?${new URLSearchParams(parameters)}`, {
-      signal: AbortSignal.timeout(waitMillis),
-    });
-    const body = await response.text();
-    assert.ok(response.ok, `${parameters["query"]}: ${body}`);
-    const { data } = JSON.parse(body) as {
-      data: { result: { metric: Record<string, string>; values: [number, string][] }[] };
-    };
-    return new Map(
-      data.result.map(({ metric, values }) => [
-        Object.entries(metric)
-          .map(([name, value]) => `${name}="${value}"`)
-          .join(),
-        new Map(
-          values.map(([seconds, value]) => [
-            Math.round(seconds * 1_000),
-            Number(value.replace("Inf", "Infinity")),
-          ]),
-        ),
-      ]),
-    );
-  }
+/** The values of an expression at each step, from any store with Prometheus's query API. */
+export async function evaluate(
+  url: string,
+  query: string,
+  { firstMillis, lastMillis, stepMillis }: Steps,
+): Promise<Matrix> {
+  const start = `${firstMillis / 1_000}`;
+  const end = `${lastMillis / 1_000}`;
+  return await ask(url, "query_range", { query, start, end, step: `${stepMillis}ms` });
+}
+
+async function ask(url: string, path: string, parameters: Record<string, string>): Promise<Matrix> {
+  const response = await fetch(`${url}/api/v1/${path}?${new URLSearchParams(parameters)}`, {
+    signal: AbortSignal.timeout(waitMillis),
+  });
+  const body = await response.text();
+  assert.ok(response.ok, `${parameters["query"]}: ${body}`);
+  const { data } = JSON.parse(body) as {
+    data: { result: { metric: Record<string, string>; values: [number, string][] }[] };
+  };
+  return new Map(
+    data.result.map(({ metric, values }) => [
+      Object.entries(metric)
+        .map(([name, value]) => `${name}="${value}"`)
+        .join(),
+      new Map(
+        values.map(([seconds, value]) => [
+          Math.round(seconds * 1_000),
+          Number(value.replace("Inf", "Infinity")),
+        ]),
+      ),
+    ]),
+  );
 }
 
 /**

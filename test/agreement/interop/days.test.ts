@@ -1,20 +1,22 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prometheus } from "../../support/prometheus.ts";
-import { judge } from "../judge.ts";
+import { playAndJudge } from "../day.ts";
 import { drawJobs } from "../plan.ts";
-import { play } from "../play.ts";
 
-test("an incident just after a scraper's backlog is seen with companions, and missed if gaps are spread", async () => {
+test("a scraper's backlog loses no request and no incident, and fires false alerts only without companions", async () => {
   await using prometheus = await Prometheus.start();
   const found = [];
-  for (const [at, gaps] of [undefined, "spread"].entries()) {
-    const day = { seed: 18, jobs: drawJobs(18), begin: 1_600_002_000 + at * 10_800, gaps };
-    assert.equal(await play(day, prometheus.url), 0);
-    const kinds = (await judge(day, prometheus)).map(({ kind }) => kind);
-    found.push(
-      (["incident", "missed", "results only"] as const).filter((kind) => kinds.includes(kind)),
-    );
+  const receivers = ["Prometheus", "full tenant", "full tenant with a budget"] as const;
+  for (const [at, receiver] of receivers.entries()) {
+    const begin = 1_600_002_000 + at * 10_800;
+    const day = { seed: 18, jobs: drawJobs(18), begin, receiver, hasCompanions: true };
+    const { findings, tenant, faults } = await playAndJudge(day, prometheus.url);
+    assert.deepEqual(faults, []);
+    assert.equal(tenant.companions > 0, receiver === "Prometheus");
+    const kinds = ["incident", "missed", "results only", "inflated"] as const;
+    found.push(kinds.filter((kind) => findings.some((each) => each.kind === kind)));
   }
-  assert.deepEqual(found, [["incident"], ["incident", "missed", "results only"]]);
+  const without = ["incident", "results only"];
+  assert.deepEqual(found, [["incident"], without, without]);
 });
