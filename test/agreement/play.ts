@@ -5,9 +5,13 @@ import type { CompiledRules } from "@quorate/rules";
 import { readBatch, Scratch } from "@quorate/samples";
 import type { Emit } from "../../packages/aggregator/src/aggregate/aggregation.ts";
 import { Budgets } from "../../packages/aggregator/src/budgets/budgets.ts";
-import { gateResults } from "../../packages/aggregator/src/budgets/gates.ts";
 import { closingOf } from "../../packages/aggregator/src/decide/closing.ts";
+import type { Flush } from "../../packages/aggregator/src/model/flush.ts";
+import { seriesIn } from "../../packages/aggregator/src/model/queued-series.ts";
 import { Deliveries } from "../../packages/aggregator/src/pipeline/deliveries.ts";
+import { flushOf } from "../../packages/aggregator/src/pipeline/result-flush.ts";
+import { countRefused } from "../../packages/aggregator/src/pipeline/sent-results.ts";
+import { splitCompanions } from "../../packages/aggregator/src/replication/companion-delivery.ts";
 import { RemoteWriteFlushBuilder } from "../../packages/aggregator/src/storage/remote-write-flush-builder.ts";
 import { Harness } from "../../packages/aggregator/test/aggregate/harness.ts";
 import { rulesOf } from "../../packages/aggregator/test/aggregate/rules-of.ts";
@@ -60,14 +64,21 @@ export async function play(
     clock: { wallMillis: () => clockMillis, monotonicMillis: () => clockMillis },
     ownership: { placement: undefined, shardSet: 0 },
   });
+  const newest = new Map<string, number>();
   const deliveries = new Deliveries({ latenessMillis });
   const [scratch, samples] = [new Scratch(), [] as Sample[]];
   let builder = new RemoteWriteFlushBuilder({ windowMillis: 0, endMillis: 0 });
-  const store: Emit = (key, atMillis, value) => {
-    assert.ok(typeof value === "number");
-    // The builder would sort a sample that Prometheus rejects if each window has a request of its own.
-    if (tenant.hasRoomFor(key) && tenant.store(key, atMillis, value))
-      builder.add(withLabel(key, "side", "aggregated"), atMillis, value);
+  /** @returns Whether all its series had room. */
+  const send = ({ requests }: Flush): boolean => {
+    let hasRoom = true;
+    for (const { key, samples: results } of seriesIn(requests))
+      for (const [atMillis, value] of results) {
+        assert.ok(typeof value === "number");
+        if (!tenant.hasRoomFor(key)) hasRoom = false;
+        else if (tenant.store(key, atMillis, value))
+          builder.add(withLabel(key, "side", "aggregated"), atMillis, value);
+      }
+    return hasRoom;
   };
   for (const [second, requests] of arrivals.entries()) {
     clockMillis = 1_000 * (begin + second);
@@ -90,14 +101,28 @@ export async function play(
     const { untilMillis } = closingOf({ clockMillis, latenessMillis, entrances: [], senders });
     for (let due; (due = aggregation.nextDue(() => untilMillis));) {
       for (const _ of aggregation.prepareClose(due.windowMillis, due.endMillis));
-      const steps = aggregation.close(
-        due.windowMillis,
-        due.endMillis,
-        gateResults(budgets, store),
-        deliveries.slowReachedMillis(now),
-        day.hasCompanions && receiver !== "VictoriaMetrics",
-      );
-      for (const _ of steps);
+      const { windowMillis, endMillis } = due;
+      const close = (emit: Emit) =>
+        aggregation.close(
+          windowMillis,
+          endMillis,
+          (key, atMillis, ...rest) => {
+            // The flush would hide a sample that is out of order within it.
+            if (atMillis <= (newest.get(key) ?? 0)) return void (tenant.outOfOrder += 1);
+            newest.set(key, atMillis);
+            emit(key, atMillis, ...rest);
+          },
+          deliveries.slowReachedMillis(now),
+          day.hasCompanions && receiver !== "VictoriaMetrics",
+        );
+      const { results, refused = [] } = finish(flushOf({ budgets, results: close }, due));
+      countRefused(aggregation, refused);
+      if (results === undefined) continue;
+      const parts = splitCompanions(results);
+      send(parts?.totals ?? results);
+      if (parts === undefined) continue;
+      if (send(parts.zeros)) send(parts.rest);
+      else countRefused(aggregation, parts.companions);
     }
     if (second % writeSeconds !== daySeconds % writeSeconds) continue;
     for (const request of [encodeSamples(samples.splice(0)), ...builder.finish().requests]) {
@@ -109,6 +134,13 @@ export async function play(
     harness.restart();
   }
   return tenant;
+}
+
+function finish<Result>(steps: Iterator<undefined, Result>): Result {
+  for (;;) {
+    const step = steps.next();
+    if (step.done === true) return step.value;
+  }
 }
 
 /** One rule for each job, with all changes of the day. */
