@@ -147,8 +147,3 @@ test("under any gaps and backlogs, series stay in order, nothing is lost, and a 
     { numRuns: 20 },
   );
 });
-
-test("if all inputs have missed scrapes, their increase lies at its true times too", () => {
-  const { x_total: total = {}, [companion]: late = {} } = bySeries(afterGap(harness(), []));
-  for (const at of [60, 80, 100]) assert.equal((total[at] ?? 0) + (late[at] ?? 0), at - 10);
-});

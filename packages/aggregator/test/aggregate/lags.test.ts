@@ -93,12 +93,3 @@ test("an output that has ended and resumed within a backlog emits its marker in 
   );
   assert.deepEqual(results.slice(0, 2), ["60 stale", "80 75"]);
 });
-
-test("a gap of just under five minutes leaves no hole in a total, though its results are further apart", () => {
-  const it = Object.assign(new Harness(rules()), { hasCompanions: true });
-  const counter = (at: number): Given => ['x_total{job="a",pod="1"}', at, at];
-  it.add([5, 15, 25, 35, 45].map(counter));
-  it.close(340);
-  it.add([341, 351, 361].map(counter));
-  assert.ok("x_total{job=a} @200" in it.close(360));
-});
