@@ -247,6 +247,14 @@ export class Output {
     return this.#liveSeries > 0;
   }
 
+  /**
+   * Whether a total repeats its value if a window has no samples. Before the end of a gap it has no
+   * result instead, so that `rate()` divides the gap's increase by the gap's whole length.
+   */
+  get #isFlat(): boolean {
+    return this.#isLive && !this.#windows.some(hasGaps);
+  }
+
   /** Whether it sums counters into one total that it sends itself. */
   get #isPlainTotal(): boolean {
     const { steps } = this.plan;
@@ -541,8 +549,8 @@ export class Output {
 
   #finishAll(window: Window | undefined, closing: Closing, results: Results): void {
     for (const [index, type] of this.plan.aggregations.entries()) {
-      const result = window?.accumulator.result(type, this.#isLive);
-      const total = this.#isLive ? this.#histogramTotal : undefined;
+      const result = window?.accumulator.result(type, this.#isFlat);
+      const total = this.#isFlat ? this.#histogramTotal : undefined;
       const sum = typeof result === "object" ? result : total && emptied(total);
       if (sum !== undefined) this.#finishHistogram(sum, closing, results);
       else if (typeof result !== "object") this.#finish(index, result, closing, results);
@@ -560,8 +568,7 @@ export class Output {
     for (const [place, step] of steps.entries()) {
       if (step.type === "rollup") return this.#forward(value, closing, results);
       const { transformation } = step;
-      // A total repeats its value in a window without samples, as long as an input series is not stale.
-      const goesOn = this.#isLive && place === 0 && !kind.startsWith("histogram");
+      const goesOn = this.#isFlat && place === 0 && !kind.startsWith("histogram");
       if (goesOn && transformation === "Add") value ??= 0;
       if (transformation === "Reset") hasReset = true;
       else if (value !== undefined) {

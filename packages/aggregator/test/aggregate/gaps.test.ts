@@ -47,6 +47,15 @@ test("if all pods were away, their increase goes into the hole", () => {
   assert.deepEqual(it.close(140), totals({ 60: "stale", 120: 110, 140: 130 }));
 });
 
+test("a total that has waited in vain for its scraper does not claim that nothing happened", () => {
+  for (const hasCompanions of [false, true]) {
+    const it = Object.assign(begun("a"), { hasCompanions });
+    assert.deepEqual(it.close(100), {});
+    it.add(scrapes("a", 105, 135));
+    assert.deepEqual(it.close(140), totals({ 120: 110, 140: 130 }));
+  }
+});
+
 test("a series that begins and ends in one window counts, though all others are silent", () => {
   for (const output of ["count_series", "count_samples"]) {
     const rule = `match: x_total, by: [], record: n, outputs: [${output}], dedupInterval: 1s`;
