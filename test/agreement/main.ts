@@ -49,6 +49,7 @@ for (let at = 0; at < Number(flags.days); at++) {
   const { findings, tenant, faults } = await playAndJudge(day, prometheus.url);
   for (const fault of faults) console.log(`${seed}: ${fault}`);
   if (faults.length > 0) faultyDays += 1;
+  if (at % 25 === 24) console.log(`${at + 1} of ${flags.days} days are played`);
   stored.series += tenant.series;
   stored.companions += tenant.companions;
   for (const finding of findings) {

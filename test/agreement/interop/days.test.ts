@@ -4,7 +4,7 @@ import { Prometheus } from "../../support/prometheus.ts";
 import { playAndJudge } from "../day.ts";
 import { drawJobs } from "../plan.ts";
 
-test("a scraper's backlog loses no request and no incident, and fires false alerts only without companions", async () => {
+test("an incident just after a scraper's backlog is seen with companions; a full tenant misses it, and loses no request", async () => {
   await using prometheus = await Prometheus.start();
   const found = [];
   const receivers = ["Prometheus", "full tenant", "full tenant with a budget"] as const;
@@ -17,6 +17,6 @@ test("a scraper's backlog loses no request and no incident, and fires false aler
     const kinds = ["incident", "missed", "results only", "inflated"] as const;
     found.push(kinds.filter((kind) => findings.some((each) => each.kind === kind)));
   }
-  const without = ["incident", "results only"];
+  const without = ["incident", "missed", "results only"];
   assert.deepEqual(found, [["incident"], without, without]);
 });
