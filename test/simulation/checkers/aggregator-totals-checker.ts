@@ -32,7 +32,7 @@ interface Due extends Increase {
   firstMillis: number;
 }
 
-/** By how much a total has grown in a window, and by how much its companions have. */
+/** The growth of a total in a window, and that of its companions. */
 interface Grown {
   readonly endMillis: number;
   readonly total: number;

@@ -49,7 +49,7 @@ export interface SentWindow {
 
 /** A companion that a receiver was offered, among others of which at least one found no room. */
 export interface Refusal {
-  /** Its total, by {@link seriesOf}. */
+  /** The total, by {@link seriesOf}. */
   readonly total: string;
   /** The time of its 0, and the end of its flush. */
   readonly fromMillis: number;
