@@ -24,6 +24,8 @@ export async function startVictoriaMetrics(): Promise<VictoriaMetrics> {
       `-storageDataPath=${directory}`,
       "-retentionPeriod=100y",
       "-search.disableCache",
+      // Alerts of vmalert look back this far. A range query would guess it from its first samples.
+      "-search.minStalenessInterval=5m",
     ],
     { timeoutMillis: waitMillis },
   );
