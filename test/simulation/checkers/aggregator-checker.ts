@@ -15,7 +15,13 @@ import {
 import type { Result, Terms } from "../history/aggregator-terms.ts";
 import type { Truth } from "../history/truth.ts";
 import { type Growth, readCompanions } from "./aggregator-companions.ts";
-import { type Point, type Series, type Standing, standingOf } from "./aggregator-inputs.ts";
+import {
+  type Point,
+  type Series,
+  spacing,
+  type Standing,
+  standingOf,
+} from "./aggregator-inputs.ts";
 import { type Reading, TotalChecker } from "./aggregator-totals-checker.ts";
 import { check, CheckFailure } from "./check-failure.ts";
 
@@ -40,6 +46,8 @@ interface WindowInputs {
   readonly sure: readonly Point[];
   /** The late values that can count in it, whether they are its own or those of earlier windows. */
   readonly late: readonly Point[];
+  /** Whether its end lies in a gap between two values of a series. */
+  readonly isInGap: boolean;
 }
 
 /** @throws CheckFailure with the promise that is broken. */
@@ -259,6 +267,7 @@ function inputsOf(
   const points = earlier.filter(({ atMillis }) => atMillis >= startMillis);
   return {
     ...{ startMillis, terms, points },
+    isInGap: inputs.some((series) => hasGapAt(series, terms)),
     before: inputs.map((series) => standingOf(series, { ...terms, sweptMillis }, startMillis)),
     after: inputs.map((series) => standingOf(series, terms)),
     sure: points.filter(({ isLate, atMillis }) => !isLate && atMillis >= terms.knownMillis),
@@ -266,6 +275,17 @@ function inputsOf(
       ({ isLate, ackedMillis, value }) => isLate && ackedMillis >= startMillis && value !== "stale",
     ),
   };
+}
+
+function hasGapAt(series: Series, { endMillis, knownMillis }: Terms): boolean {
+  const sure = series.filter(
+    ({ value, isLate, atMillis }) => Number.isFinite(value) && !isLate && atMillis >= knownMillis,
+  );
+  const later = series.filter((each) => each.value !== "stale" && each.atMillis >= endMillis);
+  const next = sure.find(({ atMillis }) => atMillis >= endMillis) ?? later.at(-1);
+  const last = sure.findLast(({ atMillis }) => atMillis < endMillis) ?? series[0];
+  if (next === undefined || last === undefined || last.atMillis >= endMillis) return false;
+  return next.atMillis - last.atMillis > spacing.max * next.scrapeMillis;
 }
 
 /** Whether a window has a result; undefined if the inputs leave that open. */
@@ -282,6 +302,8 @@ function isResultDue(
   if (sure.some(counts)) return true;
   const mayCount = points.some(counts) || (is === "Total" && (late.length > 0 || mayOwe));
   if (is === "Max" || after.every(isStale)) return mayCount ? undefined : false;
+  // `rate()` must divide the increase of a gap by its whole length.
+  if (is === "Total" && window.isInGap && !isEarly()) return undefined;
   const live = after.filter(isLive);
   const isHeard = ({ last, isOverdue }: Standing): boolean =>
     isOverdue === false || (last !== undefined && last.atMillis >= startMillis && !last.isLate);
