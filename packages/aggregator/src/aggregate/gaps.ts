@@ -76,6 +76,13 @@ export function hasGaps({ gaps }: Window): boolean {
   return (gaps?.size ?? 0) > 0;
 }
 
+/** Whether a gap that ends in a window has begun before a time. */
+export function hasGapBefore({ gaps }: Window, millis: number): boolean {
+  let isEarlier = false;
+  gaps?.forEach((_row, _increase, { fromMillis }) => (isEarlier ||= fromMillis < millis));
+  return isEarlier;
+}
+
 /** Adds the whole increase of a window's gaps to the window itself. */
 export function countAtOnce({ gaps, accumulator, period }: Window): void {
   gaps?.forEach((row, increase, { histogram, series }) => {

@@ -6,7 +6,7 @@ import { emptied } from "./counter.ts";
 import type { FeedContext, Feeder } from "./feeds/feeder.ts";
 import { feederOf } from "./feeds/index.ts";
 import type { Gap } from "./gap-table.ts";
-import { countAtOnce, hasGaps } from "./gaps.ts";
+import { countAtOnce, hasGapBefore, hasGaps } from "./gaps.ts";
 import {
   addToTotal,
   type HistogramAdjustment,
@@ -251,8 +251,8 @@ export class Output {
    * Whether a total repeats its value if a window has no samples. Before the end of a gap it has no
    * result instead, so that `rate()` divides the gap's increase by the gap's whole length.
    */
-  get #isFlat(): boolean {
-    return this.#isLive && !this.#windows.some(hasGaps);
+  #isFlat(endMillis: number): boolean {
+    return this.#isLive && !this.#windows.some((window) => hasGapBefore(window, endMillis));
   }
 
   /** Whether it sums counters into one total that it sends itself. */
@@ -548,9 +548,10 @@ export class Output {
   }
 
   #finishAll(window: Window | undefined, closing: Closing, results: Results): void {
+    const isFlat = this.#isFlat(closing.endMillis);
     for (const [index, type] of this.plan.aggregations.entries()) {
-      const result = window?.accumulator.result(type, this.#isFlat);
-      const total = this.#isFlat ? this.#histogramTotal : undefined;
+      const result = window?.accumulator.result(type, isFlat);
+      const total = isFlat ? this.#histogramTotal : undefined;
       const sum = typeof result === "object" ? result : total && emptied(total);
       if (sum !== undefined) this.#finishHistogram(sum, closing, results);
       else if (typeof result !== "object") this.#finish(index, result, closing, results);
@@ -568,7 +569,7 @@ export class Output {
     for (const [place, step] of steps.entries()) {
       if (step.type === "rollup") return this.#forward(value, closing, results);
       const { transformation } = step;
-      const goesOn = this.#isFlat && place === 0 && !kind.startsWith("histogram");
+      const goesOn = this.#isFlat(endMillis) && place === 0 && !kind.startsWith("histogram");
       if (goesOn && transformation === "Add") value ??= 0;
       if (transformation === "Reset") hasReset = true;
       else if (value !== undefined) {
