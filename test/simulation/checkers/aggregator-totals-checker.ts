@@ -83,9 +83,9 @@ export class TotalChecker {
   judge(terms: Terms, readings: readonly Reading[], arrival: WindowArrival): void {
     const { endMillis, isCutover } = terms;
     const startMillis = endMillis - this.#timing.windowMillis;
-    if (isCutover || this.#due === undefined) {
+    this.#hasCause ||= isCutover || this.#due === undefined;
+    if ((isCutover && terms.goesOn !== true) || this.#due === undefined) {
       this.#due = this.#dueFrom(terms);
-      this.#hasCause = true;
       this.#windows = [];
     }
     for (const due of this.#due) {

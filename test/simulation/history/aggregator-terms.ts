@@ -31,6 +31,8 @@ export interface Terms {
   readonly rule: RuleVersion | undefined;
   /** Whether the rule or the owner of the shard is another one than in the window before. */
   readonly isCutover: boolean;
+  /** Whether only the version of its rule changes there, so that a total goes on. @default false */
+  readonly goesOn?: boolean;
   /** The owner has been sent the samples from this time on, and perhaps not those before. */
   readonly knownMillis: number;
   /** The latest time at which the owner may have had its very first sample. */
@@ -150,7 +152,13 @@ function termsOf(
     }
     const isCutover = isChanged || hasMoved;
     const times = { knownMillis, ownerBeganMillis, sweptMillis };
-    windows.push({ endMillis, rule, isCutover, ...times });
+    windows.push({
+      endMillis,
+      rule,
+      isCutover,
+      goesOn: isChanged && !isRenamed && !hasMoved,
+      ...times,
+    });
   }
   return windows;
 }
