@@ -179,11 +179,12 @@ async function resumeScrapes(directory: string, endSecond: number) {
 }
 
 for (const directory of ["checkpoint", "journal"])
-  test(`from its ${directory}, an aggregator spreads the rest of a gap, waits for a slow sender, and repeats nothing`, async () => {
+  test(`from its ${directory}, an aggregator counts the rest of a gap at once, waits for a slow sender, and repeats nothing`, async () => {
     const samplesOf = await resumeScrapes(join(unpackFixture("4647693e.tgz"), directory), 60);
     const ends = steps(2, 60, 2);
-    // Pod b stood at 700 during its gap. Then it counts at twice its rate until it has caught up.
-    const totalOfB = (end: number) => Math.min(100 * (end - 1), Math.max(700, 200 * end - 5_000));
+    // Pod b stood at 700 during its gap. 0.4.0 has spread its increase up to second 32.
+    const sentOfB = (end: number) => Math.min(100 * (end - 1), Math.max(700, 200 * end - 5_000));
+    const totalOfB = (end: number) => (end <= 32 ? sentOfB(end) : 100 * (end - 1));
     assert.deepEqual(samplesOf("hits_total", "all"), [
       [0.001, 0],
       ...ends.map((end) => [end, end - 1 + totalOfB(end)]),
