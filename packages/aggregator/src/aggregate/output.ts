@@ -16,7 +16,15 @@ import {
 } from "./histogram-total.ts";
 import type { OutputKind, Period, Window } from "./kinds/accumulator.ts";
 import { outputKinds } from "./kinds/index.ts";
-import { atLeastSent, createMemory, type StepMemory, transform } from "./steps.ts";
+import {
+  isAhead,
+  type SentTotal,
+  shownHistogram,
+  shownNumber,
+  type Total,
+  withCeded,
+} from "./sent-total.ts";
+import { createMemory, type StepMemory, transform } from "./steps.ts";
 
 /** Outputs with the same window length and lateness, whose windows are therefore closed together. */
 export interface WindowGroup extends Pick<Plan, "windowMillis" | "delayMillis" | "hold"> {
@@ -100,6 +108,7 @@ export interface SavedOutput extends OutputTotals {
   readonly lag?: Lag | undefined;
   readonly isRenamed: boolean;
   readonly companionEnds?: readonly number[] | undefined;
+  readonly sent?: SentTotal | undefined;
   /** The increases that 0.4.0 and 0.5.0 had yet to spread. They are read, and never written. */
   readonly debts?: readonly Debt[] | undefined;
   readonly inheritedMillis?: number | undefined;
@@ -175,6 +184,8 @@ export class Output {
   /** The state of each step, such as a running total, at index `aggregation * steps + step`. */
   #memories: StepMemory[] = [];
   #histogramTotal: NativeHistogram | undefined;
+  /** What another release has sent of its total, until the own total has taken that in. */
+  #sent: SentTotal | undefined;
   #restartMillis: number | undefined;
   /** The end of the last closed window that was not empty. */
   #activeMillis = -Infinity;
@@ -323,18 +334,16 @@ export class Output {
   }
 
   /** Counts an increase that belongs to no open window in the first one. */
-  countLate(increase: number | NativeHistogram, row: number = 0, series: SeriesKey = ""): void {
+  countLate(increase: Total, row: number = 0, series: SeriesKey = ""): void {
     const { accumulator, period } = this.windowAt(this.closedMillis);
     if (typeof increase === "number") accumulator.add(increase, 1, row, period.endMillis);
     else accumulator.addHistogram?.(increase, series);
   }
 
   /** Makes a plain total go on from a result that another release has computed. */
-  follow(value: number | NativeHistogram, atMillis: number): void {
+  follow(value: Total, atMillis: number): void {
     if (!this.#isPlainTotal || this.keys.length !== 1) return;
-    const [memory] = this.#memories;
-    if (typeof value === "object") this.#histogramTotal = value;
-    else if (memory !== undefined) memory.sent = { total: value, atMillis };
+    this.#sent = { total: value, atMillis, ceded: this.#sent?.ceded };
     this.#resultMillis = Math.max(this.#resultMillis, atMillis);
     if (this.#openResults !== 0) return;
     // That release has kept the series going, so it needs another result, and then its marker.
@@ -343,9 +352,8 @@ export class Output {
   }
 
   /** Takes out of the total what another release has written into a companion. */
-  cede(increase: number | NativeHistogram, place: number, endMillis: number): void {
-    const [memory] = this.#memories;
-    if (memory !== undefined && typeof increase === "number") memory.total -= increase;
+  cede(increase: Total, place: number, endMillis: number): void {
+    this.#sent = withCeded(this.#sent, increase);
     const ends = this.#companionEnds ?? [];
     const length = Math.max(ends.length, place + 1);
     this.#companionEnds = Array.from({ length }, (_, at) =>
@@ -364,6 +372,7 @@ export class Output {
     const goesOn = isAlike(other.plan, this.plan);
     this.#memories = goesOn ? structuredClone(other.#memories) : [];
     this.#histogramTotal = goesOn ? other.#histogramTotal : undefined;
+    this.#sent = goesOn ? other.#sent : undefined;
     this.#activeMillis = other.#activeMillis;
     this.#companionEnds = other.#companionEnds;
     this.totalStartMillis = goesOn ? other.totalStartMillis : 0;
@@ -416,6 +425,7 @@ export class Output {
     this.#liveSeries = saved.liveSeries ?? Number(saved.isLive);
     this.isRenamed = saved.isRenamed;
     this.#companionEnds = saved.companionEnds;
+    this.#sent = saved.sent;
     this.inheritedMillis = saved.inheritedMillis;
     this.feeder = feederOf(this.plan, saved.feeder);
     for (const { increase, histogram, row, series } of saved.debts ?? [])
@@ -451,6 +461,7 @@ export class Output {
       lag: this.lag,
       isRenamed: this.isRenamed,
       companionEnds: this.#companionEnds,
+      sent: this.#sent,
       inheritedMillis: this.inheritedMillis,
       feeder: this.feeder?.save(),
     };
@@ -495,11 +506,23 @@ export class Output {
       this.#openResults = window === undefined ? 0 : ~(-1 << this.keys.length);
       return;
     }
+    if (this.#sent !== undefined) this.#takeInSent(this.#sent, window, startMillis);
     const isLate = window !== undefined && hasGaps(window);
     if (isLate && !this.#writeCompanion(window, results)) countAtOnce(window);
     const resumes = isLate && this.#resultMillis > -Infinity && this.hasTotals;
     noteMixedBuckets(window, results);
     this.#finishAll(window, { startMillis, endMillis, resumes }, results);
+  }
+
+  /** Makes what receivers have the own total, unless the other release is ahead for a known reason. */
+  #takeInSent(sent: SentTotal, window: Window | undefined, startMillis: number): void {
+    const [memory] = this.#memories;
+    const hasOpenGap = (window !== undefined && hasGaps(window)) || this.#windows.some(hasGaps);
+    const mayCatchUp = hasOpenGap || startMillis < sent.atMillis;
+    if (mayCatchUp && isAhead(sent, this.#histogramTotal ?? memory?.total)) return;
+    if (memory !== undefined) memory.total = shownNumber(memory.total, sent);
+    this.#histogramTotal &&= shownHistogram(this.#histogramTotal, sent);
+    this.#sent = undefined;
   }
 
   #feed(feeder: Feeder, window: Window | undefined, endMillis: number, results: Results): void {
@@ -533,13 +556,16 @@ export class Output {
   #forgetTotals(): void {
     this.#memories = [];
     this.#histogramTotal = undefined;
+    this.#sent = undefined;
     this.#resultMillis = -Infinity;
   }
 
   /** @returns False if no companion is possible. */
   #writeCompanion(window: Window, results: Results): boolean {
     const resultMillis = this.#resultMillis;
-    const context = resultMillis > -Infinity && this.#takesCompanions && results.companionsOf(this);
+    // Another release has sent a part of these gaps already.
+    const isOwn = resultMillis > -Infinity && this.#sent === undefined;
+    const context = isOwn && this.#takesCompanions && results.companionsOf(this);
     if (!context) return false;
     const own = { key: this.plan.key, ends: this.#companionEnds ?? [], resultMillis };
     const ends = writeCompanion(window, { ...context, ...own });
@@ -577,12 +603,19 @@ export class Output {
         const memory = (this.#memories[index * steps.length + place] ??= createMemory());
         totalBefore = transformation === "Add" ? memory.total : undefined;
         value = transform(transformation, value, endMillis, memory);
-        if (memory.sent) value = atLeastSent(memory, endMillis, this.#windows.some(hasGaps));
       }
     }
     if (value === undefined) return this.#end(index, endMillis, results);
     const isBeginning = isFirst || (this.#openResults & (1 << index)) === 0;
-    this.#emit(index, value, isBeginning ? totalBefore : undefined, closing, results);
+    const sent = this.#sent;
+    const start = isBeginning ? totalBefore : undefined;
+    this.#emit(
+      index,
+      shownNumber(value, sent),
+      start && shownNumber(start, sent),
+      closing,
+      results,
+    );
     // M3's `Reset` step writes a 0 between windows, so that each window counts by itself after a
     // failover.
     const resetMillis = endMillis + Math.max(1, Math.floor(windowMillis / 2));
@@ -602,7 +635,8 @@ export class Output {
     const after = addToTotal(before, limited);
     this.#histogramTotal = limitBuckets(after, maxBuckets);
     if (limited !== sum || this.#histogramTotal !== after) results.adjustHistogram("bucket_limit");
-    this.#emit(0, this.#histogramTotal, isBeginning ? before : undefined, closing, results);
+    const start = isBeginning ? shownHistogram(before, this.#sent) : undefined;
+    this.#emit(0, shownHistogram(this.#histogramTotal, this.#sent), start, closing, results);
   }
 
   /** Drops a histogram total whose buckets do not suit an increase. */
@@ -614,6 +648,7 @@ export class Output {
     const mayRefine = windows >= windowsBetweenRestarts && !resumes;
     if (total === undefined || !needsRestart(total, increase, mayRefine)) return;
     this.#histogramTotal = undefined;
+    this.#sent = undefined;
     this.#restartMillis = startMillis;
     this.totalStartMillis = 0;
     results.adjustHistogram("restart");

@@ -8,27 +8,10 @@ export interface StepMemory {
   total: number;
   previous: number;
   previousMillis: number;
-  /** The last total that another release has sent; see {@link atLeastSent}. */
-  sent?: { readonly total: number; readonly atMillis: number } | undefined;
 }
 
 export function createMemory(): StepMemory {
   return { total: 0, previous: Number.NaN, previousMillis: Number.NaN };
-}
-
-/**
- * Keeps a total from falling below what another release has sent. That one may have been ahead,
- * with a part of a gap that ends in a later window. Any other lead is adopted.
- *
- * @param hasGaps - Whether a later window has a gap.
- */
-export function atLeastSent(memory: StepMemory, endMillis: number, hasGaps: boolean): number {
-  const { total = 0, atMillis = 0 } = memory.sent ?? {};
-  const value = Math.max(memory.total, total);
-  if (hasGaps || endMillis <= atMillis) return value;
-  memory.total = value;
-  memory.sent = undefined;
-  return value;
 }
 
 /**

@@ -100,7 +100,6 @@ export const memoriesCodec: Codec<StepMemory[]> = sparseList(
     total: ["total", number],
     previous: ["previous", number],
     previousMillis: ["previousMillis", number],
-    sent: ["sent", optional(record({ total: ["total", number], atMillis: ["atMillis", number] }))],
   }),
 );
 

@@ -6,15 +6,14 @@
  *   then counts every late increase at once, and takes out what went into that leader's companions.
  *   So whatever that release still owed is in the next result.
  */
-import { isStaleMarker, type NativeHistogram, type SeriesKey } from "@quorate/samples";
+import { isStaleMarker, type SeriesKey } from "@quorate/samples";
 import type { Aggregation } from "../aggregate/aggregation.ts";
 import { placeOf, totalKeyOf } from "../aggregate/companions.ts";
 import type { Output } from "../aggregate/output.ts";
+import { countOf, type Total } from "../aggregate/sent-total.ts";
 import { isSameDestination } from "../model/destination.ts";
 import type { Flush } from "../model/flush.ts";
 import { type QueuedSeries, seriesIn } from "../model/queued-series.ts";
-
-type Value = number | NativeHistogram;
 
 /** Adds the increases of companions to their totals. @returns The number of companions. */
 export function countRefused(aggregation: Aggregation, requests: readonly Uint8Array[]): number {
@@ -52,15 +51,11 @@ function outputOf(
 }
 
 /** The increase of each use of a companion. Each begins with a 0. */
-function increasesOf({ samples }: QueuedSeries): readonly Value[] {
+function increasesOf({ samples }: QueuedSeries): readonly Total[] {
   const values = samples.map(([, value]) => value).filter((value) => !isMarker(value));
   return values.filter((value, at) => countOf(value) > 0 && countOf(values[at + 1] ?? 0) === 0);
 }
 
-function countOf(value: Value): number {
-  return typeof value === "number" ? value : value.count;
-}
-
-function isMarker(value: Value): boolean {
+function isMarker(value: Total): boolean {
   return typeof value === "number" && isStaleMarker(value);
 }

@@ -17,6 +17,7 @@ import { type Input, type NativeHistogram, type Scratch, unpack } from "@quorate
 import { compressSync } from "snappy";
 import type { Arrival } from "../aggregate/ingester.ts";
 import type { Lag, OutputTotals, SavedOutput, SavedWindow } from "../aggregate/output.ts";
+import type { SentTotal, Total } from "../aggregate/sent-total.ts";
 import type { BindingDefinition } from "../aggregate/matching/binding.ts";
 import { seriesTypes } from "../aggregate/matching/series-type.ts";
 import {
@@ -213,6 +214,11 @@ const outputTotals: Fields<OutputTotals> = {
   totalStartMillis: ["totalStartMillis", optional(number)],
 };
 
+const total: Codec<Total> = {
+  write: (value) => (typeof value === "number" ? value : histogramCodec.write(value)),
+  read: (stored) => (typeof stored === "number" ? stored : histogramCodec.read(stored)),
+};
+
 const output = record<SavedOutput>({
   ...outputTotals,
   windows: ["windows", list(window)],
@@ -231,6 +237,16 @@ const output = record<SavedOutput>({
   isRenamed: ["isRenamed", boolean],
   debts: ["debts", optional(debtsCodec)],
   companionEnds: ["companionEnds", optional<readonly number[]>(list(number))],
+  sent: [
+    "sent",
+    optional(
+      record<SentTotal>({
+        total: ["total", optional(total)],
+        atMillis: ["atMillis", number],
+        ceded: ["ceded", optional(total)],
+      }),
+    ),
+  ],
   inheritedMillis: ["inheritedMillis", optional(number)],
   feeder: ["feeder", optional(checkedLater)],
 });

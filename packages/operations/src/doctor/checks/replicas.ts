@@ -43,6 +43,7 @@ const checks: readonly Check[] = [
     severity: "warning",
     summary: "Replicas are not in sync with their leader, so they cannot take over.",
     steps: [
+      step("If the leader runs a later release, upgrade this replica too."),
       step(reachLeader),
       step(
         "If all replicas that were in sync are lost for good, empty the data directory of this one.",
