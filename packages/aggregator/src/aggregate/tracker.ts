@@ -385,7 +385,7 @@ export class Tracker {
           increase,
           histogram: increases,
           series,
-          fromMillis,
+          fromMillis: this.#gapStartFor(output, row, binding, fromMillis, atMillis),
           toMillis: atMillis,
           intervalMillis: isProrated ? intervalMillis : 0,
           isLate,
@@ -395,6 +395,21 @@ export class Tracker {
       } else if (increases === undefined) window.accumulator.add(increase, weight, row, atMillis);
       else window.accumulator.addHistogram?.(increases, series);
     }
+  }
+
+  /** A gap reaches back no further than its output's rule, so that its companion does not either. */
+  #gapStartFor(
+    output: Output,
+    row: number,
+    binding: Binding,
+    fromMillis: number,
+    atMillis: number,
+  ): number {
+    const cutoverMillis = binding.fromMillis;
+    if (!(fromMillis < cutoverMillis && cutoverMillis < atMillis)) return fromMillis;
+    const { outputs } = this.#bindingAt(row, binding, cutoverMillis - 1);
+    this.#binder.revalidate(binding, atMillis);
+    return outputs.includes(output) ? fromMillis : cutoverMillis;
   }
 
   /** A series' usual interval; 0 if it has none. A gap makes a series look irregular, but keeps the interval. */

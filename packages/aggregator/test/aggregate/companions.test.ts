@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fc } from "../../../../test/support/property.ts";
 import { type Given, Harness, type Value } from "./harness.ts";
+import { rulesOf } from "./rules-of.ts";
 
 const companion = "x_total{pod=quorate-late-1}";
 
@@ -146,4 +147,13 @@ test("under any gaps and backlogs, series stay in order, nothing is lost, and a 
     ),
     { numRuns: 20 },
   );
+});
+
+test("a companion begins no earlier than its rule has returned", () => {
+  const rule = (more = "") =>
+    `rules: [{ name: r, match: x_total, without: [pod], interval: 20s${more} }]`;
+  const away = rulesOf(rule(", record: y_total"), rulesOf(rule()), 40);
+  const it = Object.assign(new Harness(rulesOf(rule(), away, 60)), { hasCompanions: true });
+  const { [companion]: late = {} } = bySeries(afterGap(it));
+  assert.ok(Math.min(...Object.keys(late).map(Number)) >= 60 && late[100] !== undefined);
 });
