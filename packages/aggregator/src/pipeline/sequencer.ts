@@ -89,8 +89,8 @@ export class Sequencer {
     );
   }
 
-  /** The end of the first wait for overtaken requests that is not over, or Infinity. */
-  get waitEndMillis(): number {
+  /** The gate of the first wait for overtaken requests that is not over, or Infinity. */
+  get waitGateMillis(): number {
     return this.#passThrough.gateMillis(this.#dependencies.senders.clock.wallMillis());
   }
 

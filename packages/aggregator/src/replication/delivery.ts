@@ -76,8 +76,8 @@ export interface DeliveryDependencies {
   readonly receivers: readonly ResultReceiver[];
   /** How far the queue of pass-through samples is complete. */
   passThroughProgress(): PassThroughProgress;
-  /** The end of the first wait for overtaken requests that is not over, or Infinity. */
-  waitEndMillis(): number;
+  /** The gate of the first wait for overtaken requests that is not over, or Infinity. */
+  waitGateMillis(): number;
 }
 
 /** Sends what is due. @returns False if there was nothing. */
@@ -253,11 +253,11 @@ export class Delivery {
   }
 
   #passThroughStep(receiver: ResultReceiver, lane: Lane): Step {
-    const { client, log, senders, waitEndMillis } = this.#dependencies;
+    const { client, log, senders, waitGateMillis } = this.#dependencies;
     const [{ state }, { name }] = [log, lane];
     const id = progressId(passThroughWindow, receiver.name);
     const gateMillis = (): number =>
-      Math.min(this.#gateMillis(passThroughWindow, id), waitEndMillis());
+      Math.min(this.#gateMillis(passThroughWindow, id), waitGateMillis());
     const dependencies = {
       clock: senders.clock,
       expectsDisorder: () => log.state.deliveries.expectsDisorder(senders.now),

@@ -9,6 +9,7 @@ import { passThroughWindow, progressId } from "../model/flush.ts";
 import type { Log } from "../pipeline/log.ts";
 import type { PassThroughDelays } from "../remote-write/pass-through/pass-through-feed.ts";
 import type { SendResult } from "../remote-write/remote-writer.ts";
+import { endOfWait } from "../remote-write/pass-through/overtaking.ts";
 import { type Lane, lanesOf } from "./lane.ts";
 
 interface FreshnessDependencies {
@@ -147,7 +148,7 @@ export class Freshness {
       return `shard set ${shardSet} has not sent its last samples of the shards that moved`;
     const isWaiting =
       lane.windowMillis === passThroughWindow &&
-      lane.ahead.some(({ gateMillis = 0 }) => gateMillis > clock.wallMillis());
+      lane.ahead.some(({ gateMillis = 0 }) => endOfWait(gateMillis) > clock.wallMillis());
     return isWaiting ? "a sender's backlog waits for its oldest requests" : undefined;
   }
 

@@ -1,7 +1,7 @@
 /**
  * The queued pass-through samples that one lane may send now. A series that has moved here waits until its
  * former owner has sent all older samples. The others go ahead, since that owner may in turn wait for them.
- * A backlog that waits for its oldest requests (see `overtaking.ts`) counts as moved at the end of that wait.
+ * A backlog that waits for its oldest requests (see `overtaking.ts`) counts as moved before that wait.
  *
  * ```text
  * flushes                  1   2   3   4   5
@@ -19,7 +19,7 @@ export class GatedQueue {
   readonly #lane: Lane;
   readonly #gateMillis: () => number;
 
-  /** @param gateMillis - Gives the oldest cut-over whose former owner has not finished, the end of a wait, or Infinity. */
+  /** @param gateMillis - Gives the oldest cut-over whose former owner has not finished, the gate of a wait, or Infinity. */
   constructor(lane: Lane, gateMillis: () => number) {
     [this.#lane, this.#gateMillis] = [lane, gateMillis];
   }

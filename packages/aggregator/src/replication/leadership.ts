@@ -189,7 +189,7 @@ export class Leadership {
           ...parts,
           handover: new Handover(prefix, parts),
           passThroughProgress: () => closer.passThroughProgress,
-          waitEndMillis: () => this.#sequencer.waitEndMillis,
+          waitGateMillis: () => this.#sequencer.waitGateMillis,
         },
       );
       const inheritance = new Inheritance(prefix, parts);

@@ -21,6 +21,19 @@ const backoffMillis = 70_000;
 /** A wait may be this much shorter to end with the one before, since each end makes the queue be read again. */
 const sharedMillis = 3_000;
 
+/**
+ * The `movedMillis` of requests that wait until a time. It lies before the wait's beginning, and so
+ * before any cut-over that is announced later, whose gate must not hold these requests too.
+ */
+export function gateOfWait(endMillis: number): number {
+  return endMillis - backoffMillis;
+}
+
+/** The inverse of {@link gateOfWait}. */
+export function endOfWait(gateMillis: number): number {
+  return gateMillis + backoffMillis;
+}
+
 /** Decides on the waits of one leader. The next leader sends what has waited at once. */
 export class Overtaking {
   /**
@@ -38,10 +51,10 @@ export class Overtaking {
     this.#usualMillis = usualMillis;
   }
 
-  /** The end of the first wait that is not over; Infinity if there is none. */
+  /** The gate of the first wait that is not over; Infinity if there is none. */
   gateMillis(nowMillis: number): number {
     this.#ends = this.#ends.filter((end) => end > nowMillis && end <= nowMillis + backoffMillis);
-    return this.#ends[0] ?? Infinity;
+    return gateOfWait(this.#ends[0] ?? Infinity);
   }
 
   /** The end of a request's wait for older ones; undefined if its series have not waited lately. */
@@ -65,8 +78,10 @@ export class Overtaking {
   #hasOvertaken(
     request: SeriesBatch,
     { holes, holeMillis }: Position,
-    { nowMillis, mayOvertake }: Arrival,
+    { nowMillis, mayOvertake, movedMillis }: Arrival,
   ): boolean {
+    // Around a move of shards, the gate is that of the move.
+    if (movedMillis !== undefined) return false;
     if (!mayOvertake || 2 * holes <= request.seriesCount || nowMillis - holeMillis > acceptedMillis)
       return false;
     const isNewLeader = nowMillis - (this.#firstRequestMillis ?? nowMillis) < this.#usualMillis;
@@ -86,4 +101,6 @@ export class Overtaking {
 interface Arrival {
   readonly nowMillis: number;
   readonly mayOvertake: boolean;
+  /** Defined if shards are about to move here, or have moved lately. */
+  readonly movedMillis?: unknown;
 }

@@ -26,6 +26,7 @@ import {
 import { patienceMillis } from "../../model/times.ts";
 import { ReorderBuffer } from "./reorder-buffer.ts";
 import { lateHashesOf, splitByHashes } from "./series-hashes.ts";
+import { endOfWait } from "./overtaking.ts";
 import { requestSeriesMax } from "../../model/write-request.ts";
 
 /** How long pass-through samples are held back, in case older samples of their series still arrive. */
@@ -225,8 +226,8 @@ export class PassThroughFeed {
     this.#waitingBytes += sizeBytes;
     this.#readEndMillis = endMillis;
     if (requests.some(({ isLate }) => isLate)) this.#late = { endMillis, readMillis };
-    for (const { movedMillis = 0 } of requests)
-      this.#waitEndMillis = Math.max(this.#waitEndMillis, movedMillis);
+    for (const { movedMillis = -Infinity } of requests)
+      this.#waitEndMillis = Math.max(this.#waitEndMillis, endOfWait(movedMillis));
   }
 
   #takeDue(samplesMax: number): readonly Waiting[] {

@@ -10,7 +10,7 @@ import { type Flush, passThroughWindow } from "../../model/flush.ts";
 import { spreadOfLabels } from "../../model/ownership.ts";
 import { compressedBody, encodeQueued, type Envelope } from "../../model/queued-request.ts";
 import { type Extras, findExtras } from "../../model/write-request.ts";
-import { Overtaking } from "./overtaking.ts";
+import { gateOfWait, Overtaking } from "./overtaking.ts";
 import { hashAt, rememberHashes } from "./series-hashes.ts";
 import { type SeriesOrder, verdicts } from "./series-order.ts";
 
@@ -103,7 +103,9 @@ export class PassThroughWriter {
       const { isLate, verdicts: all } = found;
       const waitEndMillis = this.#overtaking.waitUntil(part, found, arrival);
       const movedMillis =
-        waitEndMillis === undefined ? cutoverMillis : Math.max(waitEndMillis, cutoverMillis ?? 0);
+        waitEndMillis === undefined
+          ? cutoverMillis
+          : Math.max(gateOfWait(waitEndMillis), cutoverMillis ?? 0);
       add(
         all === undefined ? part : select(part, all, verdicts.send, true, this.#scratch),
         { isLate, movedMillis },
