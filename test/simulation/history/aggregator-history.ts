@@ -39,7 +39,7 @@ export interface SentWindow {
   /** The virtual time, like that of the revisions of the store. */
   readonly atMillis: number;
   /** The virtual time of the receiver's last response to it. */
-  readonly doneMillis: number;
+  doneMillis: number;
   /** How far the clock of any replica was behind. */
   readonly lagMillis: number;
   /** Begins the keys of the sender's shard set. */

@@ -98,7 +98,13 @@ export class AggregatorReceiver {
   /** Sends the first samples of companions. @returns Whether all found room. @throws The reason of the signal */
   async hasRoom({ requests, endMillis }: Flush, from: Origin): Promise<boolean> {
     let hasRoom = true;
-    for (const request of requests) hasRoom = (await this.#insist(request, from)) && hasRoom;
+    const window = this.windows.findLast(
+      (each) => each.sender === from.name && each.endMillis === endMillis,
+    );
+    for (const request of requests) {
+      hasRoom = (await this.#insist(request, from)) && hasRoom;
+      if (window !== undefined) window.doneMillis = this.#world.scheduler.nowMillis;
+    }
     const atMillis = new SimClock(this.#world.scheduler).wallMillis();
     for (const sample of hasRoom ? [] : requests.flatMap(samplesOf)) {
       const total = totalOf(seriesOf(sample));
