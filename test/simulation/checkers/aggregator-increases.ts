@@ -28,7 +28,13 @@ export function increasesOf(
   return finite.slice(1).map((point, index) => {
     const before = finite[index] ?? point;
     // The next sample that arrives for sure brings the increase of those that do not.
-    const next = finite.slice(index + 1).find((each) => !isAbsorbable(each));
+    // If none is sure, the last one that the owner may have had can.
+    const later = finite.slice(index + 1);
+    const next =
+      later.find((each) => !isAbsorbable(each)) ??
+      later.findLast(({ atMillis, ackedMillis }) => {
+        return atMillis < terms.knownMillis && ackedMillis < Infinity;
+      });
     const baselines = finite.slice(0, index + 1);
     const sure = baselines.findLastIndex((each) => !isAbsorbable(each));
     const lowers = baselines.slice(sure).map((from) => growthOf(from, point));
@@ -39,7 +45,7 @@ export function increasesOf(
       ownMillis: endOf(point.atMillis, timing),
       lastMillis: endOf(countedMillis(point, next), timing),
       beganMillis: isUsual ? undefined : endOf(fromMillis, timing),
-      sentMillis: Math.min(...finite.slice(index + 1).map((each) => each.sentMillis)),
+      sentMillis: Math.min(...later.map((each) => each.sentMillis)),
       least: !isAbsorbable(point) && sure >= 0 ? Math.min(...lowers) : 0,
       most: growthOf(before, point),
     };
