@@ -30,6 +30,7 @@ export interface Companions {
 interface Due extends Increase {
   inTotalMillis: number;
   firstMillis: number;
+  lastMillis: number;
 }
 
 /** The growth of a total in a window, and that of its companions. */
@@ -93,6 +94,8 @@ export class TotalChecker {
       if (!this.#mayBeCompanion(due, terms))
         due.firstMillis = endMillis + this.#timing.windowMillis;
       due.inTotalMillis = endMillis + this.#timing.windowMillis;
+      if (this.#couldNotWait(endMillis, arrival))
+        due.lastMillis = Math.max(due.lastMillis, due.inTotalMillis);
     }
     const mayRestart = this.#hasCause || (arrival.isDivided && this.#mayDivide);
     const companions = this.#companions.growths
@@ -104,6 +107,16 @@ export class TotalChecker {
     const total = this.#read(readings, startMillis, mayRestart);
     this.#windows.push({ endMillis, total, companions });
     this.#checkRanges(this.#due, endMillis, readings.length > 0);
+  }
+
+  /** Whether a window has had its lateness, and lacks only series that have yet to show their interval. */
+  #couldNotWait(endMillis: number, { arrivedMillis }: WindowArrival): boolean {
+    const isMissed = (series: Series): boolean => {
+      const unsent = series.findIndex(({ sentMillis }) => sentMillis > arrivedMillis);
+      return unsent >= 3 && (series[unsent]?.atMillis ?? Infinity) < endMillis;
+    };
+    const isOver = arrivedMillis >= endMillis + 0.8 * this.#timing.latenessMillis;
+    return isOver && !this.#inputs.some(isMissed);
   }
 
   #takesCompanions({ rule }: Terms): boolean {
