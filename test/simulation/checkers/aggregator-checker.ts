@@ -162,6 +162,8 @@ function checkResult(
       if (terms.rule?.is === "Total") {
         const isDivided = terms.endMillis >= dividedMillis;
         total.judge(terms, readings, { isDivided, arrivedMillis });
+      } else if (terms.rule === undefined && readings.length > 0) {
+        total.judgeReturn(terms, readings);
       } else if (readings[0] !== undefined) {
         const mayCount = ({ isLate, sentMillis }: Point) => !isLate || sentMillis <= arrivedMillis;
         const after = own.map((series) => standingOf(series, terms, terms.endMillis, mayCount));
@@ -198,7 +200,8 @@ function checkWindow(
       return `"${name}" has ${text || "nothing"} in the window until ${endMillis}, expected ${wanted}`;
     });
   // A total that begins or resumes says first where it starts from.
-  const values = readings.filter(([at]) => rule?.is !== "Total" || at > window.startMillis + 1);
+  const isTotal = rule === undefined ? found.mayOwe : rule.is === "Total";
+  const values = readings.filter(([at]) => !isTotal || at > window.startMillis + 1);
   const isDue = isResultDue(window, found.mayOwe, found.isEarly);
   expect(isDue !== true || values.length > 0, "a result");
   expect(readings.length === 0 || (isDue !== false && values.length > 0), "no result");
@@ -208,7 +211,7 @@ function checkWindow(
     samples.every(([at, value]) => value !== "stale" || isRightMarker(at)),
     "no staleness marker",
   );
-  const hasEnded = rule === undefined || (window.after.every(isStale) && values.length === 0);
+  const hasEnded = (rule === undefined || window.after.every(isStale)) && values.length === 0;
   expect(!hasEnded || !isShown, "a staleness marker");
   expect(
     values.every(([at]) => at === endMillis),
@@ -296,7 +299,7 @@ function isResultDue(
 ): boolean | undefined {
   const { startMillis, terms, before, after, points, sure, late } = window;
   const is = terms.rule?.is;
-  if (is === undefined) return false;
+  if (is === undefined) return mayOwe ? undefined : false;
   const counts = ({ value }: Point): boolean =>
     is === "Max" ? value !== "stale" : is === "Total" && Number.isFinite(value);
   if (sure.some(counts)) return true;

@@ -54,6 +54,8 @@ export class TotalChecker {
   /** The increases that can count since the last cut-over, and the windows since then. */
   #due: readonly Due[] | undefined;
   #windows: Grown[] = [];
+  /** The end of the last window that had a rule. */
+  #ruledMillis = 0;
 
   constructor(
     name: string,
@@ -84,6 +86,7 @@ export class TotalChecker {
   judge(terms: Terms, readings: readonly Reading[], arrival: WindowArrival): void {
     const { endMillis, isCutover } = terms;
     const startMillis = endMillis - this.#timing.windowMillis;
+    this.#ruledMillis = endMillis;
     this.#hasCause ||= isCutover || this.#due === undefined;
     if ((isCutover && terms.goesOn !== true) || this.#due === undefined) {
       this.#due = this.#dueFrom(terms);
@@ -107,6 +110,14 @@ export class TotalChecker {
     const total = this.#read(readings, startMillis, mayRestart);
     this.#windows.push({ endMillis, total, companions });
     this.#checkRanges(this.#due, endMillis, readings.length > 0);
+  }
+
+  /** Judges a window after the end of its rule, in which only what it owes from before may count. */
+  judgeReturn({ endMillis }: Terms, readings: readonly Reading[]): void {
+    const total = this.#read(readings, endMillis - this.#timing.windowMillis, false);
+    this.#windows.push({ endMillis, total, companions: 0 });
+    const owed = (this.#due ?? []).filter(({ ownMillis }) => ownMillis <= this.#ruledMillis);
+    this.#checkRanges(owed, endMillis, true);
   }
 
   /** Whether a window has had its lateness, and lacks only series that have yet to show their interval. */
