@@ -84,7 +84,7 @@ export function standingOf(
   );
   const last = series[sure];
   const values = series
-    .slice(Math.max(0, sure), newest + 1)
+    .slice(Math.max(0, mayMissMarker(series, sure, terms) ? sure - 1 : sure), newest + 1)
     .map(({ atMillis, value }) => (atMillis < endMillis - lookbackMillis ? "stale" : value));
   const isForgettable =
     last === undefined ||
@@ -106,6 +106,15 @@ export function standingOf(
   const isMissed = intervals > spacing.max && sure === newest && isRegular(series, sure, terms);
   const isOverdue = intervals <= spacing.min ? false : isMissed || undefined;
   return { values: [...new Set(values)], last, isOverdue };
+}
+
+/** Whether a new owner may lack a marker, and keep the value before it past its cut-over. */
+function mayMissMarker(series: Series, index: number, terms: Terms): boolean {
+  const before = series[index - 1];
+  const marker = series[index];
+  if (before === undefined || marker?.value !== "stale") return false;
+  const keptMillis = before.atMillis + sweptScrapes * Math.max(before.scrapeMillis, 2_000);
+  return marker.atMillis < terms.knownMillis && keptMillis >= terms.sweptMillis;
 }
 
 /** Whether a sample is the last of three values that the owner has had from three scrapes in a row. */
