@@ -68,7 +68,7 @@ export interface AggregatorStatus {
       number
     >
   >;
-  /** Empty, except in 0.4.0 and 0.5.0, which left out the increases of long gaps. */
+  /** The increases of long gaps that an instance of 0.4.0 or 0.5.0 has left out. */
   readonly leftOut?: readonly LeftOutStatus[];
   /** The labels that explode anywhere in the cluster. */
   readonly explosions?: readonly Explosion[] | undefined;

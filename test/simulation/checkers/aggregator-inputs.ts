@@ -118,7 +118,7 @@ function mayMissMarker(series: Series, index: number, terms: Terms): boolean {
 }
 
 /** Whether a sample is the last of three values that the owner has had from three scrapes in a row. */
-export function isRegular(series: Series, index: number, terms: Terms): boolean {
+function isRegular(series: Series, index: number, terms: Terms): boolean {
   const three = series.slice(Math.max(0, index - 2), index + 1);
   return (
     three.length === 3 &&

@@ -11,7 +11,7 @@ export type Total = number | NativeHistogram;
 
 /** What receivers have got from another release. */
 export interface SentTotal {
-  /** Its last result, and that result's timestamp. */
+  /** The last result, and its timestamp. */
   readonly total: Total | undefined;
   readonly atMillis: number;
   /** The increase in its companions that the own total has, or will have, too. */
