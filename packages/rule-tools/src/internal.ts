@@ -1,5 +1,7 @@
 export { DelayCheck, describeDelay, type ExpressionDelay } from "./delay/delay-check.ts";
 export { rawStream, type Stream } from "./delay/result-age.ts";
+export { type Drops, findDrops } from "./drops/drops.ts";
+export { formatDrops, seriesOf, type Spelling } from "./drops/relabel-file.ts";
 export { type Conflict, ConflictCheck, type RulesByNamespace } from "./expressions/conflicts.ts";
 export { hasLabel } from "./expressions/label-set.ts";
 export { admitsName, durationOf, namesOf, type Use } from "./expressions/uses.ts";

@@ -300,6 +300,10 @@ export const rulesCommands: Group<Context> = {
           "rules suggest --aggregator http://127.0.0.1:7206 --expressions query.log --unread aggregate",
           "also for metrics that nobody has queried",
         ],
+        [
+          "rules suggest --prometheus http://127.0.0.1:9090 --expressions dashboards --relabel prometheus",
+          "drops to paste into a remote write, with nothing to run",
+        ],
       ],
       flags: {
         ...sources,
@@ -312,13 +316,17 @@ export const rulesCommands: Group<Context> = {
           placeholder: "WHAT",
           help: "metrics that nothing reads: keep (default), aggregate over pods and instances, or drop",
         }),
+        relabel: choice(["prometheus", "operator"], {
+          placeholder: "FOR",
+          help: "print only drops, as write_relabel_configs for prometheus or its operator; uses no store",
+        }),
         keep: texts({
           placeholder: "LABEL",
           help: "label that rules must keep, like job and le; can be repeated",
         }),
         "min-saving": count({
           placeholder: "COUNT",
-          help: "fewest series that a rule must save (default 10)",
+          help: "fewest series that a rule must save (default 10; with --relabel, 0)",
         }),
         interval: duration({ help: "the longest interval of a rule (default 1m)" }),
         "scrape-interval": duration({

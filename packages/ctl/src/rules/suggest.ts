@@ -14,11 +14,13 @@ import { type ReaderFlags, readersOf } from "./readers.ts";
 import { openRules } from "./rule-access.ts";
 import { type SettingFlags, settingsOf } from "./setting-flags.ts";
 import { type SourceFlags, sourcesOf } from "./source-flags.ts";
+import { suggestDrops } from "./suggest-drops.ts";
 
 /** Flags of `quoratectl rules suggest`; durations in milliseconds. */
 export interface SuggestFlags extends SourceFlags, ReaderFlags, Omit<SettingFlags, "aggregator"> {
   readonly "ignore-stored": boolean;
   readonly unread: "keep" | "aggregate" | "drop" | undefined;
+  readonly relabel?: "prometheus" | "operator" | undefined;
   readonly keep: readonly string[];
   readonly "min-saving": number | undefined;
   readonly interval: number | undefined;
@@ -30,6 +32,8 @@ export interface SuggestFlags extends SourceFlags, ReaderFlags, Omit<SettingFlag
 export async function suggest(context: Context, flags: SuggestFlags): Promise<void> {
   const { output } = context;
   const options = optionsOf(flags);
+  if (flags.relabel !== undefined)
+    return await suggestDrops(context, flags, flags.relabel, options);
   const sources = await sourcesOf(context, flags);
   const stored = await readStored(context, flags);
   const { found, ages } = await expressionsOf(context, flags);

@@ -7,11 +7,18 @@ import {
   type SuggestOptions,
   suggestRules,
 } from "@quorate/rule-tools";
-import { loggedPlace, rawStream, type Stream } from "@quorate/rule-tools/internal";
+import {
+  type Drops,
+  findDrops,
+  loggedPlace,
+  rawStream,
+  type Stream,
+} from "@quorate/rule-tools/internal";
 import { allRules, definitionsOf, type Metric } from "@quorate/rules";
 import { OperationError } from "../io/index.ts";
 import { withSetAside } from "../readers/index.ts";
 import type { StoredRules } from "../rules/namespaces.ts";
+import { externalLabelsOf } from "../series/prometheus.ts";
 import type { RemoteSource } from "../series/remote-source.ts";
 import { type SeriesSources, streamSeries } from "../series/stream-series.ts";
 import type { AggregatorSettings } from "./aggregator-settings.ts";
@@ -37,6 +44,8 @@ export interface KnownReaders {
   readonly readers: Readers;
   /** Whether a server's alerts and recording rules are missing. No metric then counts as unread. */
   readonly lacksRules?: boolean;
+  /** The files, URLs and servers that the expressions come from. */
+  readonly origins?: readonly string[];
   readonly warnings: readonly SuggestWarning[];
 }
 
@@ -49,6 +58,8 @@ export interface SuggestRequest {
   readonly sources: SeriesSources;
   /** Without `queryOffsetMillis`, that of a Prometheus source counts. */
   readonly options: Omit<SuggestOptions, "latenessMillis" | "scope">;
+  /** Whether the result has `drops`. That needs `dropsUnread`. @default false */
+  readonly listsDrops?: boolean;
 }
 
 /** The suggested rules, and why the other metrics get none. */
@@ -59,6 +70,8 @@ export interface Suggestions extends Advice {
   readonly seriesAfter: number;
   /** How many series would remain if the unread ones were dropped as well; absent if that is unknown. */
   readonly seriesAfterDrops?: number;
+  /** The whole metrics that a sender can drop by itself. */
+  readonly drops?: Drops;
   /** How many expressions the rules were checked against. */
   readonly expressions: number;
   /** The `rule_query_offset` under which alerts and recording rules were judged. */
@@ -112,7 +125,8 @@ export async function findReaders(
     ).map((each) => warning("nameless", `Names no metric, and so prevents no rule: ${each}`)),
     ...[...ruler.warnings, ...empty].map((message) => warning("no-expressions", message)),
   ];
-  return { readers, warnings, lacksRules: ruler.problems.length > 0 };
+  const origins = [...new Set([...loaded, ...expressions].map(({ file }) => file))];
+  return { readers, warnings, origins, lacksRules: ruler.problems.length > 0 };
 }
 
 /** Reads the series and suggests rules, ordered by the series that they save. */
@@ -183,7 +197,14 @@ export async function suggest(request: SuggestRequest): Promise<Suggestions> {
     options.dropsUnread
       ? advice
       : suggestRules({ ...input, cadences }, { ...options, dropsUnread: true });
+  const drops = async (): Promise<Drops> => {
+    const external = sources.prometheus ? await externalLabelsOf(sources.prometheus) : [];
+    const knowsLabel = (label: string): boolean =>
+      gaps.length === 0 && external.every(({ name }) => name !== label);
+    return findDrops(advice, { table, readers, knowsLabel });
+  };
   return {
+    ...(request.listsDrops === true && { drops: await drops() }),
     series: count,
     seriesAfter: left(advice),
     ...(readers.count > 0 && !lacksRules && { seriesAfterDrops: left(withDrops()) }),

@@ -124,7 +124,7 @@ function ruleText(suggestion: Suggestion): string {
  * Formats lines as YAML comments. Line breaks are replaced, so that a title or selector cannot end the
  * comment.
  */
-function comment(lines: readonly string[], indent = ""): string {
+export function comment(lines: readonly string[], indent = ""): string {
   return lines
     .map((line) => `${`${indent}# ${line.replace(/[\p{Cc}\s]/gu, " ")}`.trimEnd()}\n`)
     .join("");

@@ -1,0 +1,102 @@
+/** `quoratectl rules suggest --relabel`: the drops alone, for the remote write of a Prometheus. */
+import { findReaders, suggest, type SuggestRequest } from "@quorate/operations/advice";
+import { counted, firstOf } from "@quorate/operations/text";
+import { CommandLineError } from "@quorate/program";
+import { formatDrops, maySelect, seriesOf, type Spelling } from "@quorate/rule-tools/internal";
+import type { Context } from "../program/context.ts";
+import { Failure } from "../program/failure.ts";
+import { readersOf } from "./readers.ts";
+import { settingsOf } from "./setting-flags.ts";
+import { sourcesOf } from "./source-flags.ts";
+import type { SuggestFlags } from "./suggest.ts";
+
+const shownLines = 20;
+
+const hints = [
+  "",
+  "Paste this below the url of a remote write, and reload. Your Prometheus keeps all series.",
+  "The receiver loses these metrics, also for readers that were not given or that come later.",
+  "The figures hold for a remote write that has sent all series so far.",
+];
+
+/** Prints the relabeling that drops the metrics which no given reader can need. Uses no store. */
+export async function suggestDrops(
+  context: Context,
+  flags: SuggestFlags,
+  spelling: Spelling,
+  options: SuggestRequest["options"],
+): Promise<void> {
+  const { output } = context;
+  checkFlags(flags);
+  const sources = await sourcesOf(context, flags);
+  const { found } = await readersOf(context, { ...flags, "ignore-stored": true });
+  const readers = await findReaders(found, sources.prometheus);
+  const problems = [
+    ...(found?.problems ?? []),
+    ...readers.readers.unreadable
+      .filter(({ text }) => maySelect(text, () => false))
+      .map(({ place, problem }) => `${place}: ${problem}; it may read any metric`),
+  ];
+  if (readers.readers.count === 0 || found?.expressions.length === 0)
+    problems.push("The given readers have no valid PromQL");
+  if (problems.length > 0) {
+    const refusal = "Cannot tell which metrics are unread: mend these readers, or leave them out";
+    throw new Failure("invalidInput", [...firstOf(problems, shownLines), refusal].join("\n"));
+  }
+
+  const advice = await suggest({
+    readers,
+    sources,
+    stored: new Map(),
+    settings: await settingsOf(context, { ...flags, originals: flags.originals ?? "send" }, false),
+    options: { ...options, dropsUnread: true, leastSaving: flags["min-saving"] ?? 0 },
+    listsDrops: true,
+  });
+  const { series, expressions, drops: { metrics = [], keptFor = [] } = {} } = advice;
+  const saved = seriesOf(metrics);
+  const savedByAggregation = advice.suggestions
+    .filter(({ seriesAfter }) => seriesAfter > 0)
+    .reduce((sum, each) => sum + each.series - each.seriesAfter, 0);
+  const origins = readers.origins ?? [];
+  // Selectors without a name do count here.
+  const warnings = advice.warnings
+    .filter(({ kind }) => kind !== "nameless")
+    .map(({ message }) => message);
+  const summary = [
+    `Dropping ${counted(metrics.length, "metric")} saves ${saved} of ${series} series (${((100 * saved) / series).toFixed(1)} %).`,
+    `Aggregation would save ${savedByAggregation} series besides: see suggest without --relabel.`,
+    ...firstOf(
+      keptFor.map(({ name, series }) => `${series} series stay because of ${name}`),
+      shownLines,
+    ),
+  ];
+  const head = [
+    ...summary,
+    `Checked against ${counted(expressions, "distinct expression")} of these readers:`,
+    ...firstOf(origins, 5 * shownLines).map((origin) => `  ${origin}`),
+    ...warnings.map((each) => `WARNING: ${each}`),
+    ...hints,
+  ];
+  await output.print(
+    { series, saved, savedByAggregation, expressions, origins, metrics, keptFor, warnings },
+    () => formatDrops(metrics, spelling, head),
+  );
+  for (const { kind, message } of advice.warnings)
+    if (kind !== "missing-series" && kind !== "nameless") output.note(`Warning: ${message}`);
+  for (const line of summary) output.note(line);
+}
+
+function checkFlags(flags: SuggestFlags): void {
+  const problems = [
+    flags.expressions.length === 0 &&
+      flags.grafana === undefined &&
+      "--relabel has no readers: expected --expressions or --grafana, so that it keeps what they need",
+    (flags.unread ?? "drop") !== "drop" &&
+      "--relabel drops what nothing reads: expected --unread drop, or no --unread",
+    flags.match.length > 0 &&
+      "--relabel drops whole metrics, and so must see all their series: expected no --match",
+    flags["ignore-unreadable"] === true &&
+      "--relabel must know every reader: expected no --ignore-unreadable",
+  ].filter((problem) => problem !== false);
+  if (problems.length > 0) throw new CommandLineError(problems);
+}
