@@ -78,7 +78,12 @@ export async function bundlePrograms() {
     "ctl/dist/bundle/quoratectl.cjs": bundleCommandLine,
     "agent/dist/bundle/quorate.cjs": () => bundleService("agent", []),
     "aggregator/dist/bundle/quorate.cjs": () =>
-      bundleService("aggregator", [...signing, "@quorate/operations/child", "snappy"]),
+      bundleService("aggregator", [
+        ...signing,
+        "@quorate/operations/child",
+        "@quorate/server",
+        "snappy",
+      ]),
   };
   await Promise.all(
     Object.entries(bundles).flatMap(([path, bundle]) =>

@@ -140,6 +140,8 @@ tests:
         values: "0x10 150x110"
       - { series: 'quorate_aggregator_rules_silent_seconds{instance="a1"}', values: "9x120" }
       - { series: 'quorate_aggregator_rules_silent_seconds{instance="a2"}', values: "90x120" }
+      - { series: 'quorate_aggregator_rules_file_rejected{instance="a1"}', values: "0x118 1x2" }
+      - { series: 'quorate_aggregator_rules_file_rejected{instance="a2"}', values: "0x100 1x20" }
       - { series: 'quorate_aggregator_rules_are_lost{instance="a1"}', values: "0x120" }
       - { series: 'quorate_aggregator_rules_are_lost{instance="a2"}', values: "0x100 1x20" }
       - { series: 'quorate_aggregator_late_rule_changes_total{instance="a1"}', values: "2x120" }
@@ -182,6 +184,7 @@ tests:
           - labels: '{alertname="QuorateAggregatorTotalsRestarted", instance="a1"}'
             value: 1
           - { labels: '{alertname="QuorateAggregatorRulesUncertain", instance="a2"}', value: 1 }
+          - { labels: '{alertname="QuorateAggregatorRulesFileRejected", instance="a2"}', value: 1 }
           - { labels: '{alertname="QuorateAggregatorRulesLost", instance="a2"}', value: 1 }
           - { labels: '{alertname="QuorateAggregatorRulesLate", instance="a2"}', value: 1 }
 

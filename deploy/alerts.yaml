@@ -231,6 +231,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has not heard of the store for {{ $value | humanizeDuration }}"
           description: It accepts and sends samples under the rules that it has. Changes of rules, shards and leaders wait for the store.
+      - alert: QuorateAggregatorRulesFileRejected
+        expr: quorate_aggregator_rules_file_rejected == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "Aggregator {{ $labels.instance }} cannot use its --rules-file"
+          description: The last valid rules stay in force. The aggregator's log says what is wrong with the file.
       - alert: QuorateAggregatorRulesLost
         expr: quorate_aggregator_rules_are_lost == 1
         labels: { severity: critical }

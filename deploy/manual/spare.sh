@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Runs a receiver, a store and an aggregator until Ctrl-C, or until one of them ends. See beside-production.md.
+# Runs a receiver and an aggregator until Ctrl-C, or until one of them ends. See beside-production.md.
 set -eu
 usage="expected a file of rules and the URL to listen on, such as rules.yaml http://spare:7206"
 rules=${1:?$usage} url=${2:?$usage}
@@ -9,11 +9,8 @@ trap 'for pid in $pids; do kill "$pid" 2>/dev/null && wait "$pid" || true; done'
 prometheus --config.file /dev/null --storage.tsdb.path receiver --web.listen-address 127.0.0.1:9091 \
   --web.enable-remote-write-receiver --enable-feature native-histograms &
 pids="$! $pids"
-quorate --data-dir store --listen-client-urls http://127.0.0.1:12379 --listen-peer-urls http://127.0.0.1:12380 &
-pids="$! $pids"
-quoratectl --endpoints 127.0.0.1:12379 --command-timeout 1m rules apply -f "$rules" --propagation-delay 1s
-quorate-aggregator --endpoints 127.0.0.1:12379 --data-dir aggregator --listen-url "$url" \
-  --originals send --remote-write-url http://127.0.0.1:9091/api/v1/write &
+quorate-aggregator --rules-file "$rules" --listen-url "$url" \
+  --remote-write-url http://127.0.0.1:9091/api/v1/write &
 pids="$! $pids"
 
 # The bash of macOS has no "wait -n".

@@ -78,6 +78,10 @@ export const aggregatorCatalogue = {
     help: "1 if the pool has rejected new series in the last five minutes, with the metric that most of them have, and its label with the most values.",
     labels: { budget: "text", pool: "text", metric: "text", label: "text" },
   },
+  quorate_aggregator_rules_file_rejected: {
+    type: "gauge",
+    help: "1 while --rules-file is missing or invalid, so that the last valid rules stay in force.",
+  },
   quorate_aggregator_clock_step_seconds: {
     type: "gauge",
     help: "Size of a forward step of the wall clock that the timestamps of senders do not confirm; normally 0.",

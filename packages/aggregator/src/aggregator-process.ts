@@ -88,6 +88,8 @@ export class AggregatorProcess {
     this.registry.onCollect(() => {
       for (const [kind, value] of this.storeGuard.conflicts)
         instruments.quorate_aggregator_store_conflict.with({ kind }).set(value);
+      const isRejected = dependencies.rulesFile?.problem !== undefined;
+      instruments.quorate_aggregator_rules_file_rejected.set(Number(isRejected));
     });
     const inputs = new Inputs(options, {
       ...dependencies,
@@ -241,7 +243,10 @@ export class AggregatorProcess {
         path: "/status",
         access: anyone,
         handle: async ({ request, response }) => {
-          const report = this.#status.report([...this.#warnings, ...this.counting.warnings]);
+          const fileProblem = this.#dependencies.rulesFile?.problem ?? [];
+          const report = this.#status.report(
+            this.#warnings.concat(this.counting.warnings, fileProblem),
+          );
           const storeProblem = this.storeGuard.problem ?? report.storeProblem;
           const explosions = this.counting.counts?.explosions;
           const status = { ...report, storeProblem, explosions, program: await describe() };

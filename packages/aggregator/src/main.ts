@@ -13,6 +13,8 @@ const { tracingOf } = await import("@quorate/program/internal");
 const { runService } = await import("@quorate/program/service");
 const { startActiveTracing } = await import("@quorate/telemetry/internal");
 const { AggregatorProcess } = await import("./aggregator-process.ts");
+const { AloneProcess } = await import("./alone-process.ts");
+const { startOwnStore } = await import("./alone/own-store.ts");
 const { commandLine } = await import("./options.ts");
 const { RouterProcess } = await import("./router-process.ts");
 const { WorkerProcess } = await import("./worker-process.ts");
@@ -20,7 +22,7 @@ const { workerVariable } = await import("./workers/messages.ts");
 const { Supervisor } = await import("./workers/supervisor.ts");
 
 await runService(commandLine, process, async (options, logger) => {
-  const { role, workers = 1 } = options;
+  const { role, rulesFile, workers = 1 } = options;
   const worker = cluster.isWorker ? Number(process.env[workerVariable]) : 0;
   for (const receiver of worker > 0 ? [] : options.receivers) {
     const problem = unusedProxyWarning(new URL(receiver.url), receiver);
@@ -32,7 +34,10 @@ await runService(commandLine, process, async (options, logger) => {
   const tracing = spans && (await startActiveTracing({ ...spans, ...names }, logger));
   // `NODE_OPTIONS` may have loaded an SDK. Without any, spans would cost time and go nowhere.
   const tracer = tracing?.tracer ?? trace.getTracer(commandLine.name);
-  const client = connectToStore(options, {
+  const { dataDirectory, endpoints } = options;
+  const store =
+    rulesFile === undefined ? undefined : await startOwnStore(dataDirectory, endpoints, logger);
+  const client = connectToStore(store === undefined ? options : { endpoints }, {
     logger,
     ...(!(tracer instanceof ProxyTracer) && { tracer }),
   });
@@ -43,7 +48,9 @@ await runService(commandLine, process, async (options, logger) => {
   const aggregator =
     worker > 0
       ? new WorkerProcess(worker, options, dependencies)
-      : new Process(options, dependencies);
+      : rulesFile === undefined
+        ? new Process(options, dependencies)
+        : new AloneProcess(rulesFile, options, dependencies);
   return {
     waitsFor: `the rules in the store${isRouter ? "" : ", and the state of its replicas"}`,
     setEndpoints: (endpoints) => client.setEndpoints(endpoints),
@@ -55,6 +62,7 @@ await runService(commandLine, process, async (options, logger) => {
     close: async () => {
       await aggregator.close();
       client.close();
+      await store?.close();
       await tracing?.close();
     },
   };

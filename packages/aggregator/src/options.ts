@@ -23,6 +23,7 @@ import {
 } from "@quorate/program";
 import { tracingSettings, type TracingValues } from "@quorate/program/internal";
 import { defineService, type ServiceCommandLine } from "@quorate/program/service";
+import { aloneId, aloneProblems, ownEndpoint } from "./alone/settings.ts";
 import { type CountOptions, countProblems, countSettings } from "./counts/count-settings.ts";
 import { type OtlpOptions, otlpSettings } from "./input/otlp-settings.ts";
 import { senderSettings, type SenderCredentialFiles } from "./input/sender-credentials.ts";
@@ -46,6 +47,8 @@ export interface ProgramOptions
   readonly role?: "aggregator" | "router";
   /** How many processes share the work of this instance. @default 1 */
   readonly workers?: number;
+  /** The file that the rules follow. If it is set, `endpoints` names the process's own store. */
+  readonly rulesFile?: string | undefined;
   readonly listenPort: number;
   readonly listenTls?: ListenTls;
   /** The URL at which other instances reach this one; by default the URL that it listens on. */
@@ -73,6 +76,10 @@ Let Prometheus write to one URL in front of them, or to a router.
   /metrics        the aggregator's own metrics`,
   examples: [
     [
+      "--rules-file rules.yaml --remote-write-url http://storage:9090/api/v1/write",
+      "alone, with its own store",
+    ],
+    [
       `--id a1 --endpoints 10.0.0.1:2379 --listen-url http://0.0.0.0:7206 \\
     --advertise-url http://10.0.0.7:7206 --originals send \\
     --remote-write-url http://storage:9090/api/v1/write`,
@@ -86,7 +93,11 @@ Let Prometheus write to one URL in front of them, or to a router.
   settings: {
     id: parsed((id) => /^[\w.-]+$/.exec(id)?.[0], 'letters, digits, ".", "-" and "_"', {
       placeholder: "NAME",
-      help: "name of this instance (default the host's name)",
+      help: "name of this instance (default the host's name; alone with --rules-file)",
+    }),
+    rulesFile: text({
+      placeholder: "FILE",
+      help: "runs alone, with its own store in --data-dir, and follows the rules in this file",
     }),
     role: choice(["aggregator", "router"], {
       default: "aggregator",
@@ -109,7 +120,7 @@ Let Prometheus write to one URL in front of them, or to a router.
     }),
     ...receiverSettings,
     originals: choice(["drop", "send"], {
-      help: "send: also pass input samples through to the receivers, except those that a rule drops; drop: send only results (default drop)",
+      help: "send: also pass input samples through to the receivers, except those that a rule drops; drop: send only results (default drop; send with --rules-file)",
     }),
     originalsDelayMillis: duration({
       flag: "originals-delay",
@@ -175,6 +186,12 @@ Let Prometheus write to one URL in front of them, or to a router.
       help: "how long the other replicas wait before they replace an unresponsive leader",
     }),
     ...storeSettings,
+    endpoints: {
+      ...storeSettings.endpoints,
+      // The default is added later, because --rules-file must know whether the flag was given.
+      read: (given: readonly string[]) =>
+        given.length === 0 ? undefined : storeSettings.endpoints.read(given),
+    },
     ...listenTlsSettings,
     ...senderSettings,
     ...guardSettings,
@@ -182,8 +199,11 @@ Let Prometheus write to one URL in front of them, or to a router.
     logLevel,
   },
   toOptions: (values, problems) => {
+    const isAlone = values.rulesFile !== undefined;
+    if (isAlone) problems.push(...aloneProblems(values));
     const {
-      id = hostname(),
+      id = isAlone ? aloneId : hostname(),
+      endpoints = storeSettings.endpoints.read([]),
       listenUrl,
       originals,
       dataDir,
@@ -191,7 +211,8 @@ Let Prometheus write to one URL in front of them, or to a router.
       waitsFullLateness,
       hasNoCompanions,
       ...rest
-    } = withReceivers(values.role === "router" ? asRouter(values, problems) : values, problems);
+    } = withReceivers(forRole(values, problems), problems);
+    const dataDirectory = dataDir ?? `${id}.aggregator`;
     if (rest.statsdMappingFile !== undefined && rest.statsd === undefined) {
       problems.push("--statsd-mapping-file has no effect alone: expected --statsd-address too");
     }
@@ -217,7 +238,8 @@ Let Prometheus write to one URL in front of them, or to a router.
       listenHost,
       listenPort,
       advertisedHost: rest.advertiseUrl && new URL(rest.advertiseUrl).hostname,
-      dataDirectory: dataDir ?? `${id}.aggregator`,
+      dataDirectory,
+      endpoints: isAlone ? [ownEndpoint(dataDirectory, problems)] : endpoints,
       ttlSeconds: Math.ceil(leaderTtl / 1_000),
       closesEarly: !waitsFullLateness,
       writesCompanions: !hasNoCompanions,
@@ -235,6 +257,14 @@ const flagsOfInstances = {
   originalsDelayMillis: "originals-delay",
   dataDir: "data-dir",
 } as const;
+
+/** Adjusts the values for a router, or for an aggregator that runs alone. */
+function forRole<
+  Values extends Record<keyof typeof flagsOfInstances | "role" | "rulesFile", unknown>,
+>(values: Values, problems: string[]): Values {
+  if (values.rulesFile !== undefined) return { ...values, originals: values.originals ?? "send" };
+  return values.role === "router" ? asRouter(values, problems) : values;
+}
 
 function asRouter<Values extends Record<keyof typeof flagsOfInstances, unknown>>(
   values: Values,

@@ -36,6 +36,8 @@ export interface ProcessDependencies {
    * @default false
    */
   readonly warmsUp?: boolean;
+  /** The file of rules of an aggregator that runs alone, and why that file is not in force. */
+  readonly rulesFile?: { readonly problem: string | undefined };
   /** Lists the arriving series of both the router and the instance of a worker. */
   readonly taps?: SeriesTaps;
   /** A worker's router counts series together with its instance, which starts and closes this. */

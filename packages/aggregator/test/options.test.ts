@@ -137,3 +137,29 @@ test("mistakes in the list of receivers are rejected", () => {
     assert.match(parsed.kind === "invalid" ? parsed.problems.join() : "", problem, value);
   }
 });
+
+test("--rules-file brings its own store, and passes samples through unless told not to", () => {
+  const alone = "--rules-file r.yaml --remote-write-url http://a --data-dir /data";
+  const parsed = parse(alone);
+  assert.ok(parsed.kind === "run");
+  assert.deepEqual(parsed.options.endpoints, ["unix:/data/store.sock"]);
+  assert.equal(parsed.options.passesOriginals, true);
+  const dropping = parse(`${alone} --originals drop`);
+  assert.ok(dropping.kind === "run" && !dropping.options.passesOriginals);
+});
+
+test("--rules-file refuses what needs a shared store, and a socket's path that is too long", () => {
+  const alone = "--rules-file r.yaml --remote-write-url http://a";
+  const endpoints = { QUORATE_AGGREGATOR_ENDPOINTS: "127.0.0.1:2379" };
+  const cases = [
+    [parse(`${alone} --endpoints 127.0.0.1:2379`), /^--endpoints .*rules apply/],
+    [commandLine.parse(alone.split(" "), endpoints), /^--endpoints .*rules apply/],
+    [parse(`${alone} --workers 3`), /^--workers .*rules apply/],
+    [parse(`${alone} --role router`), /^--role router .*rules apply/],
+    [parse(`${alone} --data-dir /${"d".repeat(100)}`), /^--data-dir is too long/],
+  ] as const;
+  for (const [parsed, expected] of cases) {
+    assert.ok(parsed.kind === "invalid");
+    assert.match(parsed.problems.join("\n"), expected);
+  }
+});

@@ -1,0 +1,56 @@
+/** The store of an aggregator that runs alone: one member, in the aggregator's process. */
+import { mkdir } from "node:fs/promises";
+import { join } from "node:path";
+import { type JsonLogger, type Logger, messageOf } from "@quorate/platform";
+import type { RunningServer } from "@quorate/server";
+
+/** Starts a member that listens only at `endpoints`, its Unix socket, and waits until it serves. */
+export async function startOwnStore(
+  dataDirectory: string,
+  endpoints: readonly string[],
+  logger: JsonLogger,
+): Promise<RunningServer> {
+  // Other aggregators must not pay for loading the store.
+  const { loadOptions, startServer } = await import("@quorate/server");
+  // The store has no users, so the directory's mode decides who may reach its socket.
+  await mkdir(dataDirectory, { recursive: true, mode: 0o700 });
+  const flags = [
+    `--data-dir=${join(dataDirectory, "store")}`,
+    "--name=alone",
+    "--listen-peer-urls=unix://no-peers:0",
+    "--auto-compaction-retention=1h",
+  ];
+  const loaded = await loadOptions(flags, {});
+  if (loaded.kind !== "run") {
+    const problems = loaded.kind === "invalid" ? loaded.problems : [];
+    throw new Error(`Cannot start the store in "${dataDirectory}": ${problems.join("; ")}`);
+  }
+  const member = {
+    ...loaded.options.member,
+    listenPeerUrls: [],
+    listenClientUrls: endpoints,
+    advertiseClientUrls: endpoints,
+  };
+  const onFatal = (error: unknown): void => {
+    logger.lastWords("stopping at once: the store cannot go on", { error: messageOf(error) });
+    process.exit(1);
+  };
+  const server = await startServer({ ...loaded.options, member }, quieter(logger), {
+    onFatal,
+    onRemoved: () => onFatal("its only member was removed"),
+  });
+  await server.ready;
+  return server;
+}
+
+/** Logs a member's routine lines at the level debug, since nobody operates this member. */
+function quieter(logger: Logger): Logger {
+  return {
+    debug: (message, fields) => logger.debug(message, fields),
+    info: (message, fields) => logger.debug(message, fields),
+    warn: (message, fields) => logger.warn(message, fields),
+    error: (message, fields) => logger.error(message, fields),
+    child: (fields) => quieter(logger.child(fields)),
+    isEnabled: (level) => logger.isEnabled(level === "info" ? "debug" : level),
+  };
+}
