@@ -46,10 +46,10 @@ test("no files import each other in a circle", () => {
   }
 });
 
-test("no package imports a program", () => {
+test("no package imports a program, except the aggregator its own store", () => {
   for (const name of manifests.keys()) {
     const programs = importsOf(name).filter((each) => manifests.get(each)?.bin !== undefined);
-    assert.deepEqual(programs, [], name);
+    assert.deepEqual(programs, name === "aggregator" ? ["server"] : [], name);
   }
 });
 
@@ -62,7 +62,7 @@ test("the store imports nothing of metric rules", () => {
 test("a folder of the aggregator imports only from the folders before it", () => {
   const source = join(root, "packages/aggregator/src");
   const layers =
-    "model decide series aggregate budgets storage remote-write pipeline input entrance replication routing workers counts placement";
+    "model decide series aggregate budgets storage remote-write pipeline input entrance replication routing workers counts placement alone";
   /** The files beside the folders are the program, which comes last. */
   const layerOf = (file: string): number => {
     const [folder = "", ...rest] = relative(source, file).split("/");
