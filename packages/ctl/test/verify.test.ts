@@ -17,6 +17,9 @@ after(() => rmSync(folder, { recursive: true }));
 /** A status, or one steady series, or no series. */
 type Reply = number | { value: number; labels?: object; fromSeconds?: number } | undefined;
 
+/** The reply to `silent METRIC` by which a side has no recent sample of that metric. */
+const silent = { value: Number.NaN };
+
 const metrics = "a b c d e f g carts gone same x".split(" ");
 
 /**
@@ -49,7 +52,10 @@ async function verify(
     if (pathname.endsWith("/values")) return succeed(metrics);
     if (query?.startsWith("count by (__name__)")) {
       const values = [[searchParams.get("end"), side === "raw" ? "2" : "1"]];
-      return succeed({ result: metrics.map((__name__) => ({ metric: { __name__ }, values })) });
+      const isSilent = (name: string): boolean =>
+        query.includes("last_over_time") && reply(`silent ${name}`, side === "raw") === silent;
+      const names = metrics.filter((name) => !isSilent(name));
+      return succeed({ result: names.map((__name__) => ({ metric: { __name__ }, values })) });
     }
     const own = query === undefined ? undefined : reply(query, side === "raw");
     if (typeof own === "number")
@@ -225,4 +231,14 @@ test("--cacert serves Prometheus and Grafana in suggest as in verify, also after
   ])
     for (const grafana of [[], [`--grafana=${url}`]])
       assert.match((await quoratectl(["rules", ...words, ...grafana, cacert])).stderr, /\b401\b/);
+});
+
+test("rules verify counts a metric as gone once only the raw side gets its samples", async () => {
+  const { code, stdout } = await verify(["a"], (query, isRaw) => {
+    const isSilent = query === "silent b" || (query === "silent a" && !isRaw);
+    return isSilent ? silent : { value: 1 };
+  });
+  assert.match(stdout, /Harmful:\n {2}a: 2 series become 0/);
+  assert.match(stdout, / b: 2 series become 1/);
+  assert.equal(code, 1);
 });

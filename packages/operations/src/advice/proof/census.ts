@@ -40,13 +40,14 @@ export async function takeCensus(servers: Servers, range: Allowance): Promise<Ce
     countSeries(servers.raw, probes),
     countSeries(servers.aggregated, probes),
   ]);
+  const stopped = await stoppedOf(servers, [...aggregated.keys()], range);
   const census = new Map<string, Counts>();
   for (const name of new Set([...raw.keys(), ...aggregated.keys()])) {
     const all: Counts[] = [];
     for (let at = probes.startMillis; at <= probes.endMillis; at += probes.stepMillis)
       all.push({
         raw: raw.get(name)?.get(at) ?? 0,
-        aggregated: aggregated.get(name)?.get(at) ?? 0,
+        aggregated: stopped.has(name) ? 0 : (aggregated.get(name)?.get(at) ?? 0),
       });
     const counts = all.findLast(isChanged) ?? all.findLast((each) => each.raw > 0);
     if (counts !== undefined) census.set(name, counts);
@@ -81,6 +82,40 @@ async function countSeries(
       counts.set(labels["__name__"] ?? "", new Map(points));
   }
   return counts;
+}
+
+/**
+ * Finds the metrics whose latest samples have not reached the aggregated side within the delay.
+ * A sender that begins to drop a metric sends no stale markers, so queries show it for minutes more.
+ */
+async function stoppedOf(
+  servers: Servers,
+  names: readonly string[],
+  range: Allowance,
+): Promise<ReadonlySet<string>> {
+  const { endMillis, delayMillis } = range;
+  const arriving = await sampledOf(servers.aggregated, names, range, endMillis, 2 * delayMillis);
+  const silent = names.filter((name) => !arriving.has(name));
+  return await sampledOf(servers.raw, silent, range, endMillis - delayMillis, delayMillis);
+}
+
+/** Finds those of some metrics that have a sample in a window before a time. */
+async function sampledOf(
+  server: RangeQueries,
+  names: readonly string[],
+  range: Allowance,
+  atMillis: number,
+  windowMillis: number,
+): Promise<ReadonlySet<string>> {
+  const sampled = new Set<string>();
+  if (names.length === 0 || windowMillis === 0) return sampled;
+  const instant = { ...range, startMillis: atMillis, endMillis: atMillis };
+  for (const batch of batchesOf(names, await server.largestMetrics())) {
+    const query = `count by (__name__) (last_over_time(${selectorOfNames(batch)}[${windowMillis}ms]))`;
+    for (const { labels } of await server.ask(query, instant))
+      sampled.add(labels["__name__"] ?? "");
+  }
+  return sampled;
 }
 
 /** A selector for all series of some metrics. */
