@@ -2,7 +2,6 @@
 // file, so that one that is too old gets a sentence in place of a syntax error.
 import { spawn, spawnSync } from "child_process";
 import { readFileSync, statSync, writeFileSync } from "fs";
-import { createInterface } from "readline";
 import { fileURLToPath } from "url";
 
 const root = fileURLToPath(new URL("../", import.meta.url));
@@ -30,23 +29,8 @@ const commands = {
     await build();
     // Its process would stay for as long as the member, and a moment longer.
     await (await import("esbuild")).stop();
-    const { ETCD_DATA_DIR, QUORATE_DATA_DIR } = process.env;
-    const isPlaced = given.some((argument) => /^--?(data-dir|config-file|v)(=|$)/.test(argument));
-    const place = isPlaced || ETCD_DATA_DIR || QUORATE_DATA_DIR ? [] : ["--data-dir=.quorate"];
-    const program = ["packages/server/bin/quorate.js", ...place, ...given];
-    /** @type {Agent | undefined} */
-    let agent;
-    const isVerbose =
-      given.some((argument) => /^--?log-(level|format)(=|$)/.test(argument)) ||
-      Object.keys(process.env).some((name) => /^(ETCD|QUORATE)_LOG_(LEVEL|FORMAT)$/.test(name));
-    await run(process.execPath, program, {
-      listen: (line) => {
-        if (isVerbose || !line.startsWith('{"level":"info"')) console.error(line);
-        agent ??= announceMember(line, isVerbose);
-      },
-      // The agent writes to the member while it stops.
-      beforeEnd: () => agent?.stop(),
-    });
+    const { start } = await import("./start.mjs");
+    process.exit(await start(given));
   },
   test: (given) => test(["logic", "smoke"], given),
   "test:integration": (given) => test(["integration"], given),
@@ -198,93 +182,24 @@ function node(given) {
  *
  * @param {string} command
  * @param {string[]} given
- * @param {object} [options]
- * @param {(line: string) => void} [options.listen] - Gets the lines of standard error, in place of the terminal.
- * @param {NodeJS.ProcessEnv | undefined} [options.env]
- * @param {() => Promise<void> | undefined} [options.beforeEnd] - Awaited before a signal is passed
- *   on, and after the program has ended.
  * @returns {Promise<void>}
  */
-function run(command, given, { listen, env, beforeEnd } = {}) {
+function run(command, given) {
   return new Promise((resolve) => {
-    const child = spawn(command, given, {
-      cwd: root,
-      env,
-      stdio: ["inherit", "inherit", listen ? "pipe" : "inherit"],
-    });
-    if (child.stderr && listen) createInterface({ input: child.stderr }).on("line", listen);
+    const child = spawn(command, given, { cwd: root, stdio: "inherit" });
     /** @param {NodeJS.Signals} signal */
-    const forward = async (signal) => {
-      await beforeEnd?.();
-      child.kill(signal);
-    };
+    const forward = (signal) => child.kill(signal);
     // A terminal sends its interrupt to the child as well: it ends both.
     const signals = process.stdin.isTTY ? ["SIGTERM", "SIGHUP"] : ["SIGTERM", "SIGHUP", "SIGINT"];
     for (const signal of signals) process.on(signal, forward);
     if (process.stdin.isTTY) process.on("SIGINT", () => undefined);
     child.on("error", (error) => fail(`Cannot run ${command}: ${error.message}`));
-    child.on("close", async (code, signal) => {
-      await beforeEnd?.();
+    child.on("close", (code, signal) => {
       for (const name of signals) process.off(name, forward);
       if (code === 0) resolve();
       else process.exit(code === null ? 128 + (signal === "SIGINT" ? 2 : 15) : code);
     });
   });
-}
-
-/** @typedef {{ stop(): Promise<void> }} Agent */
-
-/**
- * Once a member serves clients, starts an agent beside it and says what to type next.
- *
- * @param {string} log - A line of the member's log.
- * @param {boolean} isVerbose - Whether the agent logs more than warnings and errors.
- * @returns {Agent | undefined}
- */
-function announceMember(log, isVerbose) {
-  const [, url, endpoint] =
-    /"ready to serve client requests".*"((?:http:..)([^"]+))"/.exec(log) ?? [];
-  if (url === undefined) return undefined;
-  const env = {
-    QUORATE_AGENT_ENDPOINTS: endpoint,
-    QUORATE_AGENT_ADVERTISE_ADDRESS: "127.0.0.1",
-    QUORATE_AGENT_LOG_LEVEL: isVerbose ? "info" : "warn",
-    ...process.env,
-  };
-  // The member goes on if the agent cannot, for example because Consul has its ports.
-  const agent = spawn(process.execPath, ["packages/agent/bin/quorate-agent.js"], {
-    cwd: root,
-    env,
-    stdio: "inherit",
-  });
-  const ended = new Promise((resolve) => agent.on("exit", resolve).on("error", resolve));
-  const {
-    QUORATE_AGENT_HTTP_ADDRESS: http = "127.0.0.1:8500",
-    QUORATE_AGENT_DNS_ADDRESS: dns = "127.0.0.1:8600",
-  } = process.env;
-  process.on("exit", () => agent.kill());
-  console.log(`
-Quorate serves ${url}; an agent serves Consul's API and DNS.
-
-  Console: ${url}/console/
-
-In another terminal:
-
-  npx quoratectl --endpoints=${endpoint} put greeting hello
-  npx quoratectl --endpoints=${endpoint} doctor
-  curl -X PUT -d '{"Name": "web", "Port": 8080}' http://${http}/v1/agent/service/register
-  dig @${dns.replace(/:(\d+)$/, " -p $1")} web.service.consul SRV
-
-Ctrl-C stops both; the data stays. For the whole log: npm start -- --log-level=info
-`);
-  return {
-    stop: async () => {
-      if (!agent.killed) agent.kill();
-      const limit = setTimeout(() => agent.kill("SIGKILL"), 10_000);
-      await ended;
-      clearTimeout(limit);
-    },
-  };
 }
 
 /**

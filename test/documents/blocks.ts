@@ -5,6 +5,7 @@
  * - `sh serves` stays: it is ended once it listens on one of its addresses.
  * - `sh needs=etcdctl` is left to the interop suite, which has installed that program.
  * - `sh with-agent` has an agent on 127.0.0.1:8500 and 8600 while it runs.
+ * - `sh with-aggregator` has the aggregator of `npm start` on 127.0.0.1:7206 while it runs.
  * - `sh tested-by=PATH` is run by the file at PATH, which must contain each of its lines.
  * - `sh runbook` is left to integration/runbook.test.ts; `on=NAME` names its host.
  * - `sh road=NAME` is left to interop/production.test.ts.
@@ -29,7 +30,9 @@ import { noopLogger } from "@quorate/platform";
 import { loadOptions, startServer } from "@quorate/server";
 import { transform } from "esbuild";
 import { parse as parseYaml } from "yaml";
+import { aggregatorSettings } from "../../.scripts/start.mjs";
 import { startAgent } from "../support/agent-program.ts";
+import { ChildProgram } from "../support/child-program.ts";
 import { freePorts } from "../support/free-port.ts";
 import { root } from "./documents.ts";
 
@@ -116,6 +119,9 @@ async function run(path: string, block: Block, addresses: Addresses): Promise<st
       await using agent = block.attributes.has("with-agent")
         ? await startAgent([`--endpoints=${await addresses.actual("127.0.0.1:2379")}`])
         : undefined;
+      await using _aggregator = block.attributes.has("with-aggregator")
+        ? await startAggregator(addresses)
+        : undefined;
       const script = agent
         ? block.text
             .replaceAll("http://127.0.0.1:8500", agent.url)
@@ -135,6 +141,24 @@ async function run(path: string, block: Block, addresses: Addresses): Promise<st
     default:
       return "";
   }
+}
+
+/** Starts an aggregator as `npm start` does, on the member of the README. */
+async function startAggregator(addresses: Addresses): Promise<AsyncDisposable> {
+  const directory = await mkdtemp(join(tmpdir(), "quorate-readme-"));
+  const settings = aggregatorSettings(await addresses.actual("127.0.0.1:2379"), directory);
+  const child = new ChildProgram(
+    join(root, "packages/aggregator/bin/quorate-aggregator.js"),
+    [`--listen-url=http://${await addresses.actual("127.0.0.1:7206")}`],
+    { timeoutMillis: 600_000, environment: settings },
+  );
+  await child.errorOutput(/"serving".*\n/);
+  return {
+    [Symbol.asyncDispose]: async () => {
+      await child[Symbol.asyncDispose]();
+      await rm(directory, { recursive: true });
+    },
+  };
 }
 
 /** Sends quoratectl to the member of the README, and lets it wait where the machine is busy. */

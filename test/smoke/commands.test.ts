@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { text } from "node:stream/consumers";
 import { after, describe, test } from "node:test";
 import { promisify } from "node:util";
 import { connect } from "@quorate/client";
@@ -20,16 +20,18 @@ after(() => {
 });
 
 describe("npm start", () => {
-  test("serves with an agent, says what to type next, and keeps its data over a SIGTERM", async () => {
-    const [port, peerPort, httpPort] = await freePorts(3);
+  test("serves with an agent and an aggregator, says what to type next, and keeps its data over a SIGTERM", async () => {
+    const [port, peerPort, httpPort, aggregatorPort] = await freePorts(4);
+    const aggregator = `127.0.0.1:${aggregatorPort}`;
     const agent = `127.0.0.1:${httpPort}`;
     const env = {
       ...process.env,
       QUORATE_AGENT_HTTP_ADDRESS: agent,
       QUORATE_AGENT_DNS_ADDRESS: "127.0.0.1:0",
+      QUORATE_AGGREGATOR_LISTEN_URL: `http://${aggregator}`,
     };
-    const isReady = (): Promise<boolean | undefined> =>
-      fetch(`http://${agent}/readyz`).then(
+    const isReady = (address: string): Promise<boolean | undefined> =>
+      fetch(`http://${address}/readyz`).then(
         ({ ok }) => ok,
         () => undefined,
       );
@@ -41,13 +43,19 @@ describe("npm start", () => {
       `--initial-advertise-peer-urls=http://127.0.0.1:${peerPort}`,
     ];
     for (const expected of [undefined, "hello"]) {
+      const isFirst = expected === undefined;
+      // At the second start, the aggregator's port is taken.
+      await using taker = isFirst ? undefined : createServer().listen(aggregatorPort, "127.0.0.1");
       const child = spawn("npm", ["start", "--", `--data-dir=${directory}`, ...urls], {
         cwd: root,
         env,
         stdio: ["ignore", "pipe", "pipe"],
         detached: true,
       });
-      const log = text(child.stderr);
+      let log = "";
+      child.stderr.setEncoding("utf8").on("data", (chunk: string) => (log += chunk));
+      // The agent and the aggregator share the output, so it closes with the last of them.
+      const closed = once(child.stderr, "close");
       const ended = once(child, "exit");
       const pid = child.pid ?? assert.fail("npm has not started");
       try {
@@ -57,19 +65,32 @@ describe("npm start", () => {
         await using client = connect({ endpoints: [endpoint] });
         assert.equal((await client.get("greeting"))?.text(), expected);
         await client.put("greeting", "hello");
-        await until(120_000, "the agent", async () => (await isReady()) || undefined);
+        await until(120_000, "the agent", async () => (await isReady(agent)) || undefined);
+        await until(120_000, "the aggregator, or its end", async () => {
+          const isThere = taker
+            ? log.includes("The aggregator has ended")
+            : await isReady(aggregator);
+          return isThere || undefined;
+        });
       } finally {
-        // First to npm alone, as a supervisor does; then to the whole group, as Ctrl-C does.
-        process.kill(expected === undefined ? pid : -pid, "SIGTERM");
+        // First to npm alone, as a supervisor does; then a kill of the whole group.
+        if (isFirst) process.kill(pid, "SIGTERM");
+        else process.kill(-pid, "SIGKILL");
         await ended;
       }
-      if (expected === undefined) assert.throws(() => process.kill(-pid, 0), { code: "ESRCH" });
+      if (isFirst) {
+        assert.throws(() => process.kill(-pid, 0), { code: "ESRCH" });
+        for (const address of [endpoint, agent, aggregator])
+          assert.equal(await isReady(address), undefined);
+      }
+      await closed;
       await until(
         120_000,
-        "the agent's end",
-        async () => (await isReady()) === undefined || undefined,
+        "the member's end",
+        async () => (await isReady(endpoint)) === undefined || undefined,
       );
-      assert.doesNotMatch(await log, /"level":"info"/);
+      assert.doesNotMatch(log, /"level":"info"/);
+      assert.ok(existsSync(join(directory, "aggregator")));
     }
   });
 });
