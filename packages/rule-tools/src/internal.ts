@@ -25,6 +25,8 @@ export {
   type Operands,
   operandsOf,
   selectorsOf,
+  allowsFolding,
+  withMatcher,
   withoutLabels,
 } from "./verify/query-parts.ts";
 export {
@@ -35,3 +37,4 @@ export {
   ruleKeyOf,
   withChoices,
 } from "./verify/query-text.ts";
+export { anyRoutePattern, patternOfRoutes, routeOf } from "./routes.ts";

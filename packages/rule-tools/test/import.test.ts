@@ -87,6 +87,26 @@ suite("vmagent", () => {
     );
   });
 
+  test("constants in place of a label's values give a rule for each, and one for the rest", () => {
+    const step = (regex: string, replacement: string): string =>
+      `{ source_labels: [p], target_label: p, regex: "${regex}", replacement: "${replacement}" }`;
+    const users = step("/u/[0-9]+", "/u/:id");
+    const relabeled = (output: string, second: string): string =>
+      entry(`outputs: [${output}], by: [p], input_relabel_configs: [${users}, ${second}]`);
+    const same = "outputs: [sum_samples], record: '${name}:1m_by_p_${output}', dropInputs: true";
+    const first = '"(?:/u/[0-9]+)|/u/:id"';
+    assertGives(
+      relabeled("sum_samples", step("/v/.+", "/v/:id")),
+      `
+- { match: 'x{p=~${first}}', by: [], labels: { p: "/u/:id" }, ${same} }
+- { match: 'x{p!~${first}, p=~"/v/.+"}', by: [], labels: { p: "/v/:id" }, ${same} }
+- { match: 'x{p!~${first}, p!~"/v/.+"}', by: [p], ${same} }`,
+    );
+    assertRefuses(relabeled("total", step("/v/.+", "/v/:id")), /for total, vmagent mixes/);
+    assertRefuses(relabeled("max", step("/.+", "other")), /each other's values/);
+    assertRefuses(relabeled("max", step("/v/(.+)", "$1")), /step 2 of input/);
+  });
+
   test("an entry that would give different numbers is left out entirely, and drops no series", () => {
     for (const [more, reason] of [
       ["outputs: [max, sum]", /output "sum" is not known/],

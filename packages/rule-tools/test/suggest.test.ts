@@ -416,7 +416,7 @@ test("suggestRules says what ids in a label's values cost, unless a rule removes
     'a_total{path="/vN"}',
     'b_total{pod="N",uid="123456N"}',
   ];
-  const { ids } = adviceOnFleet(series, ["sum by (path) (rate(a_total[5m]))"]);
+  const { ids } = adviceOnFleet(series, ["count(sum by (path) (rate(a_total[5m])))"]);
   const found = { metric: "a_total", label: "path", example: "/users/1/cart" };
   assert.deepEqual(ids, [
     { ...found, pattern: "/users/:id/cart", savedSeries: 11, neededBy: ["f:1"] },

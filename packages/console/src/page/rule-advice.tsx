@@ -219,7 +219,7 @@ function Ids({ ids }: Pick<AdviceView, "ids">): VNode | null {
   return (
     <Card
       title="Ids in label values"
-      aside={<span class="quiet">No rule can rewrite a value: change it in the program</span>}
+      aside={<span class="quiet">No suggested rule folds these: change them in the program</span>}
     >
       <Table label="Labels with ids" columns={["Metric and label", ">Series to save"]}>
         {ids.map(({ metric, label, example, pattern, savedSeries, neededBy }) => (

@@ -25,6 +25,7 @@ import { rawStream, type Stream } from "../delay/result-age.ts";
 import type { Effect, Sent, SentResult } from "../effect.ts";
 import { nameLabel } from "../labels.ts";
 import type { PlacedExpression } from "./find-expressions.ts";
+import { afterFolding } from "./folding.ts";
 import { Policy, waiverOfWhole, waiverTexts } from "./policy.ts";
 import { counterAdvice, whyValueChanges, type Cadence, type Replacement } from "./replacement.ts";
 import { labelOf, SelectorIndex } from "./selector-index.ts";
@@ -145,7 +146,7 @@ export class ExpressionCheck {
         const isEmpty = selection.inputs === 0 && !selection.hasAny;
         const checked = isEmpty ? this.#suppose(selection, use, effect.predict) : selection;
         bySelector.set(selectorKeyOf(use), checked);
-        const reason = this.#whyBroken(use, checked, effect);
+        const reason = this.#whyBroken(use, expression, checked, effect);
         const text = isEmpty ? `${use.text}, once it has series,` : use.text;
         if (reason === undefined) return [];
         const waiver = this.#policy.waiverOf(expression, use);
@@ -302,6 +303,9 @@ export class ExpressionCheck {
       if (name !== nameLabel)
         (labelOf(metric, name) === value ? keptLabels : removedLabels).push(name);
     for (const { name } of metric.labels) if (labelOf(input, name) === "") removedLabels.push(name);
+    const foldedLabels = removedLabels.filter(
+      (label) => labelOf(input, label) !== "" && labelOf(metric, label) !== "",
+    );
     const { meaning, cap } = result ?? {};
     const parts = [
       input.name,
@@ -311,16 +315,29 @@ export class ExpressionCheck {
       cap?.group,
       removedLabels,
       keptLabels,
+      foldedLabels,
     ];
     const key = JSON.stringify(parts);
     const known = this.#forms.get(key);
     if (known !== undefined) return known;
-    const form = { id: this.#forms.size, inputName: input.name, result, removedLabels, keptLabels };
+    const form = {
+      id: this.#forms.size,
+      inputName: input.name,
+      result,
+      removedLabels,
+      keptLabels,
+      foldedLabels,
+    };
     this.#forms.set(key, form);
     return form;
   }
 
-  #whyBroken(use: Use, selection: Selection, effect: Findings): string | undefined {
+  #whyBroken(
+    use: Use,
+    expression: PlacedExpression,
+    selection: Selection,
+    effect: Findings,
+  ): string | undefined {
     const { inputs, lost, gained, goneLabel, excludingLabel, groups } = selection;
     const takesIn =
       excludingLabel === undefined
@@ -344,8 +361,13 @@ export class ExpressionCheck {
     for (const { gone, come, isRenamed } of selection.changes.values()) {
       const why = (form: Form, { overflowing }: Effect["after"]): string | undefined => {
         const renamed = isRenamed ? [nameLabel] : [];
+        // A matcher that names an old value shows as a lost or gained series.
+        const folded = form.foldedLabels.reduce(
+          (rest, label) => afterFolding(rest, expression, label, () => false),
+          use,
+        );
         return this.#whyUnlikeInput(
-          { ...use, overwrittenLabels },
+          { ...folded, overwrittenLabels },
           { ...form, cadences: effect.cadences.get(form.inputName) },
           overflowing,
           renamed,
@@ -462,6 +484,8 @@ interface Item {
 interface Form extends Pick<Replacement, "removedLabels" | "keptLabels"> {
   readonly id: number;
   readonly inputName: string;
+  /** The removed labels that the output series has with another value. */
+  readonly foldedLabels: readonly string[];
   /** An example of an output series with this form; undefined if the form is the input series itself. */
   readonly result: SentResult | undefined;
 }

@@ -20,7 +20,16 @@ import {
 import { nameLabel } from "../labels.ts";
 import { type Reader, Readers } from "../suggest/readers.ts";
 import type { PlacedExpression } from "./find-expressions.ts";
-import { difference, except, intersection, isEmpty, type LabelSet, only } from "./label-set.ts";
+import { afterFolding } from "./folding.ts";
+import {
+  difference,
+  except,
+  hasLabel,
+  intersection,
+  isEmpty,
+  type LabelSet,
+  only,
+} from "./label-set.ts";
 import { waiverOfWhole, waiverTexts } from "./policy.ts";
 import { samplesPerRange } from "./replacement.ts";
 import { labelOf } from "./selector-index.ts";
@@ -179,7 +188,7 @@ export class ConflictCheck {
             ({ namespace, rule, selector }) =>
               [defaultNamespace, placed.namespace].includes(namespace) &&
               selector.matches(series) &&
-              !needsAll(rule, neededOf(rule, reader.use)),
+              !needsAll(rule, neededOf(rule, reader)),
           );
         });
     return new Map(
@@ -223,7 +232,7 @@ function missesOfReader(
   name: string | undefined,
 ): readonly Miss[] {
   const { use } = reader;
-  const needed = keepsName(rule) ? neededOf(rule, use) : except([]);
+  const needed = keepsName(rule) ? neededOf(rule, reader) : except([]);
   const isSparse = keepsName(rule) && lacksSamples(use, rule.aggregate.intervalMillis);
   if (isEmpty(needed) && !isSparse) return [];
   const scope =
@@ -270,7 +279,9 @@ function records({ rule: { aggregate }, selector }: PlacedRule, name: string): b
 }
 
 /** The labels that a rule's results lack. The replica label tells no series apart, and does not count. */
-function removedBy({ aggregate, tags }: AggregationDefinition): LabelSet {
+function removedBy(rule: AggregationDefinition): LabelSet {
+  const { aggregate } = rule;
+  const tags = rule.tags.filter(({ name }) => !isFolded(rule, name));
   const { grouping, labels, outputs, replicaLabel = nameLabel } = aggregate;
   const added = outputs.flatMap(({ type }) =>
     type === "quantiles" ? "quantile" : type === "histogram_bucket" ? "vmrange" : [],
@@ -279,8 +290,23 @@ function removedBy({ aggregate, tags }: AggregationDefinition): LabelSet {
   return difference(grouping === "by" ? except(labels) : only(labels), only(own));
 }
 
+/** Whether a label that a rule sets takes the place of values by which the rule selects. */
+function isFolded({ filter }: AggregationDefinition, label: string): boolean {
+  return parseSelector(filter)
+    .alternatives.flat()
+    .some((each) => each.label === label && each.operator === "=~");
+}
+
 /** The removed labels that a selector needs: all, if it merges in another way, as `max()` of a sum does. */
-function neededOf(rule: AggregationDefinition, { labels, merge }: Use): LabelSet {
+function neededOf(rule: AggregationDefinition, { use, expression }: Reader): LabelSet {
+  const { labels, merge } = rule.tags.reduce((rest, { name, value }) => {
+    const isOld = (old: string): boolean =>
+      old !== value &&
+      parseSelector(rule.filter).alternatives.some((all) =>
+        all.every((each) => each.label !== name || each.matches(old)),
+      );
+    return afterFolding(rest, expression, name, isOld);
+  }, use);
   const made = rule.aggregate.outputs[0]?.type.replace(/^total.*/, "sum") ?? "";
   const isOtherMerge = /^(?:sum|min|max)$/.test(made) && merge !== made && merge !== "presence";
   return isOtherMerge ? removedBy(rule) : intersection(removedBy(rule), labels);
@@ -340,6 +366,7 @@ function mendOf({ rule, selector }: PlacedRule, misses: readonly Miss[]): Mend {
     sentence: `Let ${title} ${actions.join(" and ")}.`,
     rule: {
       ...rule,
+      tags: rule.tags.filter(({ name }) => !hasLabel(kept, name)),
       filter: excluded.length === 0 ? rule.filter : alternatives.join(" or "),
       aggregate: {
         ...aggregate,

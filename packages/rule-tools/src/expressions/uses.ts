@@ -16,7 +16,15 @@
  */
 import { LabelMatcher, parseSelector, RuleTextError } from "@quorate/rules";
 import { nameLabel } from "../labels.ts";
-import { except, hasLabel, intersection, only, union, type LabelSet } from "./label-set.ts";
+import {
+  difference,
+  except,
+  hasLabel,
+  intersection,
+  only,
+  union,
+  type LabelSet,
+} from "./label-set.ts";
 import { childrenOf, Syntax, type SyntaxNode } from "./syntax.ts";
 import {
   hasVariable,
@@ -46,6 +54,11 @@ export interface Use {
   /** Labels that the expression sets or removes before merging. Series that differ only in them collide. */
   readonly overwrittenLabels: readonly string[];
   readonly timing?: Timing;
+  /**
+   * Two kinds of `labels`: the `shown` ones only name the lines of the result, and the values of the
+   * `bound` ones decide more, apart from what `matchers` say. @default all are bound
+   */
+  readonly folding?: { readonly shown: LabelSet; readonly bound: LabelSet };
 }
 
 /** The settings of the alert or panel around an expression that determine the time resolution it needs. */
@@ -334,6 +347,7 @@ class Walk {
     const syntax = this.#syntax;
     const matchers: LabelMatcher[] = [];
     const named: string[] = [];
+    const chosen: string[] = [];
     const identifier = node.getChild("Identifier");
     const addName = (name: string): void => {
       matchers.push(nameMatcher(name));
@@ -349,6 +363,7 @@ class Walk {
       else {
         const isAny = syntax.textOf(operator) === "=~" && value.slice(1, -1) === ".*";
         if (label === nameLabel ? hasVariable(value) : !isAny) named.push(label);
+        if (hasVariable(value)) chosen.push(label);
         if (label === nameLabel && hasVariable(value) && syntax.textOf(operator) === "=~")
           matchers.push(...namePattern(syntax.valueOf(last)));
         else if (!isVariable(label) && !hasVariable(value))
@@ -358,13 +373,49 @@ class Walk {
     const isOneName = identifier !== null || namesOf({ matchers })?.length === 1;
     const losesName = demand.reading.range !== undefined && !isOneName;
     const { overwrittenLabels } = losesName ? overwriting(demand, [nameLabel]) : demand;
+    const shown = intersection(demand.labels, this.#shownOf(node));
+    const bound = union(difference(demand.labels, shown), only(chosen));
     this.uses.set(node.from, {
       ...demand,
+      ...(!named.some(isVariable) && { folding: { shown, bound } }),
       text: syntax.textOf(node).replaceAll(variableName, "$…").replace(/\s+/g, " "),
       matchers,
       labels: named.some(isVariable) ? except([]) : union(demand.labels, only(named)),
       overwrittenLabels: overwrittenLabels.filter((label) => label !== nameLabel || !isOneName),
     });
+  }
+
+  /** The labels of a selector that reach the result, with each value's line computed by itself. */
+  #shownOf(selector: SyntaxNode): LabelSet {
+    let shown = except([]);
+    for (let node = selector.parent; node !== null; node = node.parent) {
+      if (node.name === "AggregateExpr") {
+        const name = this.#syntax.textOf(node.getChild("AggregateOp"));
+        const modifier = node.getChild("AggregateModifier");
+        const groups = this.#groupsOf(modifier, modifier?.getChild("Without") ? "except" : "only");
+        const isRanking = /^(?:top|bottom)k$/i.test(name) && node.parent?.name === "PromQL";
+        if (!isRanking) shown = intersection(shown, groups);
+      } else if (node.name === "FunctionCall") {
+        const name = this.#syntax.textOf(node.getChild("FunctionIdentifier"));
+        if (/^(?:label_|absent|scalar|info)/.test(name)) return only([]);
+      } else if (node.name === "BinaryExpr" && !this.#isPlainArithmetic(node)) return only([]);
+    }
+    return shown;
+  }
+
+  /** Whether an operation computes with numbers and one metric, so its sides are folded alike. */
+  #isPlainArithmetic(node: SyntaxNode): boolean {
+    const operator = this.#syntax.textOf(childrenOf(node)[1]);
+    if (!/^[-+*/]$/.test(operator) || node.getChild("MatchingModifierClause") !== null)
+      return false;
+    const stems = new Set<string>();
+    const collect = (each: SyntaxNode): void => {
+      if (each.name !== "VectorSelector") return childrenOf(each).forEach(collect);
+      const name = this.#syntax.textOf(each.getChild("Identifier") ?? each);
+      if (!this.#isScalar(each)) stems.add(name.replace(/_(?:bucket|sum|count)$/, ""));
+    };
+    collect(node);
+    return stems.size === 1;
   }
 
   #groupsOf(modifier: SyntaxNode | null, kind: LabelSet["kind"]): LabelSet {

@@ -7,6 +7,7 @@ import {
   sameName,
   streamOutputs,
 } from "@quorate/rules";
+import { negationOf } from "../expressions/uses.ts";
 import { type Conversion, type PlainRule, Refusal } from "./conversion.ts";
 import {
   checkFields,
@@ -19,7 +20,7 @@ import {
   textsOf,
 } from "./fields.ts";
 import { isStreamAggrConfig, type Section } from "./find-sections.ts";
-import { readInputRelabeling, readOutputRelabeling } from "./relabeling.ts";
+import { type Fold, readInputRelabeling, readOutputRelabeling } from "./relabeling.ts";
 
 /** The outputs that vmagent computes over all samples of a window. Here they need `over: samples`. */
 const sampleOperators = ["avg", "min", "max", "stddev", "stdvar"];
@@ -179,7 +180,7 @@ function rulesOf(entry: Fields, settings: Fields): readonly PlainRule[] {
     entry["drop_input_labels"] === undefined
       ? textsOf(settings, "dropInputLabels")
       : textsOf(entry, "drop_input_labels");
-  const { matchers, dropped } = readInputRelabeling(entry, listed);
+  const { matchers, dropped, folds } = readInputRelabeling(entry, listed);
   const { record, labels } = readOutputRelabeling(entry, recordOf(entry));
   if (record === "" || dropped.includes("__name__")) throw new Refusal("its results have no name");
   if (outputs.length > 1 && !record.includes("${output}"))
@@ -208,8 +209,54 @@ function rulesOf(entry: Fields, settings: Fields): readonly PlainRule[] {
     // vmagent counts the whole increase of a counter that returns after a gap.
     gaps: outputs.some((output) => /^(total|increase)/.test(output)) ? "keep-total" : undefined,
   };
+  checkMixesNoSeries(folds, dedupInterval !== undefined, outputs);
+  const rules = foldedRules(rule, folds, (more) => matchOf([...matchers, ...more]));
   // vmagent also drops matched series that its relabeling excludes from aggregation, so add a drop rule.
-  return matchers.length > 0 && dropInputs ? [rule, { match: matchOf([]), outputs: [] }] : [rule];
+  return matchers.length > 0 && dropInputs
+    ? [...rules, { match: matchOf([]), outputs: [] }]
+    : rules;
+}
+
+/** Splits a rule into one for each constant that a label gets, and one for its other values. */
+function foldedRules(
+  rule: PlainRule,
+  folds: readonly Fold[],
+  matchOf: (more: readonly LabelMatcher[]) => readonly string[],
+): readonly PlainRule[] {
+  const label = folds[0]?.matcher.label;
+  const by = textsOf(rule, "by");
+  const without = textsOf(rule, "without");
+  const labels = fieldsOf(rule["labels"]);
+  if (label === undefined || Object.hasOwn(labels, label)) return [rule];
+  const isBy = rule["by"] !== undefined;
+  if (isBy ? !by.includes(label) : without.includes(label)) return [rule];
+  const grouping = isBy
+    ? { by: by.filter((each) => each !== label) }
+    : { without: [...without, label] };
+  const others = folds.map(({ matcher }) => negationOf(matcher));
+  const own = folds.map(({ matcher, value }, index) => ({
+    ...rule,
+    ...grouping,
+    name: rule["name"] === undefined ? undefined : `${textOf(rule["name"])} of ${value}`,
+    match: matchOf([...others.slice(0, index), matcher]),
+    labels: { ...labels, [label]: value },
+  }));
+  return [...own, { ...rule, match: matchOf(others) }];
+}
+
+/** Refuses what depends on vmagent's taking all series with one replacement for a single series. */
+function checkMixesNoSeries(
+  folds: readonly Fold[],
+  removesDuplicates: boolean,
+  outputs: readonly string[],
+): void {
+  const what = removesDuplicates
+    ? "dedup_interval"
+    : outputs.find((each) => seriesOutputs.test(each));
+  if (folds.length > 0 && what !== undefined)
+    throw new Refusal(
+      `for ${what}, vmagent mixes the series whose label gets the same replacement; to keep them apart, write a rule for each route with "without" and "labels"`,
+    );
 }
 
 function outputsOf(entry: Fields): readonly string[] {

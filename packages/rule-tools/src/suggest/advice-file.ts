@@ -82,7 +82,7 @@ function idText({ metric, label, example, pattern, savedSeries, neededBy }: IdLa
   const more = neededBy.length - shownReaders;
   return `\n${comment([
     `Ids in the label ${label} cost ${savedSeries} series of ${metric}.`,
-    `  No rule can rewrite a value. Have the program write ${JSON.stringify(pattern)} for ${JSON.stringify(example)}.`,
+    `  No suggested rule folds them. Have the program write ${JSON.stringify(pattern)} for ${JSON.stringify(example)}.`,
     ...neededBy.slice(0, shownReaders).map((place) => `  That changes ${place}`),
     ...(more > 0 ? [`  and ${more} more.`] : []),
     ...(neededBy.length === 0 ? ["  Nothing known needs the label."] : []),

@@ -101,7 +101,7 @@ export interface CostlyReader {
   readonly metrics: readonly string[];
 }
 
-/** A label whose values have ids. No rule can rewrite a value, so they must go where the metric is made. */
+/** A label whose values have ids that no suggested rule folds. */
 export interface IdLabel {
   readonly metric: string;
   readonly label: string;

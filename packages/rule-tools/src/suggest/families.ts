@@ -16,6 +16,8 @@ export interface Family {
   readonly count: number;
   /** Selects the series, if they are only a part of those that have the members' names. */
   readonly matchers?: readonly LabelMatcher[] | undefined;
+  /** The route that its rule writes in place of the paths in a label. */
+  readonly fold?: { readonly label: string; readonly route: string };
 }
 
 /** The values of a label among a family's series. A missing label has the empty value. */

@@ -165,13 +165,15 @@ export function labelsOf({ members }: Family): readonly string[] {
 }
 
 function caveatsOf(
-  { role }: Family,
+  { role, fold }: Family,
   readers: readonly Reader[],
   areScrapesMeasured: boolean,
   { scrapeIntervalMillis, latenessMillis }: SuggestOptions,
 ): readonly string[] {
   const hasIrate = readers.some(({ use }) => use.reading.function === "irate");
   return [
+    fold !== undefined &&
+      `Panels by ${fold.label} show one line, ${fold.route}, in place of one for each id.`,
     role === undefined &&
       "No metadata gives its type. It is taken for a counter, because its name ends in _total.",
     readers.some(({ use }) => waitsForResults(use, latenessMillis)) &&
@@ -206,7 +208,7 @@ function typeOf(
  * protects.
  */
 function removalOf(
-  { members, matchers = [] }: Family,
+  { members, matchers = [], fold }: Family,
   labels: readonly string[],
   readers: readonly Reader[],
   { keptLabels, scope }: SuggestOptions,
@@ -217,7 +219,8 @@ function removalOf(
 } {
   // Keep the labels that the scope matches on; otherwise outputs could collide with series outside the
   // scope.
-  const scoped = [...(scope?.alternatives.flat() ?? []), ...matchers].map(({ label }) => label);
+  const unfolded = matchers.filter(({ label }) => label !== fold?.label);
+  const scoped = [...(scope?.alternatives.flat() ?? []), ...unfolded].map(({ label }) => label);
   // Keep the labels of HA pairs, so that the receiver can deduplicate. Summing both replicas doubles the
   // value.
   const pair = [
@@ -229,7 +232,7 @@ function removalOf(
   const free = labels.filter((label) => !kept.has(label) && !label.startsWith("__"));
   const candidates = free.filter((label) =>
     readers.length === 0
-      ? processLabel.test(label)
+      ? processLabel.test(label) || label === fold?.label
       : !readers.some(({ use }) => hasLabel(use.labels, label)),
   );
   const aggregate = aggregateOf({ removedLabels: candidates, output: "sum", intervalMillis: 0 });
@@ -371,7 +374,7 @@ export function ruleOf(
   );
   return {
     ...selectionOf(family, options),
-    tags: [],
+    tags: family.fold ? [{ name: family.fold.label, value: family.fold.route }] : [],
     aggregate,
     ...(!isAsNamed && { options: { inputType: replacement.type } }),
   };
@@ -402,6 +405,6 @@ function selectionOf(
         ]),
       ),
   );
-  const job = jobOf(family);
-  return { name: job ? `${family.name} of ${job}` : family.name, filter: selectors.join(" or ") };
+  const part = family.fold?.route ?? jobOf(family);
+  return { name: part ? `${family.name} of ${part}` : family.name, filter: selectors.join(" or ") };
 }

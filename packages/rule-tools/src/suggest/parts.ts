@@ -3,8 +3,10 @@
  * The last part excludes the others by name, and so also gets the values that appear later.
  */
 import { LabelMatcher } from "@quorate/rules";
+import { afterFolding } from "../expressions/folding.ts";
 import type { Cadence } from "../expressions/replacement.ts";
 import { negationOf, type Use } from "../expressions/uses.ts";
+import { routeOf } from "../routes.ts";
 import type { SuggestInput } from "./advice.ts";
 import { type Family, valuesOf } from "./families.ts";
 import type { Reader } from "./readers.ts";
@@ -69,7 +71,14 @@ export function readersOf(family: Family, { readers }: SuggestInput): readonly R
   if (family.matchers?.some(({ label, operator }) => label === "le" && operator === "=~"))
     return [];
   const all = family.members.flatMap(({ name }) => readers.of(name));
-  return all.filter(({ use }) => isReadBy(family, use));
+  const own = all.filter(({ use }) => isReadBy(family, use));
+  const { fold } = family;
+  if (fold === undefined) return own;
+  const isOld = (path: string): boolean => routeOf(path) === fold.route;
+  return own.map((each) => ({
+    ...each,
+    use: afterFolding(each.use, each.expression, fold.label, isOld),
+  }));
 }
 
 /** Whether a selector can match a series of a part, now or later. */
@@ -99,7 +108,8 @@ function anyOf(label: string, operator: "=~" | "!~", values: readonly string[]):
   return new LabelMatcher(label, operator, patterns.join("|"));
 }
 
-function partOf(family: Family, matcher: LabelMatcher): Family {
+/** The series of a family that a matcher accepts. */
+export function partOf(family: Family, matcher: LabelMatcher): Family {
   const members = family.members
     .map((each) => each.where(matcher))
     .filter(({ count }) => count > 0);

@@ -4,7 +4,8 @@
  * 1. `family-rule.ts` drafts a rule for each metric, with the intervals that keep all values in hindsight.
  * 2. `intervals.ts` chooses the longest of them at which alerts and recording rules stay true live.
  * 3. If some jobs, or the readers of only some series, prevent a rule, the metric is split (`parts.ts`,
- *    `narrow-readers.ts`), and each part goes through 1 and 2.
+ *    `narrow-readers.ts`), and each part goes through 1 and 2. So does each route of a label with
+ *    ids (`route-parts.ts`).
  * 4. `blockers.ts` and `reader-costs.ts` find who prevents a large saving, and `ids.ts` finds ids in values.
  */
 import { compareUtf8 } from "@quorate/encoding";
@@ -22,6 +23,7 @@ import { type Candidate, type Choice, chooseIntervals } from "./intervals.ts";
 import { advise, splitByNarrowReaders } from "./narrow-readers.ts";
 import { ownJobs, slowJobs, splitJobs, splitUnreadBuckets } from "./parts.ts";
 import { findCostlyReaders } from "./reader-costs.ts";
+import { splitByRoutes } from "./route-parts.ts";
 
 /**
  * Suggests an aggregation rule for each metric where one saves enough series and breaks no known
@@ -39,11 +41,13 @@ export function suggestRules(given: SuggestInput, options: SuggestOptions): Advi
       queryOffsetMillis: offsetMillis,
       stored: input.streams ?? new Map(),
     });
-  const wholes = familiesToAdvise(input, options).map((family) => advise(family, input, options));
+  const wholes = familiesToAdvise(input, options)
+    .map((family) => advise(family, input, options))
+    .flatMap((each) => splitByRoutes(each, input, options));
   const first = choose(wholes, queryOffsetMillis);
   const all = wholes
     .flatMap((each) => splitIfNeeded(each, first.choices, input, options))
-    .flatMap((each) => splitByNarrowReaders(each, input, options));
+    .flatMap((each) => (each.family.fold ? each : splitByNarrowReaders(each, input, options)));
   const isSplit = all.some((each, index) => each !== wholes[index]);
   const { choices, delays } = isSplit ? choose(all, queryOffsetMillis) : first;
   const drafts = all.flatMap(({ family, verdict }) =>
@@ -150,7 +154,7 @@ function splitIfNeeded(
   options: SuggestOptions,
 ): readonly Advised[] {
   const { family, verdict } = whole;
-  if ("isDropped" in verdict) return [whole];
+  if ("isDropped" in verdict || family.fold !== undefined) return [whole];
   const isDraft = "replacement" in verdict;
   const hasRule = isDraft && choices.get(verdict)?.intervalMillis !== undefined;
   const slow = hasRule ? [] : slowJobs(cadencesOf(family, input), options.latenessMillis);

@@ -1,8 +1,10 @@
 /** Takes a query apart by its syntax tree. The query must have no variables left. */
 import type { Tag } from "@quorate/rules";
+import { afterFolding } from "../expressions/folding.ts";
 import { hasLabel } from "../expressions/label-set.ts";
 import { childrenOf, type Syntax, type SyntaxNode } from "../expressions/syntax.ts";
 import { parseExpression } from "../expressions/uses.ts";
+import { routeOf } from "../routes.ts";
 import { comparisonOf, hasComparison } from "./query-text.ts";
 
 /** What an alert compares. */
@@ -75,12 +77,35 @@ export function narrowed(
   label: string,
   values: readonly string[],
 ): string | undefined {
+  return withMatcher(query, label, "=~", [...values.map(literalPattern), ""].join("|"));
+}
+
+/** Whether a panel's query only groups by a label, so that a rule may fold its paths into routes. */
+export function allowsFolding(query: string, label: string): boolean {
+  const parsed = parseExpression(query);
+  if ("problem" in parsed) return false;
+  const isOld = (path: string): boolean => routeOf(path) !== undefined;
+  return [...parsed.uses.values()].every(
+    (use) => !hasLabel(afterFolding(use, {}, label, isOld).labels, label),
+  );
+}
+
+/**
+ * Adds a matcher to the selectors that need its label.
+ *
+ * @returns Undefined if the query cannot be parsed, or no selector needs the label.
+ */
+export function withMatcher(
+  query: string,
+  label: string,
+  operator: "=~" | "!~",
+  pattern: string,
+): string | undefined {
   const parsed = parseExpression(query);
   if ("problem" in parsed) return undefined;
   const { syntax, uses } = parsed;
-  const pattern = [...values.map(literalPattern), ""];
   const name = /^[a-z_]\w*$/i.test(label) ? label : JSON.stringify(label);
-  const matcher = `${name}=~${JSON.stringify(pattern.join("|"))}`;
+  const matcher = `${name}${operator}${JSON.stringify(pattern)}`;
   let text = query;
   // From the end, so that the positions of the others stay right.
   for (const node of selectorNodesOf(syntax).toReversed()) {

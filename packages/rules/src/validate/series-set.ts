@@ -2,7 +2,7 @@
  * What filters and selectors have in common, so that they can be compared without any series. The
  * comparisons err on one side: what is called apart or covered is so, and the rest may overlap.
  */
-import type { LabelMatcher } from "../aggregation/label-matcher.ts";
+import { LabelMatcher } from "../aggregation/label-matcher.ts";
 import { nameLabel } from "../aggregation/series-selector.ts";
 import type { FilterClause, TagFilter } from "../filter/tag-filter.ts";
 
@@ -29,6 +29,8 @@ export interface Condition {
   readonly branches?: readonly Pick<Condition, "start" | "end">[] | undefined;
   /** The texts of conditions that it rules out: `!~ a.*|b.*` those for `a.*` and `b.*`. */
   readonly excluded?: readonly string[] | undefined;
+  /** What it asks of each segment, if it matches only paths with this number of segments. */
+  readonly segments?: readonly LabelMatcher[] | undefined;
 }
 
 /** The label has one of these values. */
@@ -47,6 +49,7 @@ export function setOfMatchers(matchers: readonly LabelMatcher[]): SeriesSet {
     values: matcher.literals()?.values,
     ...(matcher.operator === "=~" ? endsOfRegexp(matcher.value) : anyEnds),
     branches: matcher.operator === "=~" ? branchesOf(matcher.value)?.map(endsOfRegexp) : undefined,
+    segments: matcher.operator === "=~" ? segmentsOf(matcher) : undefined,
     excluded:
       matcher.operator === "!~" ? branchesOf(matcher.value)?.map((each) => `~ ${each}`) : undefined,
   }));
@@ -90,9 +93,21 @@ function areApart(a: Condition, b: Condition): boolean {
     b.text === `!${a.text}` ||
     a.excluded?.includes(b.text) === true ||
     b.excluded?.includes(a.text) === true ||
+    differInSegments(a, b) ||
     (a.branches ?? [a]).every((one) =>
       (b.branches ?? [b]).every((other) => differAtEnds(one, other)),
     )
+  );
+}
+
+function differInSegments({ segments: a }: Condition, { segments: b }: Condition): boolean {
+  if (a === undefined || b === undefined) return false;
+  const rejects = (one: LabelMatcher, other: LabelMatcher | undefined): boolean =>
+    other?.operator === "=" && !one.matches(other.value);
+  return (
+    a.length !== b.length ||
+    a.some((one, at) => rejects(one, b[at])) ||
+    b.some((one, at) => rejects(one, a[at]))
   );
 }
 
@@ -137,6 +152,22 @@ function endsOfRegexp(source: string): Ends {
   const start = /[?*{]/.test(source.charAt(first.length)) ? first.slice(0, -1) : first;
   const end = /\\|\(\?(?!:)/.test(source) ? "" : last;
   return { start, end, isWildcard: source === `${start}.*${end}` || source === ".+" };
+}
+
+const literalSegment = /^(?:[^\\.+*?()|[\]{}^$]|\\[.+*?()|[\]{}^$\\])*$/;
+/** Matches a group of letters, digits and their classes, which cannot match a slash. */
+const groupSegment = /^\(\?:(?:[\w:|+-]|\[(?:0-9|a-[fz]|A-[FZ])+-?\]|\{\d+,?\d*\})+\)$/;
+
+/** The segments of a pattern such as `/users/(?:[0-9]+)/cart`; undefined if they are hard to tell. */
+function segmentsOf({ label, value }: LabelMatcher): readonly LabelMatcher[] | undefined {
+  const parts = value.split("/");
+  if (!parts.every((part) => literalSegment.test(part) || groupSegment.test(part)))
+    return undefined;
+  return parts.map((part) =>
+    literalSegment.test(part)
+      ? new LabelMatcher(label, "=", part.replace(/\\(.)/g, "$1"))
+      : new LabelMatcher(label, "=~", part),
+  );
 }
 
 /** Each is compared with each of another condition. */

@@ -2,6 +2,8 @@
 import type { PlacedExpression } from "@quorate/rule-tools";
 import {
   type Allowance,
+  allowsFolding,
+  anyRoutePattern,
   compareAlerts,
   compareValues,
   type Curve,
@@ -12,10 +14,13 @@ import {
   openSelectorsOf,
   type Operands,
   operandsOf,
+  patternOfRoutes,
   queryOf,
+  routeOf,
   type Sides,
   type Verdict,
   withChoices,
+  withMatcher,
   withoutLabels,
 } from "@quorate/rule-tools/internal";
 import type { Tag } from "@quorate/rules";
@@ -123,7 +128,7 @@ export class Judge {
    * So a query that differs is compared again without them.
    */
   async #compare(query: string, expression: PlacedExpression, range: Allowance): Promise<Outcome> {
-    const outcome = await this.#compareOnce(query, expression, range);
+    const outcome = await this.#compareUnfolded(query, expression, range);
     const { externalLabels } = this.#settings;
     if (outcome.verdict !== "differs" || externalLabels.length === 0) return outcome;
     const names = externalLabels.map(({ name }) => name).join(", ");
@@ -133,10 +138,34 @@ export class Judge {
       [`${name}="${value}"`, `${name}=~"${value}"`].some((matcher) => query.includes(matcher));
     const lacksRaw = outcome.differences?.every(({ raw }) => raw === undefined) ?? false;
     if (lacksRaw && externalLabels.some(isSelected)) return { ...outcome, serverSetting };
-    const plain = withoutLabels(query, externalLabels);
+    const plain = withoutLabels(outcome.query, externalLabels);
     const again = plain && (await this.#compareOnce(plain, expression, range));
     const isAlike = again && (again.verdict === "agrees" || again.verdict === "empty");
     return isAlike ? { ...again, query, serverSetting } : outcome;
+  }
+
+  /**
+   * A panel by path has one line for a folded route, where the raw side has one for each id. So a
+   * panel that differs there is compared again without those routes, and its outcome has that query.
+   */
+  async #compareUnfolded(
+    query: string,
+    expression: PlacedExpression,
+    range: Allowance,
+  ): Promise<Outcome> {
+    const outcome = await this.#compareOnce(query, expression, range);
+    if (expression.rule !== undefined) return outcome;
+    const [label] =
+      (outcome.differences ?? [])
+        .flatMap(({ labels }) => Object.entries(labels))
+        .find(([name, value]) => routeOf(value) !== undefined && allowsFolding(query, name)) ?? [];
+    const folded = label && withMatcher(query, label, "=~", anyRoutePattern);
+    if (!label || !folded) return outcome;
+    const lines = await this.#servers.aggregated.ask(folded, probesOf(range)).catch(refusalOf);
+    if (typeof lines === "string" || lines.length === 0) return outcome;
+    const routes = [...new Set(lines.flatMap(({ labels }) => labels[label] ?? []))];
+    const others = withMatcher(query, label, "!~", patternOfRoutes(routes));
+    return others === undefined ? outcome : this.#compareOnce(others, expression, range);
   }
 
   async #compareOnce(
