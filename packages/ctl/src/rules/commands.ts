@@ -326,7 +326,7 @@ export const rulesCommands: Group<Context> = {
         }),
         "min-saving": count({
           placeholder: "COUNT",
-          help: "fewest series that a rule must save (default 10; with --relabel, 0)",
+          help: "fewest series that a rule must save; with --relabel, no minimum unless given (default 10)",
         }),
         interval: duration({ help: "the longest interval of a rule (default 1m)" }),
         "scrape-interval": duration({

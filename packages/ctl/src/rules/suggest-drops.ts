@@ -5,10 +5,15 @@ import { CommandLineError } from "@quorate/program";
 import { formatDrops, maySelect, seriesOf, type Spelling } from "@quorate/rule-tools/internal";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
-import { readersOf } from "./readers.ts";
-import { settingsOf } from "./setting-flags.ts";
-import { sourcesOf } from "./source-flags.ts";
-import type { SuggestFlags } from "./suggest.ts";
+import { type ReaderFlags, readersOf } from "./readers.ts";
+import { type SettingFlags, settingsOf } from "./setting-flags.ts";
+import { type SourceFlags, sourcesOf } from "./source-flags.ts";
+
+/** The flags of `suggest` that matter here, besides those in its options. */
+interface DropFlags extends SourceFlags, ReaderFlags, Omit<SettingFlags, "aggregator"> {
+  readonly unread: string | undefined;
+  readonly "min-saving": number | undefined;
+}
 
 const shownLines = 20;
 
@@ -22,7 +27,7 @@ const hints = [
 /** Prints the relabeling that drops the metrics which no given reader can need. Uses no store. */
 export async function suggestDrops(
   context: Context,
-  flags: SuggestFlags,
+  flags: DropFlags,
   spelling: Spelling,
   options: SuggestRequest["options"],
 ): Promise<void> {
@@ -86,7 +91,7 @@ export async function suggestDrops(
   for (const line of summary) output.note(line);
 }
 
-function checkFlags(flags: SuggestFlags): void {
+function checkFlags(flags: DropFlags): void {
   const problems = [
     flags.expressions.length === 0 &&
       flags.grafana === undefined &&
