@@ -17,7 +17,8 @@ export async function startOwnStore(
   const flags = [
     `--data-dir=${join(dataDirectory, "store")}`,
     "--name=alone",
-    "--listen-peer-urls=unix://no-peers:0",
+    // Nothing listens there. The doctor recognizes this store by the URL.
+    "--initial-advertise-peer-urls=unix://no-peers:0",
     "--auto-compaction-retention=1h",
   ];
   const loaded = await loadOptions(flags, {});

@@ -37,11 +37,20 @@ export async function requestPath(
   options: RequestOptions,
   message: Pick<HttpRequest, "method" | "headers"> = {},
 ): ReturnType<typeof request> {
-  const url = new URL(path, base.replace(/\/*$/, "/"));
+  const [, socketPath] = /^unix:(?:\/\/)?(.+)$/.exec(base) ?? [];
+  const origin = socketPath === undefined ? base : "http://localhost";
+  const url = new URL(path, origin.replace(/\/*$/, "/"));
   const tls = url.protocol === "https:" ? options.tls : undefined;
   const { signal } = options;
   try {
-    return await request({ ...message, url, signal, tls, timeoutMillis: timeoutOf(options) });
+    return await request({
+      ...message,
+      url,
+      socketPath,
+      signal,
+      tls,
+      timeoutMillis: timeoutOf(options),
+    });
   } catch (error) {
     if (failureCode(error) === "late") options.onLate?.();
     throw error;

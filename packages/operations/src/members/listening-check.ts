@@ -9,7 +9,7 @@ export class ListeningCheck implements Disposable {
   /** Connects to the URL's port after a delay, unless it is disposed of before. */
   constructor(url: string, delayMillis: number) {
     this.#timer = setTimeout(() => {
-      if (!URL.canParse(url)) return;
+      if (!URL.canParse(url) || url.startsWith("unix:")) return;
       const { protocol, hostname, port } = new URL(url);
       const host = hostname.replace(/^\[|\]$/g, "");
       this.#socket = connect(Number(port || (protocol === "https:" ? 443 : 80)), host)

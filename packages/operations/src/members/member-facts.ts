@@ -178,7 +178,7 @@ async function scrape(url: string, options: RequestOptions): Promise<Scrape> {
   const failed = (error: string, errorCode?: string): Scrape => {
     return { url, failure: { error, ...(errorCode !== undefined && { errorCode }) } };
   };
-  if (!/^https?:/.test(url)) return failed(`Cannot read metrics at ${url}: not HTTP`);
+  if (!/^(https?|unix):/.test(url)) return failed(`Cannot read metrics at ${url}: not HTTP`);
   const { now = Date.now } = options;
   using listening = new ListeningCheck(url, timeoutOf(options) / 2);
   try {

@@ -47,7 +47,7 @@ export function coverageOf(facts: Facts): Pick<Diagnosis, "checked" | "unchecked
         members.length > 0 ? "its metrics cannot be read" : `${member.error}; see --metrics-url`;
       return [{ what: `disk, clock, space, certificates and backups of ${nameOf(member)}`, why }];
     }),
-    ...unreportedBy(members),
+    ...(isInAggregator(facts) ? [] : unreportedBy(members)),
     ...sources.flatMap(({ name, problems: [why] }) =>
       why === undefined ? [] : { what: `some readers in ${name}`, why },
     ),
@@ -57,6 +57,11 @@ export function coverageOf(facts: Facts): Pick<Diagnosis, "checked" | "unchecked
       : [{ what: `instances in "${denied}"`, why: "permission denied" }]),
   ];
   return { checked, unchecked };
+}
+
+/** Whether this is the store of `quorate-aggregator --rules-file`, whose backup is that file. */
+function isInAggregator({ cluster }: Facts): boolean {
+  return cluster.members.every(({ peerUrls }) => peerUrls.includes("unix://no-peers:0"));
 }
 
 function unreportedBy(members: readonly ScrapedMember[]): readonly Unchecked[] {
