@@ -273,3 +273,32 @@ test("a query with many series is compared by a sample, and one pod's panel by t
     ],
   );
 });
+
+test("a panel by path is compared without its folded routes, and no other reader is", async () => {
+  const write = (server: Prometheus, __name__: string, rates: Record<string, number>) => {
+    const own = Object.entries(rates).flatMap(([path, perSecond]) =>
+      Array.from({ length: endMillis / 15_000 + 1 }, (_, step) => ({
+        labels: { __name__, path, ...(server === aggregated && external) },
+        atMillis: step * 15_000,
+        value: step * 15 * perSecond,
+      })),
+    );
+    return remoteWrite(server.url, encodeSamples(own));
+  };
+  for (const metric of ["folded_total", "pathless_total"])
+    await write(raw, metric, { "/users/1": 1, "/users/2": 1, "/users/me": 1, "/health": 1 });
+  await write(aggregated, "folded_total", { "/users/:id": 2, "/users/me": 1, "/health": 1 });
+  await write(aggregated, "pathless_total", { "/users/:id": 2, "/users/me": 1 });
+  const byPath = (metric: string): string => `sum by (path) (rate(${metric}[5m]))`;
+  for (const [metric, readers, code] of [
+    ["folded_total", { panels: [byPath("folded_total")] }, 0],
+    ["pathless_total", { panels: [byPath("pathless_total")] }, 1],
+    ["folded_total", { panels: [`count(${byPath("folded_total")})`] }, 1],
+    ["folded_total", alert(`${byPath("folded_total")} > 9`), 1],
+  ] as const) {
+    const match = `${metric}{path=~"/users/(?:[0-9]+|:id)"}`;
+    const rule = { match, without: ["path"], labels: { path: "/users/:id" }, interval: "15s" };
+    const outcome = await verify(rule, readers);
+    assert.equal(outcome.code, code, outcome.stdout);
+  }
+});
