@@ -93,7 +93,7 @@ Let Prometheus write to one URL in front of them, or to a router.
   settings: {
     id: parsed((id) => /^[\w.-]+$/.exec(id)?.[0], 'letters, digits, ".", "-" and "_"', {
       placeholder: "NAME",
-      help: "name of this instance (default the host's name; alone with --rules-file)",
+      help: "name of this instance; --rules-file chooses alone unless this is set (default the host's name)",
     }),
     rulesFile: text({
       placeholder: "FILE",
@@ -120,7 +120,7 @@ Let Prometheus write to one URL in front of them, or to a router.
     }),
     ...receiverSettings,
     originals: choice(["drop", "send"], {
-      help: "send: also pass input samples through to the receivers, except those that a rule drops; drop: send only results (default drop; send with --rules-file)",
+      help: "send: also pass input samples through to the receivers, except those that a rule drops; drop: send only results. --rules-file chooses send unless this is set (default drop)",
     }),
     originalsDelayMillis: duration({
       flag: "originals-delay",
