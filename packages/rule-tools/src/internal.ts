@@ -37,4 +37,3 @@ export {
   ruleKeyOf,
   withChoices,
 } from "./verify/query-text.ts";
-export { anyRoutePattern, patternOfRoutes, routeOf } from "./routes.ts";

@@ -7,6 +7,8 @@ export interface Cell {
   readonly series: number;
   /** The number of values of each label; empty if the cell is too small to tell. */
   readonly labels: ReadonlyMap<string, number>;
+  /** The routes of each label whose values are mostly paths with ids, such as `/users/:id`. */
+  readonly routes?: ReadonlyMap<string, readonly string[]> | undefined;
 }
 
 /** Estimates all cells of a census from their sampled series. The keys are those of the census. */
@@ -16,6 +18,7 @@ export function cellsOf({ tables }: Census): ReadonlyMap<string, Cell> {
     const [label, cell] = splitKey(key);
     sampled.set(cell, (sampled.get(cell) ?? new Map<string, number>()).set(label, count));
   }
+  const routes = routesOf(tables.routes, sampled);
   const cells = new Map<string, Cell>();
   for (const [key, { count }] of tables.cells) {
     const [metric, job] = splitKey(key);
@@ -24,9 +27,37 @@ export function cellsOf({ tables }: Census): ReadonlyMap<string, Cell> {
     const labels = new Map<string, number>();
     for (const [label, seen] of read < readMin ? [] : (sampled.get(key) ?? []))
       if (label !== seriesLabel) labels.set(label, estimateValues(seen, read, series));
-    cells.set(key, { metric, job, series, labels });
+    cells.set(key, { metric, job, series, labels, routes: routes.get(key) });
   }
   return cells;
+}
+
+/** The most routes of one label, and the share of its values that they must have together. */
+const routesMax = 20;
+const routedShare = 0.75;
+
+/** @param sampled - The number of sampled values, by cell and label. @returns The routes, likewise. */
+function routesOf(
+  sketches: Census["tables"]["routes"],
+  sampled: ReadonlyMap<string, ReadonlyMap<string, number>>,
+): ReadonlyMap<string, ReadonlyMap<string, readonly string[]>> {
+  const byLabel = new Map<string, { readonly route: string; readonly count: number }[]>();
+  for (const [key, { count }] of sketches) {
+    const [route, labelKey] = splitKey(key);
+    const all = byLabel.get(labelKey) ?? [];
+    byLabel.set(labelKey, all);
+    all.push({ route, count });
+  }
+  const found = new Map<string, Map<string, readonly string[]>>();
+  for (const [labelKey, all] of byLabel) {
+    const [label, cell] = splitKey(labelKey);
+    const largest = all.sort((one, other) => other.count - one.count).slice(0, routesMax);
+    const values = largest.reduce((sum, { count }) => sum + count, 0);
+    if (values < routedShare * (sampled.get(cell)?.get(label) ?? Infinity)) continue;
+    const routes = largest.map(({ route }) => route).sort();
+    found.set(cell, (found.get(cell) ?? new Map<string, readonly string[]>()).set(label, routes));
+  }
+  return found;
 }
 
 /** Fewer sampled series say too little about the values of their labels. */

@@ -1,3 +1,4 @@
+import { routeOf } from "@quorate/rules/internal";
 import { hashLabels } from "@quorate/samples/internal";
 import { mix } from "../model/mix.ts";
 import { contentOf, fieldEnd, isMetricName } from "../series/series-ref.ts";
@@ -77,9 +78,17 @@ export class CensusTaker {
     for (let label = begin; label < end; label = fieldEnd(bytes, label)) {
       const sketch = this.#labelOf(cell, bytes, label, label === name);
       sketch?.add(label === name ? hash : this.#hashOf(bytes, label));
+      if (sketch !== undefined && isPath(bytes, label)) this.#addPath(cell, bytes, label);
     }
     cell.times ??= new ScrapeTimes(this.census, cell.key);
     return cell.times.add(hash, timesOf) || isTimed;
+  }
+
+  #addPath(cell: Entry, bytes: DataView, label: number): void {
+    const route = routeOf(valueOf(bytes, label));
+    if (route === undefined || route.includes("\n")) return;
+    const key = joinKey(route, joinKey(textOf(bytes, contentOf(bytes, label)), cell.key));
+    this.census.sketchOf("routes", key)?.add(this.#hashOf(bytes, label));
   }
 
   /** The mixed hash of a label's name and value. The offset -1 stands for an absent label. */
@@ -151,6 +160,13 @@ function findLabel(bytes: DataView, begin: number, end: number, name: Uint8Array
     if (equal === name.length) return label;
   }
   return -1;
+}
+
+/** Whether a label's value begins with a slash. */
+function isPath(bytes: DataView, label: number): boolean {
+  const field = fieldEnd(bytes, contentOf(bytes, label));
+  const end = fieldEnd(bytes, label);
+  return field + 2 < end && bytes.getUint8(contentOf(bytes, field)) === 0x2f;
 }
 
 function valueOf(bytes: DataView, label: number): string {

@@ -1,5 +1,5 @@
 /**
- * The sketches of the series of some period, in seven bounded tables:
+ * The sketches of the series of some period, in eight bounded tables:
  *
  * ```text
  * table     key                   counts
@@ -10,6 +10,7 @@
  * labels    label, metric, job    the values of a label among a cell's sampled series
  * jobs      job                   its series
  * times     hash, metric, job     some timestamps of one series, modulo 2^32
+ * routes    route, label, cell    the values of a label that have a route such as /users/:id
  * ```
  *
  * The encoded form is a list of records, so two of them in a row are the encoding of their union.
@@ -25,6 +26,7 @@ const tables = {
   labels: { precision: 10, keysMax: 30_000 },
   jobs: { precision: 8, keysMax: 20_000 },
   times: { precision: 13, keysMax: 50_000 },
+  routes: { precision: 8, keysMax: 5_000 },
 } as const;
 
 export type Table = keyof typeof tables;
@@ -37,6 +39,7 @@ const tableNames: readonly Table[] = [
   "labels",
   "jobs",
   "times",
+  "routes",
 ];
 /** A record begins with its table's number, and the lengths of its key and of its sketch. */
 const headBytes = 5;
@@ -57,6 +60,7 @@ export class Census {
     labels: new Map(),
     jobs: new Map(),
     times: new Map(),
+    routes: new Map(),
   };
 
   /** Finds or creates a sketch; undefined if its table is full or its key is too long. */

@@ -3,7 +3,8 @@
  * on the stored rules with their history, so any instance that makes it again finds the work done.
  *
  * - A rule that aggregates the metric and keeps the label gets the label added to its `without`.
- * - The job's series that no rule replaces or drops get a new rule.
+ * - The job's series that no rule replaces or drops get a new rule. If the label's values are
+ *   paths with ids, each route gets one instead, and keeps the label.
  */
 import { compareUtf8 } from "@quorate/encoding";
 import { automaticAuthor, type Explosion } from "@quorate/placement/internal";
@@ -21,6 +22,7 @@ import {
   sameName,
   validateRules,
 } from "@quorate/rules";
+import { patternOfRoutes } from "@quorate/rules/internal";
 import type { Cell } from "./cells.ts";
 import type { Growth } from "./explosion-detector.ts";
 
@@ -84,28 +86,36 @@ export function planRemoval(growth: Growth, context: PlanContext): Plan {
   if (kept !== undefined) return stop("protected", `the label ${kept} is protected`);
 
   const stored = context.ruleSet && definitionsOf(context.ruleSet).aggregationRules;
-  const matching = (stored ?? []).filter(({ filter }) => overlaps(filter, names, job));
+  const overlapping = (stored ?? []).filter(({ filter }) => overlaps(filter, names, job));
+  // The rules for routes leave all other paths, so they must not count as replacing the series.
+  const folds = overlapping.filter(({ name }) => name.startsWith(`${nameOf(growth, names)}: /`));
+  const matching = overlapping.filter((rule) => !folds.includes(rule));
   const amended = matching.filter((rule) => lets(rule, growth.labels));
   const alternatives = names.flatMap((name) => unreplaced(name, job, matching));
-  if (amended.length === 0 && alternatives.length === 0)
+  const routes = amended.length === 0 ? routesOf(growth, context) : undefined;
+  const added = newRules(growth, names, alternatives, routes, context).filter(
+    (rule) => !folds.some(({ name }) => name === rule.name),
+  );
+  if (amended.length === 0 && added.length === 0)
     return stop(
       "removed",
-      `by the rule ${matching.map(({ name }) => JSON.stringify(name)).join(", ")}`,
+      `by the rule ${overlapping.map(({ name }) => JSON.stringify(name)).join(", ")}`,
     );
+  if (folds.length > 0 && routes === undefined)
+    return stop("manual", "other rules replace a part of its series");
 
   const obstacle =
     amended.map((rule) => obstacleIn(rule, growth, names, context)).find(Boolean) ??
     (alternatives.length > 0 ? obstacleToNewRule(growth, names, alternatives, context) : undefined);
   if (obstacle !== undefined) return stop("manual", obstacle);
-  const after = [...matching];
+  const after = [...matching, ...folds];
   const changes = amended.map((rule): RuleChange => {
     const labels = [...new Set([...rule.aggregate.labels, ...growth.labels])].sort(compareUtf8);
     const aggregate = { ...rule.aggregate, labels };
     after[matching.indexOf(rule)] = { ...rule, aggregate };
     return { kind: "aggregation", op: "change", id: rule.id ?? "", rule: { ...rule, aggregate } };
   });
-  if (alternatives.length > 0) {
-    const rule = newRule(growth, names, alternatives, context);
+  for (const rule of added) {
     if (stored?.some(({ name }) => name === rule.name) === true)
       return stop(
         "manual",
@@ -116,10 +126,10 @@ export function planRemoval(growth: Growth, context: PlanContext): Plan {
     changes.push({ kind: "aggregation", op: "add", rule });
     after.push(rule);
   }
-  const known = problemsOf(matching);
+  const known = problemsOf(overlapping);
   const problem = problemsOf(after).find((each) => !known.includes(each));
   if (problem !== undefined) return stop("manual", problem);
-  return wasWritten(growth, names, context.ruleSet)
+  return wasWritten(growth, names, folds, context.ruleSet)
     ? {
         state: "rolled-back",
         detail: "its rule was undone, and is not written again for this explosion",
@@ -280,15 +290,49 @@ function obstacleToNewRule(
   return undefined;
 }
 
-function newRule(
+/** The routes of the exploding label, if there is only one and it has any. */
+function routesOf(
   { metric, job, labels }: Growth,
+  { cells }: PlanContext,
+): readonly string[] | undefined {
+  const [label = "", other] = labels;
+  const cell = cells.find((each) => each.metric === metric && each.job === job);
+  return other === undefined ? cell?.routes?.get(label) : undefined;
+}
+
+/** One rule for each route, or else one for all series that no rule replaces. */
+function newRules(
+  growth: Growth,
+  names: readonly string[],
+  alternatives: readonly (readonly Condition[])[],
+  routes: readonly string[] | undefined,
+  context: PlanContext,
+): readonly AggregationDefinition[] {
+  if (alternatives.length === 0) return [];
+  if (routes === undefined) return [newRule(growth, names, alternatives, context)];
+  const [label = ""] = growth.labels;
+  return routes.map((route) => {
+    const condition = { label, operator: "=~", value: patternOfRoutes([route]) } as const;
+    const narrowed = alternatives.map((all) => [...all, condition]);
+    const rule = newRule(growth, names, narrowed, context);
+    return { ...rule, name: `${rule.name}: ${route}`, tags: [{ name: label, value: route }] };
+  });
+}
+
+function nameOf({ metric, job }: Growth, names: readonly string[]): string {
+  const family = names.length > 1 ? metric.replace(/_[a-z]+$/, "") : metric;
+  return `explosion of ${family}${job === "" ? "" : ` in ${job}`}`;
+}
+
+function newRule(
+  growth: Growth,
   names: readonly string[],
   alternatives: readonly (readonly Condition[])[],
   context: PlanContext,
 ): AggregationDefinition {
-  const family = names.length > 1 ? metric.replace(/_[a-z]+$/, "") : metric;
+  const { metric, job, labels } = growth;
   return {
-    name: `explosion of ${family}${job === "" ? "" : ` in ${job}`}`,
+    name: nameOf(growth, names),
     filter: alternatives.map(formatSelector).join(" or "),
     tags: [],
     aggregate: {
@@ -320,9 +364,14 @@ function outputOf(
 function wasWritten(
   { job, labels, sinceMillis }: Growth,
   names: readonly string[],
+  folds: readonly AggregationDefinition[],
   ruleSet: RuleSet | undefined,
 ): boolean {
-  return (ruleSet?.aggregationRules ?? []).some(({ snapshots }) =>
+  // A route that appears later gets its rule, although those of the others were written.
+  const rules = ruleSet?.aggregationRules?.filter(
+    ({ uuid }) => !folds.some(({ id }) => id === uuid),
+  );
+  return (rules ?? []).some(({ snapshots }) =>
     snapshots.some(({ lastUpdatedBy, lastUpdatedAtNanos, filter, aggregate }, index) => {
       if (Number(lastUpdatedAtNanos / 1_000_000n) < sinceMillis - clockSlackMillis) return false;
       const before = snapshots[index - 1];

@@ -5,11 +5,14 @@ import { forgetReaders, saveReaders } from "@quorate/operations/readers";
 import { applyFile, parseNamespaceRules, withAutomaticRules } from "@quorate/operations/rules";
 import { noopLogger } from "@quorate/platform";
 import { RuleStore } from "@quorate/rule-store";
-import { definitionsOf } from "@quorate/rules";
+import { definitionsOf, formatRules } from "@quorate/rules";
 import { startMemberInProcess } from "../../../../test/support/member-in-process.ts";
+import { cellsOf } from "../../src/counts/cells.ts";
+import { Census } from "../../src/counts/census.ts";
 import { type Findings, harmToReceivers, respond } from "../../src/counts/explosion-responder.ts";
+import { SeriesCounter } from "../../src/counts/series-counter.ts";
 import { atStore } from "../../../ctl/test/at-store.ts";
-import { type Given, Harness } from "../aggregate/harness.ts";
+import { batchOf, type Given, Harness } from "../aggregate/harness.ts";
 
 const cluster = await startMemberInProcess();
 const client = connect({ endpoints: cluster.endpoints });
@@ -99,6 +102,41 @@ test("the proposed rules keep the totals of counters, histograms and gauges, and
     names.map(() => [false, 3]),
   );
   assert.ok(Object.keys(harness.passed).some((key) => /db.*user/.test(key)));
+});
+
+test("paths with ids get a rule for each route, also for one that appears later, and keep their label", async () => {
+  await apply("rules: []");
+  const cellsWith = (...prefixes: string[]) => {
+    const counter = new SeriesCounter("job");
+    const paths = prefixes.flatMap((prefix) =>
+      Array.from({ length: 2_000 }, (_, id) => `/${prefix}/${id}`),
+    );
+    const samples = [...paths, "/users/me"].map((path): Given => [
+      `hits_total{job="api",path="${path}"}`,
+      1,
+      1,
+    ]);
+    counter.add("", batchOf(samples));
+    return [...cellsOf(new Census().merge(counter.encode())).values()];
+  };
+  for (const prefixes of [["users"], ["users"], ["carts", "users"]]) {
+    const { state } = await explode("hits_total", { label: "path", cells: cellsWith(...prefixes) });
+    assert.deepEqual([state, (await stored()).length], ["removed", prefixes.length]);
+  }
+  const { aggregationRules } = definitionsOf((await store.get("default")).ruleSet);
+  const harness = new Harness(formatRules({ aggregationRules }), { passesOriginals: true });
+  harness.add(
+    ["/users/1", "/users/2", "/carts/3", "/users/me"].map((path): Given => [
+      `hits_total{job="api",path="${path}"}`,
+      70,
+      1,
+    ]),
+  );
+  const pathsOf = (results: object) =>
+    new Set(Object.keys(results).map((id) => /path=([^}]*)/.exec(id)?.[1]));
+  assert.deepEqual(pathsOf(harness.close(120)), new Set(["/users/:id", "/carts/:id"]));
+  const passed = Object.entries(harness.passed).filter(([, value]) => value !== "stale");
+  assert.deepEqual(pathsOf(Object.fromEntries(passed)), new Set(["/users/me"]));
 });
 
 test("instances that answer at once write one rule, and after a rollback none until the next explosion", async () => {

@@ -33,6 +33,11 @@ export function verificationText(result: Verification, hasRules: boolean): strin
   const sampled = queries.flatMap(({ readers, sample }) =>
     sample === undefined ? [] : oneLine(`${readers[0]}: ${sample.series} series`),
   );
+  const folded = queries.flatMap(({ readers, foldedRoutes }) =>
+    foldedRoutes === undefined
+      ? []
+      : oneLine(`${readers[0]}: ${firstOf(foldedRoutes, 5).join(", ")}`),
+  );
   const unconcerned = queries.filter(({ isConcerned }) => !isConcerned).length;
   const count = (verdict: VerifiedQuery["verdict"]): number => having(verdict).length;
   return [
@@ -45,6 +50,7 @@ export function verificationText(result: Verification, hasRules: boolean): strin
     ...section("Different", having("differs").map(queryText)),
     ...section("Failed", having("failed").map(queryText)),
     ...section("Compared by a sample, to spare the servers", sampled),
+    ...section("Compared without these routes, which now show one line each", folded),
     ...section("The servers differ where none of these rules can be the cause", differences),
     `${counted(queries.length - unconcerned, "expression")} from ${formatInstant(result.startMillis)} to ${formatInstant(result.endMillis)}:`,
     `${count("agrees")} in agreement, ${count("differs")} different, ${count("empty")} without data, ${count("not-run")} not run, ${count("failed")} failed.`,

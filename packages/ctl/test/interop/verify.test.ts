@@ -300,5 +300,6 @@ test("a panel by path is compared without its folded routes, and no other reader
     const rule = { match, without: ["path"], labels: { path: "/users/:id" }, interval: "15s" };
     const outcome = await verify(rule, readers);
     assert.equal(outcome.code, code, outcome.stdout);
+    if (code === 0) assert.match(outcome.stdout, /without these routes.*\n.*: \/users\/:id\n/);
   }
 });

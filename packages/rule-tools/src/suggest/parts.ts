@@ -3,10 +3,10 @@
  * The last part excludes the others by name, and so also gets the values that appear later.
  */
 import { LabelMatcher } from "@quorate/rules";
+import { routeOf } from "@quorate/rules/internal";
 import { afterFolding } from "../expressions/folding.ts";
 import type { Cadence } from "../expressions/replacement.ts";
 import { negationOf, type Use } from "../expressions/uses.ts";
-import { routeOf } from "../routes.ts";
 import type { SuggestInput } from "./advice.ts";
 import { type Family, valuesOf } from "./families.ts";
 import type { Reader } from "./readers.ts";

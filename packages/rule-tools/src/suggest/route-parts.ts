@@ -4,8 +4,8 @@
  */
 import { compareUtf8 } from "@quorate/encoding";
 import { LabelMatcher } from "@quorate/rules";
+import { patternOfRoutes, routeOf } from "@quorate/rules/internal";
 import { negationOf } from "../expressions/uses.ts";
-import { patternOfRoutes, routeOf } from "../routes.ts";
 import type { SuggestOptions } from "./advice.ts";
 import type { Advised } from "./blockers.ts";
 import { valuesOf } from "./families.ts";

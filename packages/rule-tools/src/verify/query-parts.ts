@@ -1,10 +1,10 @@
 /** Takes a query apart by its syntax tree. The query must have no variables left. */
 import type { Tag } from "@quorate/rules";
+import { routeOf } from "@quorate/rules/internal";
 import { afterFolding } from "../expressions/folding.ts";
 import { hasLabel } from "../expressions/label-set.ts";
 import { childrenOf, type Syntax, type SyntaxNode } from "../expressions/syntax.ts";
 import { parseExpression } from "../expressions/uses.ts";
-import { routeOf } from "../routes.ts";
 import { comparisonOf, hasComparison } from "./query-text.ts";
 
 /** What an alert compares. */

@@ -3,7 +3,6 @@ import type { PlacedExpression } from "@quorate/rule-tools";
 import {
   type Allowance,
   allowsFolding,
-  anyRoutePattern,
   compareAlerts,
   compareValues,
   type Curve,
@@ -14,9 +13,7 @@ import {
   openSelectorsOf,
   type Operands,
   operandsOf,
-  patternOfRoutes,
   queryOf,
-  routeOf,
   type Sides,
   type Verdict,
   withChoices,
@@ -24,6 +21,7 @@ import {
   withoutLabels,
 } from "@quorate/rule-tools/internal";
 import type { Tag } from "@quorate/rules";
+import { anyRoutePattern, patternOfRoutes, routeOf } from "@quorate/rules/internal";
 import { OperationError } from "../../io/index.ts";
 import { refusalOf } from "../../series/range-queries.ts";
 import { probesOf, type Servers } from "./census.ts";
@@ -43,6 +41,8 @@ export interface Outcome {
     Record<"both" | "near", number>;
   /** The sample, if only some of the query's series were compared. */
   readonly sample?: NonNullable<SizedQuery["sample"]>;
+  /** The routes whose lines were left out of the comparison, because rules have folded their paths. */
+  readonly foldedRoutes?: readonly string[];
   /** The setting that is the likely cause, if the servers differ here whatever the rules do. */
   readonly serverSetting?: string;
 }
@@ -165,7 +165,8 @@ export class Judge {
     if (typeof lines === "string" || lines.length === 0) return outcome;
     const routes = [...new Set(lines.flatMap(({ labels }) => labels[label] ?? []))];
     const others = withMatcher(query, label, "!~", patternOfRoutes(routes));
-    return others === undefined ? outcome : this.#compareOnce(others, expression, range);
+    if (others === undefined) return outcome;
+    return { ...(await this.#compareOnce(others, expression, range)), foldedRoutes: routes };
   }
 
   async #compareOnce(
