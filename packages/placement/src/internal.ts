@@ -13,6 +13,7 @@ export { presencePrefix, routerPrefix } from "./presence.ts";
 export type { RouterStatus, RouteStatus } from "./router-status.ts";
 export {
   automaticAuthor,
+  rulesFileAuthor,
   type CountPoint,
   countsPrefix,
   type Explosion,

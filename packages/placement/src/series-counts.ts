@@ -59,6 +59,9 @@ export interface Explosion {
 /** The author of the rules that aggregators write. */
 export const automaticAuthor = "quorate-aggregator";
 
+/** The author of the rules that an aggregator takes from its `--rules-file`. */
+export const rulesFileAuthor = "rules-file";
+
 /** The prefix of the tickets for counts. @param prefix - The prefix of all the aggregator's keys. */
 export function countsPrefix(prefix: string): string {
   return `${prefix}counts/`;

@@ -10,14 +10,12 @@ import {
   type RuleFile,
   withAutomaticRules,
 } from "@quorate/operations/rules";
+import { rulesFileAuthor as author } from "@quorate/placement/internal";
 import { type Logger, messageOf, sleep } from "@quorate/platform";
 import { RuleStore, usualMaxRuleBytes } from "@quorate/rule-store";
 import { allRules, formatProblem } from "@quorate/rules";
 
 const pollMillis = 1_000;
-
-/** The author of the file's changes in the history of rules. */
-const author = "rules-file";
 
 /** The only reader of the rules is in this process, and has the same clock. */
 const propagationDelayMillis = 2_000;

@@ -31,8 +31,9 @@ export function formatDrops(
     const inner = `${indent}  `;
     return comment([savingText(entry)], inner) + lines.map((line) => `${inner}${line}\n`).join("");
   });
+  const place = `In your remote write, ${list} must begin in the same column as url.`;
   const empty = entries.length === 0 ? " []" : "";
-  return `${comment(head, indent)}${indent}${list}:${empty}\n${entries.join("")}`;
+  return `${comment([...head, place], indent)}${indent}${list}:${empty}\n${entries.join("")}`;
 }
 
 /** Adds up the series of some metrics. */

@@ -1,3 +1,4 @@
+import { rulesFileAuthor } from "@quorate/placement/internal";
 import { counted, shellWord } from "../../text/index.ts";
 import type { Facts } from "../facts/gather.ts";
 import type { RuleChange } from "../facts/rule-changes.ts";
@@ -18,6 +19,7 @@ function toNotice(change: RuleChange, nowMillis: number): Finding {
     : version > 1
       ? `quoratectl rules rollback ${word} --to ${version - 1}`
       : `quoratectl rules delete ${word} --all`;
+  const advice = "If series are missing or wrong since then, take the change back";
   return {
     code: "rules-changed",
     severity: "notice",
@@ -30,11 +32,9 @@ function toNotice(change: RuleChange, nowMillis: number): Finding {
       ...(earlierChanges === 0 ? [] : [`${counted(earlierChanges, "change")} came shortly before`]),
     ],
     steps: [
-      step(
-        "If series are missing or wrong since then, take the change back:",
-        `quoratectl rules history ${word}`,
-        undo,
-      ),
+      author === rulesFileAuthor
+        ? step(`${advice} in the aggregator's --rules-file.`)
+        : step(`${advice}:`, `quoratectl rules history ${word}`, undo),
     ],
   };
 }
