@@ -285,7 +285,7 @@ const cases: readonly (readonly [name: string, facts: Partial<Facts>, codes: str
   ["a replica that is cut off", aggregator({ state: "waiting for the leader", startProblem: "no route" }), "replica-out-of-sync", /no route/],
   ["a replica that catches up", aggregator({ state: "catching up" }), "replica-out-of-sync"],
   ["a change of leader", aggregator({ state: "waiting for the leader" }), ""],
-  ["rules from a file", { ruleChanges: [{ namespace: "default", version: 2, author: "rules-file", reason: "", atMillis: now, cutoverMillis: now, earlierChanges: 0, rules: [] }] }, "rules-changed", /back in the aggregator's --rules-file/],
+  ["rules from a file", { ruleChanges: [{ namespace: "default", version: 2, author: "rules-file", reason: "", atMillis: now, cutoverMillis: now, earlierChanges: 0, isNamespaceDeleted: false, rules: [] }] }, "rules-changed", /back in the aggregator's --rules-file/],
   ["a lost state", aggregator({ lostStateMillis: now - minute }), "totals-restarted"],
   ["a state lost yesterday", aggregator({ lostStateMillis: now - day }), ""],
   ["one of two routers down", routed({ error: "refused" }, {}), "router-down", /"warning".*quoratectl del a\/routers\/r0/],

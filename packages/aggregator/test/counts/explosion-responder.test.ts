@@ -123,7 +123,7 @@ test("paths with ids get a rule for each route, also for one that appears later,
     const { state } = await explode("hits_total", { label: "path", cells: cellsWith(...prefixes) });
     assert.deepEqual([state, (await stored()).length], ["removed", prefixes.length]);
   }
-  const { aggregationRules } = definitionsOf((await store.get("default")).ruleSet);
+  const { aggregationRules = [] } = definitionsOf((await store.get("default")).ruleSet);
   const harness = new Harness(formatRules({ aggregationRules }), { passesOriginals: true });
   harness.add(
     ["/users/1", "/users/2", "/carts/3", "/users/me"].map((path): Given => [
