@@ -11,6 +11,7 @@ import { presencePrefix } from "@quorate/placement/internal";
 import { createApp } from "@quorate/http/express";
 import { shardSetPrefix, shardSetWriter } from "@quorate/placement";
 import { aggregatorCatalogue } from "./aggregator-metrics.ts";
+import { roomOfProcess } from "./capacity.ts";
 import { collectMetrics } from "./collect-metrics.ts";
 import { collectCountMetrics } from "./count-metrics.ts";
 import { leadingLabelOf } from "./counts/collector.ts";
@@ -122,6 +123,7 @@ export class AggregatorProcess {
       layout: this.#layout,
       labelOf: (metric: string) => leadingLabelOf(this.counting.counts, metric),
       writers: this.#writers,
+      room: () => roomOfProcess(options.workers),
     };
     this.#status = new Status(options, sources);
     collectProcessMetrics(this.registry);
@@ -161,6 +163,13 @@ export class AggregatorProcess {
     // Logged beforehand, because a first start waits for as long as etcd or Quorate is unreachable.
     logger.info("Reading the rules in the store", { endpoints });
     await this.#replica.start(url);
+    const capacity = this.#status.capacity();
+    if (capacity !== undefined && capacity.limit !== "max-series")
+      logger.info("Fewer series fit than --max-series allows", {
+        estimatedSeries: capacity.series,
+        limitedBy: capacity.limit,
+        maxSeries: this.#options.maxSeries,
+      });
     this.counting.start(url);
     await this.#inputs.statsd?.start();
     return url;

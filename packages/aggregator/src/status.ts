@@ -1,12 +1,14 @@
 import {
   type AggregatorState,
   type AggregatorStatus,
+  type CapacityStatus,
   type ReceiverStatus,
   splitHistogramsWarning,
 } from "@quorate/placement/internal";
 import { type Clock, redactUrl } from "@quorate/platform";
 import type { Matcher } from "@quorate/rule-store";
 import { formatDuration } from "@quorate/rules";
+import { capacityOf, type Room } from "./capacity.ts";
 import { idOf } from "./decide/election.ts";
 import type { LayoutWatch } from "./remote-write/layout-watch.ts";
 import type { RemoteWriter, RemoteWriterStatus } from "./remote-write/remote-writer.ts";
@@ -21,6 +23,8 @@ export interface StatusSources {
   /** Returns the label that drives a metric's cardinality. */
   readonly labelOf?: (metric: string) => string;
   readonly writers: readonly RemoteWriter[];
+  /** Returns the limits of the process, which change when its container is resized. */
+  readonly room?: () => Room;
 }
 
 /** How long `/status` waits for the store. The doctor waits five seconds for `/status`. */
@@ -80,7 +84,8 @@ export class Status {
         lagSeconds: this.lagMillis(windowMillis, closedMillis) / 1_000,
       })),
       series: aggregation?.seriesCount,
-      outputs: [...(aggregation?.outputCounts.values() ?? [])].reduce((a, b) => a + b, 0),
+      outputs: this.#outputs(),
+      capacity: this.capacity(),
       samples: senders.tally.samples,
       refusedSamples: senders.tally.rejected,
       lastRefusedMillis: senders.tally.lastRejectedMillis,
@@ -111,6 +116,18 @@ export class Status {
       ],
       rules: this.#sources.matcher.status,
     };
+  }
+
+  /** How many input series the instance can hold. */
+  capacity(): CapacityStatus | undefined {
+    const { replica, room } = this.#sources;
+    const index = replica.log?.state.aggregation.table.index;
+    const held = index && {
+      series: index.size,
+      outputs: this.#outputs(),
+      indexFullness: index.fullness,
+    };
+    return room && capacityOf(this.#options.maxSeries, room(), held);
   }
 
   /** The senders that are behind, unless our overload is the cause; undefined unless this instance leads. */
@@ -152,6 +169,11 @@ export class Status {
       this.#sources.replica.log?.queue.oldestEndMillis(windowMillis) ?? closedMillis + windowMillis;
     const { clock } = this.#sources;
     return Math.max(0, clock.wallMillis() - this.#options.latenessMillis - endMillis);
+  }
+
+  #outputs(): number {
+    const counts = this.#sources.replica.log?.state.aggregation.outputCounts.values() ?? [];
+    return [...counts].reduce((a, b) => a + b, 0);
   }
 
   /** The end of the last window of which nothing waits in the queue. */

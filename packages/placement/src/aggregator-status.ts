@@ -49,6 +49,7 @@ export interface AggregatorStatus {
   readonly series?: number | undefined;
   /** Number of output series. */
   readonly outputs?: number;
+  readonly capacity?: CapacityStatus | undefined;
   /** Number of samples ingested. */
   readonly samples?: number | undefined;
   /** Number of samples that the instance has rejected, by cause. */
@@ -82,6 +83,14 @@ export interface AggregatorStatus {
   readonly program?: ProgramReport;
   /** Whether texts that may name tenants, metrics or rules were hidden from this caller. */
   readonly isRedacted?: boolean;
+}
+
+/** How many input series an instance can hold. */
+export interface CapacityStatus {
+  /** The lowest limit: the flag, the container or machine, V8's heap, or the index of labels. */
+  readonly limit: "max-series" | "memory" | "heap" | "index";
+  /** The number of series at that limit; an estimate, unless the limit is the flag. */
+  readonly series: number;
 }
 
 /** One pool of a budget, in one shard set. */

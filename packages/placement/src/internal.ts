@@ -2,6 +2,7 @@
 export type {
   AggregatorState,
   AggregatorStatus,
+  CapacityStatus,
   FreshnessStatus,
   LayoutStatus,
   LoopStatus,

@@ -72,6 +72,11 @@ export class SeriesIndex {
     return Math.max(this.#labels.sizeBytes, this.#rows.sizeBytes) > maxArenaBytes;
   }
 
+  /** The used share of the room for labels, from 0 to 1. */
+  get fullness(): number {
+    return Math.max(this.#labels.sizeBytes, this.#rows.sizeBytes) / maxArenaBytes;
+  }
+
   has(row: number): boolean {
     return this.#rows.lengthOf(row) > 0;
   }

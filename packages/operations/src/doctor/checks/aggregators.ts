@@ -12,6 +12,7 @@ import type { AggregatorFacts } from "../facts/aggregators.ts";
 import type { Facts } from "../facts/gather.ts";
 import { type Finding, step, findingIfAny } from "../finding.ts";
 import { roughDuration, timeOf } from "../wording.ts";
+import { checkCapacity } from "./capacity.ts";
 import { checkReplicas, recentMillis } from "./replicas.ts";
 
 /** The alert `QuorateAggregatorReceiverStale` has the same threshold. */
@@ -43,6 +44,7 @@ export function checkAggregators({ aggregators, nowMillis }: Facts): readonly Fi
     ...checkDown(aggregators),
     ...checkReceivers(leaders, nowMillis),
     ...checkReplicas(all, nowMillis),
+    ...checkCapacity(all),
     ...findingIfAny(
       [...leaders.flatMap((each) => overdueOf(each, nowMillis)), ...leaders.flatMap(lagOf)],
       {

@@ -1,0 +1,63 @@
+/**
+ * Estimates how many input series an instance can hold. The estimate rests on counts, not on the
+ * size of the process, which swings with garbage and does not shrink when series end.
+ */
+import { getHeapStatistics } from "node:v8";
+import type { CapacityStatus } from "@quorate/placement/internal";
+import { memoryLimitBytes } from "@quorate/platform/internal";
+
+/** The limits of one process. */
+export interface Room {
+  readonly memoryBytes: number;
+  readonly heapBytes: number;
+}
+
+/** What an instance holds. */
+export interface Held {
+  readonly series: number;
+  readonly outputs: number;
+  /** The used share of the index's room for labels, from 0 to 1. */
+  readonly indexFullness: number;
+}
+
+/** The program, and its requests and garbage under load. Measured by test/bench/aggregator. */
+const baseBytes = 200 * 2 ** 20;
+/** The peak cost of an input series, which lies outside of V8's heap. */
+const inputBytes = 180;
+/** The peak cost of an output series, which lies on V8's heap. */
+const outputBytes = 2_000;
+
+/** The series that stand in for an instance's own until it has as many: 12 labels each. */
+const typical: Held = { series: 1_000, outputs: 20, indexFullness: (1_000 * 48) / 2 ** 30 };
+
+/** The limits of this process, as one of `workers` that share the container or machine. */
+export function roomOfProcess(workers: number = 1): Room {
+  return {
+    memoryBytes: memoryLimitBytes() / workers,
+    heapBytes: getHeapStatistics().heap_size_limit,
+  };
+}
+
+/** The lowest limit on input series, if further ones are like those that the instance holds. */
+export function capacityOf(maxSeries: number, room: Room, held: Held = typical): CapacityStatus {
+  const { series, outputs, indexFullness } = held.series < typical.series ? typical : held;
+  const heapBytesPerSeries = (outputBytes * outputs) / series;
+  const estimate = (limit: CapacityStatus["limit"], count: number): CapacityStatus => ({
+    limit,
+    series: Number(count.toPrecision(2)),
+  });
+  const estimates = [
+    estimate("memory", spareOf(room.memoryBytes) / (inputBytes + heapBytesPerSeries)),
+    estimate("heap", spareOf(room.heapBytes) / heapBytesPerSeries),
+    estimate("index", series / indexFullness),
+  ];
+  return estimates.reduce((lowest, each) => (each.series < lowest.series ? each : lowest), {
+    limit: "max-series",
+    series: maxSeries,
+  });
+}
+
+/** The bytes that are left for series. Few series bring little load, and so need less than the base. */
+function spareOf(limitBytes: number): number {
+  return Math.max(limitBytes - baseBytes, limitBytes / 20);
+}

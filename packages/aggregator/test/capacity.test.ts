@@ -1,0 +1,34 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { capacityOf, roomOfProcess } from "../src/capacity.ts";
+
+const roomOf = (memoryMebibytes: number, heapMebibytes = 4_096) => ({
+  memoryBytes: memoryMebibytes * 2 ** 20,
+  heapBytes: heapMebibytes * 2 ** 20,
+});
+const oneToOne = { series: 50_000, outputs: 50_000, indexFullness: 0.002 };
+
+test("the capacity is the lowest of --max-series, the memory, the heap and the index", () => {
+  assert.deepEqual(capacityOf(2e6, roomOf(1_024)), { limit: "max-series", series: 2e6 });
+  assert.equal(capacityOf(2e6, roomOf(512)).limit, "memory");
+  assert.equal(capacityOf(2e6, roomOf(16_384, 2_048), oneToOne).limit, "heap");
+  assert.equal(capacityOf(5e7, roomOf(65_536)).limit, "index");
+  const longLabels = { series: 100_000, outputs: 0, indexFullness: 0.5 };
+  assert.deepEqual(capacityOf(2e6, roomOf(8_192), longLabels), { limit: "index", series: 200_000 });
+});
+
+test("an instance's own outputs count, unless it has too few series to tell", () => {
+  const atStart = capacityOf(2e6, roomOf(512));
+  assert.ok(capacityOf(2e6, roomOf(512), oneToOne).series < atStart.series / 5);
+  for (const series of [0, 3])
+    assert.deepEqual(capacityOf(2e6, roomOf(512), { ...oneToOne, series }), atStart);
+});
+
+test("a small container still has room for a few series", () => {
+  assert.ok(capacityOf(2e6, roomOf(192)).series > 10_000);
+});
+
+test("workers share the memory, and each has a heap of its own", () => {
+  const whole = roomOfProcess();
+  assert.deepEqual(roomOfProcess(4), { ...whole, memoryBytes: whole.memoryBytes / 4 });
+});
