@@ -1,4 +1,5 @@
 import type { LabelMatcher } from "@quorate/rules";
+import { areEqual, PackedRows } from "./packed-rows.ts";
 import { mix, partition, type Partition } from "./partition.ts";
 
 /** The label and the value of each distinct label-value pair, by its number. */
@@ -16,7 +17,7 @@ export class MetricSeries {
   /** The types that senders have declared for individual series of this metric. */
   readonly statedTypes: Set<string> = new Set();
   readonly #pairs: Pairs;
-  readonly #rows = new Rows();
+  readonly #rows = new PackedRows();
   #labels: ReadonlyMap<string, number> | undefined;
 
   constructor(name: string, pairs: Pairs) {
@@ -29,8 +30,7 @@ export class MetricSeries {
   }
 
   add(row: readonly number[], type: string | undefined): void {
-    for (const pair of row) this.#rows.push(pair);
-    this.#rows.end();
+    this.#rows.add(row);
     this.#labels = undefined;
     if (type !== undefined) this.statedTypes.add(type);
   }
@@ -39,7 +39,11 @@ export class MetricSeries {
   labels(): ReadonlyMap<string, number> {
     if (this.#labels !== undefined) return this.#labels;
     const counts = new Map<string, number>();
-    for (const pair of new Set(this.#rows.all())) {
+    const pairs = new Set<number>();
+    this.#rows.forEach((cells, size) => {
+      for (let at = 0; at < size; at++) pairs.add(cells[at] ?? 0);
+    });
+    for (const pair of pairs) {
       const label = this.#labelOf(pair);
       counts.set(label, (counts.get(label) ?? 0) + 1);
     }
@@ -51,11 +55,11 @@ export class MetricSeries {
    * label.
    */
   column(label: string): Int32Array {
-    const { cells, ends, count } = this.#rows;
-    const column = new Int32Array(count).fill(-1);
-    for (let row = 0, at = 0; row < count; row++)
-      for (const end = ends[row] ?? 0; at < end; at++)
+    const column = new Int32Array(this.count).fill(-1);
+    this.#rows.forEach((cells, size, row) => {
+      for (let at = 0; at < size; at++)
         if (this.#labelOf(cells[at] ?? 0) === label) column[row] = cells[at] ?? 0;
+    });
     return column;
   }
 
@@ -67,39 +71,33 @@ export class MetricSeries {
   /** Returns a copy with only the series that a matcher accepts. */
   where(matcher: LabelMatcher): MetricSeries {
     const copy = new MetricSeries(this.name, this.#pairs);
-    const { cells, ends } = this.#rows;
-    this.column(matcher.label).forEach((pair, row) => {
-      if (matcher.matches(this.valueAt(pair)))
-        copy.add([...cells.subarray(ends[row - 1] ?? 0, ends[row])], undefined);
+    const column = this.column(matcher.label);
+    this.#rows.forEach((cells, size, row) => {
+      if (matcher.matches(this.valueAt(column[row] ?? -1))) copy.#rows.add(cells, size);
     });
     return copy;
   }
 
   /** Groups together the series that become identical when the `removed` labels are taken away. */
   groupsWithout(removed: ReadonlySet<string>): Partition {
-    const { cells, ends, count } = this.#rows;
-    const kept = new Rows();
+    const { count } = this;
+    const kept = this.#rows.unpack((pair) => !removed.has(this.#labelOf(pair)));
+    const { cells, ends } = kept;
     const hashes = new Int32Array(count);
-    for (let row = 0, at = 0; row < count; row++) {
-      for (const end = ends[row] ?? 0; at < end; at++) {
-        const pair = cells[at] ?? 0;
-        if (removed.has(this.#labelOf(pair))) continue;
-        kept.push(pair);
-        hashes[row] = mix(hashes[row] ?? 0, pair);
-      }
-      kept.end();
-    }
+    for (let row = 0, at = 0; row < count; row++)
+      for (const end = ends[row] ?? 0; at < end; at++)
+        hashes[row] = mix(hashes[row] ?? 0, cells[at] ?? 0);
     return partition(
       count,
       (row) => hashes[row] ?? 0,
-      (row, other) => hashes[row] === hashes[other] && kept.areEqual(row, other),
+      (row, other) => hashes[row] === hashes[other] && areEqual(kept, row, other),
     );
   }
 
   /** Returns the labels that vary within a group. Any other label can be kept without adding series. */
   labelsWithin({ firsts }: Partition): ReadonlySet<string> {
     const labels = new Set<string>();
-    const { cells, ends } = this.#rows;
+    const { cells, ends } = this.#rows.unpack(() => true);
     const addOwn = (row: number, other: number): void => {
       const theirs = cells.subarray(ends[other - 1] ?? 0, ends[other]);
       for (let at = ends[row - 1] ?? 0, place = 0; at < (ends[row] ?? 0); at++, place++) {
@@ -118,42 +116,4 @@ export class MetricSeries {
   #labelOf(pair: number): string {
     return this.#pairs.labels[pair] ?? "";
   }
-}
-
-class Rows {
-  cells: Int32Array = new Int32Array(16);
-  /** The index in `cells` at which each row ends. */
-  ends: Int32Array = new Int32Array(4);
-  count = 0;
-  #size = 0;
-
-  push(cell: number): void {
-    if (this.#size === this.cells.length) this.cells = doubled(this.cells);
-    this.cells[this.#size++] = cell;
-  }
-
-  end(): void {
-    if (this.count === this.ends.length) this.ends = doubled(this.ends);
-    this.ends[this.count++] = this.#size;
-  }
-
-  all(): Int32Array {
-    return this.cells.subarray(0, this.#size);
-  }
-
-  areEqual(row: number, other: number): boolean {
-    const { cells, ends } = this;
-    const [begin, otherBegin] = [ends[row - 1] ?? 0, ends[other - 1] ?? 0];
-    const size = (ends[row] ?? 0) - begin;
-    if (size !== (ends[other] ?? 0) - otherBegin) return false;
-    for (let at = 0; at < size; at++)
-      if (cells[begin + at] !== cells[otherBegin + at]) return false;
-    return true;
-  }
-}
-
-function doubled(numbers: Int32Array): Int32Array {
-  const larger = new Int32Array(2 * numbers.length);
-  larger.set(numbers);
-  return larger;
 }

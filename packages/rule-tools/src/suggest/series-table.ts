@@ -4,7 +4,7 @@ import { MetricSeries, type Pairs } from "./metric-series.ts";
 
 /**
  * A compact table of distinct series, grouped by metric name. Each label-value pair is stored once and
- * numbered, so a series takes four bytes per label.
+ * numbered, so a series takes one or two bytes per label.
  */
 export class SeriesTable {
   readonly #metrics = new Map<string, MetricSeries>();
