@@ -10,6 +10,7 @@ import { loadedRules } from "../src/advice/loaded-rules.ts";
 import { findReaders, suggest } from "../src/advice/suggest.ts";
 import { request } from "../src/io/index.ts";
 import { ask } from "../src/series/prometheus.ts";
+import { textSource } from "../src/series/read-series.ts";
 import { type RemoteSource, requestTo } from "../src/series/remote-source.ts";
 import { streamSeries } from "../src/series/stream-series.ts";
 
@@ -51,6 +52,21 @@ test("a partial list of series fails, and a remark on the query does not", async
     await assert.rejects(read(), { code: "unreachable", message: /its response is partial/ });
   more = { isPartial: false, warnings: ["PromQL info: odd", "PromQL warning: odder"] };
   assert.deepEqual((await read()).gaps, []);
+});
+
+test("a series counts once, within a metric of Prometheus and across sources", async (context) => {
+  const { source } = await serve(context, (path, query) => {
+    if (query === "vector(1)") return now;
+    if (path.endsWith("/values")) return success(["a", "b"]);
+    const metric = { __name__: query.includes('"a"') ? "a" : "b", job: "j" };
+    return success({ result: [{ metric }, { metric }] });
+  });
+  const alone = await streamSeries({ prometheus: source, limit: 2 }, () => {});
+  assert.deepEqual([alone.count, alone.gaps], [2, []]);
+  const cut = await streamSeries({ prometheus: source, limit: 1 }, () => {});
+  assert.deepEqual([cut.count, cut.gaps], [1, ["Only the first 1 series are looked at."]]);
+  const texts = [textSource("text", 'a{job="j"} 1\n')];
+  assert.equal((await streamSeries({ prometheus: source, texts }, () => {})).count, 2);
 });
 
 test("a query that has timed out is not sent again", async (context) => {

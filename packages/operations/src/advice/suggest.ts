@@ -20,7 +20,7 @@ import { withSetAside } from "../readers/index.ts";
 import type { StoredRules } from "../rules/namespaces.ts";
 import { externalLabelsOf } from "../series/prometheus.ts";
 import type { RemoteSource } from "../series/remote-source.ts";
-import { type SeriesSources, streamSeries } from "../series/stream-series.ts";
+import { comparisonReporter, type SeriesSources, streamSeries } from "../series/stream-series.ts";
 import type { AggregatorSettings } from "./aggregator-settings.ts";
 import { firstOf } from "../text/index.ts";
 import { loadedQueryOffset, loadedRules } from "./loaded-rules.ts";
@@ -160,7 +160,15 @@ export async function suggest(request: SuggestRequest): Promise<Suggestions> {
     if (rule !== undefined) covered.set(metric.name, rule);
   });
   const { count, types, gaps } = found;
-  const input = { table, types, readers, covered, streams, ruleNames: ruleNamesOf(request.stored) };
+  const input = {
+    table,
+    types,
+    readers,
+    covered,
+    streams,
+    ruleNames: ruleNamesOf(request.stored),
+    onCompared: comparisonReporter(sources),
+  };
   const queryOffsetMillis =
     request.options.queryOffsetMillis ?? (await loadedQueryOffset(sources.prometheus));
   const options = {

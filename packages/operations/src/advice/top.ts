@@ -7,7 +7,7 @@ import {
 } from "@quorate/rule-tools";
 import { processLabel, prometheusMetric } from "@quorate/rule-tools/internal";
 import { formatSelector, parseSelector } from "@quorate/rules";
-import { progressMillis, type SeriesSources, streamSeries } from "../series/stream-series.ts";
+import { comparisonReporter, type SeriesSources, streamSeries } from "../series/stream-series.ts";
 
 /** The metrics with the most series. */
 export interface TopMetrics {
@@ -25,12 +25,10 @@ export async function topMetrics(sources: SeriesSources, count: number): Promise
   const table = new SeriesTable();
   const { count: series, gaps } = await streamSeries(sources, (metric) => table.add(metric));
   const metrics: MetricCost[] = [];
-  let reportedMillis = performance.now();
+  const report = comparisonReporter(sources);
   for (const cost of costliestMetrics(table, count)) {
     metrics.push(cost);
-    if (performance.now() - reportedMillis < progressMillis) continue;
-    sources.onProgress?.({ kind: "labels-compared", metrics: metrics.length });
-    reportedMillis = performance.now();
+    report(metrics.length);
   }
   return { series, metricCount: table.metrics.size, gaps, metrics };
 }

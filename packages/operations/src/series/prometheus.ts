@@ -5,6 +5,7 @@
  * instant queries instead, all for the same timestamp. There is one query per metric name, and a large
  * metric is read in parts, which bounds the server's memory.
  */
+import { FingerprintSet } from "@quorate/encoding";
 import { parseFields, toFields } from "@quorate/platform";
 import { type LabelMatcher, prometheusMetric, type Tag } from "@quorate/rules";
 import { parseDocument } from "yaml";
@@ -33,9 +34,15 @@ const heldCharactersMax = 64 * 1024 * 1024;
 /**
  * Reads the series that are live now, with the labels that remote write would send, and their types.
  *
+ * @param isOnlySource - Whether no other source can repeat a series. Repetitions are then looked for
+ *   within each metric, and its fingerprints are forgotten once it is read.
  * @throws {@link OperationError} with the server's error message.
  */
-export async function readPrometheus(source: RemoteSource, series: SeriesCollector): Promise<void> {
+export async function readPrometheus(
+  source: RemoteSource,
+  series: SeriesCollector,
+  isOnlySource: boolean = false,
+): Promise<void> {
   const seconds = source.atMillis === undefined ? await timeOf(source) : source.atMillis / 1_000;
   const metadata = toFields((await askIfServed(source, "metadata"))["data"]);
   for (const [family, entries] of Object.entries(metadata))
@@ -64,10 +71,11 @@ export async function readPrometheus(source: RemoteSource, series: SeriesCollect
     const list = async (path: string): Promise<readonly string[]> =>
       listOf((await ask(shared, path, selection))["data"]).map(String);
     const count = large.get(name);
+    const among = isOnlySource ? new FingerprintSet() : undefined;
     for (const part of count === undefined ? [[]] : await partsOf(count, list)) {
       if (series.isFull) return;
       const query = queryOf(name, alternatives, part);
-      await readVector(shared, query, { seconds, external, part }, series);
+      await readVector(shared, query, { seconds, external, part, among }, series);
     }
   };
   const work = async (): Promise<void> => {
@@ -174,10 +182,18 @@ function queryOf(
     .join(" or ");
 }
 
+/** What {@link readVector} needs to know beside the query. */
+interface Listing {
+  readonly seconds: number;
+  readonly external: readonly Tag[];
+  readonly part: Part;
+  readonly among: FingerprintSet | undefined;
+}
+
 async function readVector(
   source: RemoteSource,
   query: string,
-  { seconds, external, part }: { seconds: number; external: readonly Tag[]; part: Part },
+  { seconds, external, part, among }: Listing,
   series: SeriesCollector,
 ): Promise<void> {
   await source.waitForTurn?.();
@@ -197,6 +213,7 @@ async function readVector(
       series.add(
         prometheusMetric(labels),
         histogram === undefined ? undefined : "counter-histogram",
+        among,
       );
     }
     if (series.isFull) return;

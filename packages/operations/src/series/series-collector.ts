@@ -33,6 +33,7 @@ export class SeriesCollector {
   readonly #limitAdvice: string;
   readonly #visit: SeriesVisitor;
   readonly #seen = new FingerprintSet();
+  #count = 0;
   #isFull = false;
 
   constructor({ limit, limitAdvice, selector }: CollectorOptions, visit: SeriesVisitor) {
@@ -43,7 +44,7 @@ export class SeriesCollector {
   }
 
   get count(): number {
-    return this.#seen.size;
+    return this.#count;
   }
 
   /** Whether a series was skipped because the limit was reached. */
@@ -51,12 +52,15 @@ export class SeriesCollector {
     return this.#isFull;
   }
 
-  add(metric: Metric, stated?: StatedType): void {
+  /** @param among - The series that this one may repeat. @default all that came without a set */
+  add(metric: Metric, stated?: StatedType, among: FingerprintSet = this.#seen): void {
     if (this.#isFull || this.selector?.matches(metric) === false) return;
-    const seen = this.#seen.begin().text(metric.scheme.kind).text(metric.name);
+    const seen = among.begin().text(metric.scheme.kind).text(metric.name);
     for (const { name, value } of metric.labels) seen.text(name).text(value);
-    if (seen.size < this.#limit) {
-      if (seen.add()) this.#visit(metric, stated ?? this.types.typeOf(metric.name));
+    if (this.#count < this.#limit) {
+      if (!seen.add()) return;
+      this.#count += 1;
+      this.#visit(metric, stated ?? this.types.typeOf(metric.name));
     } else if (!seen.has()) {
       this.#isFull = true;
       this.gaps.add(`Only the first ${this.#limit} series are looked at${this.#limitAdvice}.`);

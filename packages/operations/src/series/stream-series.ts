@@ -46,7 +46,17 @@ export interface SeriesSummary {
 const defaultListenMillis = 70_000;
 
 /** The interval between reports of progress. */
-export const progressMillis = 2_000;
+const progressMillis = 2_000;
+
+/** Returns a function that reports how many metrics are compared, for work in which no timer runs. */
+export function comparisonReporter({ onProgress }: SeriesSources): (metrics: number) => void {
+  let reportedMillis = performance.now();
+  return (metrics) => {
+    if (performance.now() - reportedMillis < progressMillis) return;
+    onProgress?.({ kind: "labels-compared", metrics });
+    reportedMillis = performance.now();
+  };
+}
 
 /**
  * Hands each distinct series of the sources to a visitor, without keeping the series in memory.
@@ -92,7 +102,8 @@ async function readSources(sources: SeriesSources, series: SeriesCollector): Pro
   const { texts = [], prometheus, aggregator, remoteWrite, onProgress } = sources;
   const { listenMillis = defaultListenMillis } = sources;
   for (const text of texts) await readSeries(text, series);
-  if (prometheus !== undefined) await readPrometheus(prometheus, series);
+  const isOnlySource = texts.length === 0 && (aggregator ?? remoteWrite) === undefined;
+  if (prometheus !== undefined) await readPrometheus(prometheus, series, isOnlySource);
   if (aggregator !== undefined) {
     onProgress?.({ kind: "listing-arrivals", listenMillis });
     await readArrivals(aggregator, listenMillis, series);

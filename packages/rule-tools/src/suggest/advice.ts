@@ -20,6 +20,8 @@ export interface SuggestInput {
   readonly cadences?: ReadonlyMap<string, readonly Cadence[]>;
   /** The timing of the stored rules' output series, keyed by metric name. @default there are none */
   readonly streams?: ReadonlyMap<string, readonly Stream[]>;
+  /** Called before each metric in the longer steps, with the number that the step has finished. */
+  readonly onCompared?: (metrics: number) => void;
 }
 
 export interface SuggestOptions {

@@ -42,7 +42,10 @@ export function suggestRules(given: SuggestInput, options: SuggestOptions): Advi
       stored: input.streams ?? new Map(),
     });
   const wholes = familiesToAdvise(input, options)
-    .map((family) => advise(family, input, options))
+    .map((family, index) => {
+      input.onCompared?.(index);
+      return advise(family, input, options);
+    })
     .flatMap((each) => splitByRoutes(each, input, options));
   const first = choose(wholes, queryOffsetMillis);
   const all = wholes
@@ -96,7 +99,8 @@ export function suggestRules(given: SuggestInput, options: SuggestOptions): Advi
     ),
     metrics: gained.map(({ family }) => family.name),
   };
-  const ids = all.flatMap(({ family, readers, verdict }) => {
+  const ids = all.flatMap(({ family, readers, verdict }, index) => {
+    input.onCompared?.(index);
     if ("isDropped" in verdict || ("cause" in verdict && verdict.cause === "stored")) return [];
     const hasRule = "replacement" in verdict && choices.get(verdict)?.intervalMillis !== undefined;
     const removed = hasRule ? verdict.replacement.removedLabels : [];
