@@ -103,6 +103,11 @@ const sources = {
   ...reachSettings,
 };
 
+const adviceLimit = count({
+  placeholder: "COUNT",
+  help: "largest number of series to read (default 60000000)",
+});
+
 const grafana = {
   grafana: text({
     placeholder: "URL",
@@ -266,6 +271,7 @@ export const rulesCommands: Group<Context> = {
       ],
       flags: {
         ...sources,
+        limit: adviceLimit,
         count: count({ placeholder: "COUNT", help: "how many metrics to show (default 20)" }),
         prefix: aggregatorSettings.prefix,
       },
@@ -307,6 +313,7 @@ export const rulesCommands: Group<Context> = {
       ],
       flags: {
         ...sources,
+        limit: adviceLimit,
         expressions: texts({
           placeholder: "PATH",
           help: "dashboards, rule files and query logs whose values must stay; can be repeated",

@@ -35,8 +35,19 @@ export interface SourceFlags extends ReachValues {
   readonly "token-file": string | undefined;
 }
 
-/** The sources that the flags name, with progress on standard error. @throws {@link Failure} for wrong flags. */
-export async function sourcesOf(context: Context, flags: SourceFlags): Promise<SeriesSources> {
+/** The default of `--limit` for `top` and `suggest`, which keep only a few bytes of a series. */
+export const adviceLimit = 60_000_000;
+
+/**
+ * The sources that the flags name, with progress on standard error.
+ *
+ * @throws {@link Failure} for wrong flags.
+ */
+export async function sourcesOf(
+  context: Context,
+  flags: SourceFlags,
+  defaultLimit?: number,
+): Promise<SeriesSources> {
   const { output, signal } = context;
   const { prometheus, aggregator, "listen-remote-write": address } = flags;
   const selector = selectorOf(flags.match);
@@ -64,7 +75,7 @@ export async function sourcesOf(context: Context, flags: SourceFlags): Promise<S
         : { ...(await serverAt(context, flags, aggregator)), tenant: flags.tenant, token },
     remoteWrite: address === undefined ? undefined : { url: address, signal },
     listenMillis: flags.for,
-    limit: flags.limit,
+    limit: flags.limit ?? defaultLimit,
     limitAdvice: "see --limit",
     selector,
     onProgress: (progress) => output.note(progressText(progress)),
