@@ -20,7 +20,7 @@ import { questions } from "./catalogue.ts";
 import { helpText, parseOptions, type BenchOptions } from "./options.ts";
 import { reportTable, verdictTable } from "./report.ts";
 import { measureRules } from "./rules/rules-bench.ts";
-import { measureSuggest } from "./rules/suggest-bench.ts";
+import { measureLargeAdvice, measureSuggest } from "./rules/suggest-bench.ts";
 import { summarize } from "./summary.ts";
 import { judge } from "./targets.ts";
 
@@ -75,6 +75,10 @@ async function run(options: BenchOptions): Promise<void> {
   if (hasRules)
     for await (const line of measureSuggest(options.scale.series * 10))
       process.stdout.write(`${line}\n`);
+  const hasLargeAdvice = groups.includes("rules") && parts.includes("advice");
+  if (hasLargeAdvice)
+    for await (const line of measureLargeAdvice(options.scale.series * 100))
+      process.stdout.write(`${line}\n`);
   const hasAggregator = groups.includes("aggregator");
   if (hasAggregator && vmagent !== undefined)
     process.stdout.write(`compared with ${await vmagentVersion(vmagent)}\n`);
@@ -103,6 +107,7 @@ async function run(options: BenchOptions): Promise<void> {
   if (hasLibrary) for await (const line of measureLibrary()) process.stdout.write(`${line}\n`);
   const others = [
     hasRules,
+    hasLargeAdvice,
     hasAggregator,
     hasReplicas,
     hasDiscovery,

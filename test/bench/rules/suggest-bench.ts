@@ -9,7 +9,9 @@ import { pipeline } from "node:stream/promises";
 import { fileURLToPath } from "node:url";
 import { ChildProgram } from "../../support/child-program.ts";
 import { Prometheus, remoteWrite } from "../../support/prometheus.ts";
+import { startStore } from "../../support/store.ts";
 import { encodeSamples, type Labels } from "../../support/traffic/write-request.ts";
+import { startLargePrometheus } from "./large-prometheus.ts";
 
 const quoratectl = fileURLToPath(new URL("../../../node_modules/.bin/quoratectl", import.meta.url));
 const reportPeak =
@@ -43,6 +45,50 @@ export async function* measureSuggest(count: number): AsyncGenerator<string> {
     yield await row("suggest, from Prometheus", total, [
       ...suggest,
       `--prometheus=${prometheus.url}`,
+    ]);
+  } finally {
+    await rm(directory, { recursive: true, force: true });
+  }
+}
+
+/** Measures the commands on about `count` series of a stand-in for Prometheus, and yields their lines. */
+export async function* measureLargeAdvice(count: number): AsyncGenerator<string> {
+  const targets = Array.from({ length: count / seriesPerPod }, (_, pod) => targetOf(pod));
+  using prometheus = await startLargePrometheus(count, targets);
+  const { url, names, seriesCount } = prometheus;
+  const directory = await mkdtemp(join(tmpdir(), "quorate-suggest-"));
+  const alerts = join(directory, "alerts.yaml");
+  try {
+    const rules = names
+      .filter((_, index) => index % 3 !== 2)
+      .map((name, index) => ({
+        alert: `Alert${index}`,
+        expr: `sum by (${index % 5 === 4 ? "pod" : "status"}) (rate(${name}[5m])) > 1`,
+      }));
+    await writeFile(alerts, JSON.stringify({ groups: [{ name: "bench", rules }] }));
+    const source = `--prometheus=${url}`;
+    const suggest = [
+      "suggest",
+      "--ignore-stored",
+      `--expressions=${alerts}`,
+      "--rule-query-offset=35s",
+      source,
+    ];
+    yield `quoratectl rules, ${seriesCount} series of a stand-in, ${rules.length} expressions`;
+    yield await row("suggest", seriesCount, suggest);
+    yield await row("top", seriesCount, ["top", source]);
+    const file = join(directory, "rules.yaml");
+    const totals = names
+      .slice(0, 300)
+      .map((name) => ({ name, match: name, by: ["job", "status"] }));
+    await writeFile(file, JSON.stringify({ rules: totals }));
+    await using store = await startStore("quorate");
+    yield await row("dry-run, 300 rules", seriesCount, [
+      "dry-run",
+      `--file=${file}`,
+      `--endpoints=${store.endpoints.join()}`,
+      `--limit=${seriesCount}`,
+      source,
     ]);
   } finally {
     await rm(directory, { recursive: true, force: true });
@@ -112,17 +158,7 @@ function expressions(): readonly string[] {
 
 /** Two fifths are of a histogram and one of a counter that all services have; the others are the service's own. */
 function seriesOf(pod: number): readonly Labels[] {
-  const service = `service-${pod % serviceCount}`;
-  const target = {
-    cluster: "production-eu-west-1",
-    container: service,
-    instance: `10.42.${pod >> 8}.${pod & 255}:8080`,
-    job: `shop/${service}`,
-    namespace: `team-${pod % 8}`,
-    node: `ip-10-0-${pod % 97}-17.eu-west-1.compute.internal`,
-    pod: `${service}-7d9f8b6c5d-${pod.toString(36).padStart(5, "x")}`,
-    version: `1.${pod % 3}.0`,
-  };
+  const target = targetOf(pod);
   const routes = Array.from({ length: 20 }, (_, index) => `/api/v1/resource-${index}/:id`);
   const duration = "http_request_duration_seconds";
   return [
@@ -141,4 +177,18 @@ function seriesOf(pod: number): readonly Labels[] {
       ["read", "write", "scan", "delete"].map((kind) => ({ __name__: name, kind })),
     ),
   ].map((own) => ({ ...own, ...target }));
+}
+
+function targetOf(pod: number): Labels {
+  const service = `service-${pod % serviceCount}`;
+  return {
+    cluster: "production-eu-west-1",
+    container: service,
+    instance: `10.42.${pod >> 8}.${pod & 255}:8080`,
+    job: `shop/${service}`,
+    namespace: `team-${pod % 8}`,
+    node: `ip-10-0-${pod % 97}-17.eu-west-1.compute.internal`,
+    pod: `${service}-7d9f8b6c5d-${pod.toString(36).padStart(5, "x")}`,
+    version: `1.${pod % 3}.0`,
+  };
 }
