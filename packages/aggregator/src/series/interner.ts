@@ -3,20 +3,28 @@
  * Strings are hashed in place and compared in full, so a hash collision only costs time.
  *
  * ```text
- * slots    . 2 . . 0 1 .                  open addressing by hash, at most half full
+ * slots    . 2 . . 0 1 .                  open addressing by hash, at most two thirds full
  * spans    0: offset, length, hash   1: …
  * arena    | bytes of 0 | bytes of 1 | …
  * ```
+ *
+ * No call takes time in proportion to the table: its successor is filled a few ids at a time.
  *
  * Every string must have at least four bytes, because they are read four at a time.
  */
 import { randomInt } from "node:crypto";
 
 /** A snapshot of all strings of an {@link Interner}, as a checkpoint saves them. */
-export interface InternerImage {
+export interface InternerImage<Places = Int32Array> {
   readonly arena: Uint8Array;
   /** The offset in the arena and the length for each id; the length is 0 if the id is unused. */
-  readonly places: Int32Array;
+  readonly places: Places;
+}
+
+/** An array of a snapshot, in pieces. The caller must be done with one before it asks for the next. */
+export interface Blocks {
+  readonly totalBytes: number;
+  readonly blocks: Iterable<Uint8Array>;
 }
 
 /** The id that a lookup returns when it finds nothing. */
@@ -25,6 +33,11 @@ export const absent = -1;
 /** The hash is seeded at random, so that no sender can craft collisions. Results do not depend on it. */
 const seed = randomInt(2 ** 32) | 0;
 const multiplier = randomInt(2 ** 32) | 0x4000_0001;
+
+/** The successor of the table begins at this load, and each new string moves it on by so many ids. */
+const fullShare = 5 / 8;
+const idsPerAdd = 16;
+const idsPerBlock = 2 ** 17;
 
 /** A hash table from byte strings to small numeric ids, kept in typed arrays. */
 // Hot: test/bench/aggregator.
@@ -42,18 +55,22 @@ export class Interner {
    * the hash, so that a lookup can skip other strings without reading their spans, which would miss the
    * cache.
    */
-  #slots = new Int32Array(16);
+  #slots: Int32Array = new Int32Array(16);
+  /** The table of twice the size that is being filled, and the id up to which it is. */
+  #next: Int32Array | undefined;
+  #nextEnd = 0;
   #end = 0;
   readonly #free: number[] = [];
 
-  /** Begins empty, or from a snapshot whose arena it takes over without copying. */
+  /** Begins empty, or from a snapshot whose arena it takes over, with the rest of its buffer. */
   constructor(image?: InternerImage) {
     if (image === undefined) return;
     const { arena, places } = image;
-    this.#arena = viewOf(arena);
-    this.#arenaBytes = this.#usedBytes = this.#garbageBytes = arena.length;
+    this.#arena = new DataView(arena.buffer, arena.byteOffset);
+    this.#arenaBytes = this.#arena.byteLength;
+    this.#usedBytes = this.#garbageBytes = arena.length;
     this.#end = places.length / 2;
-    this.#spans = new Int32Array(3 * (this.#end + 8));
+    this.#spans = withRoom(this.#spans, 3 * (this.#end + 8));
     for (let id = 0; id < this.#end; id++) {
       const offset = places[2 * id] ?? 0;
       const length = places[2 * id + 1] ?? 0;
@@ -61,7 +78,8 @@ export class Interner {
       else this.#setSpan(id, offset, length, hashOf(this.#arena, offset, offset + length));
       this.#garbageBytes -= length;
     }
-    this.#index();
+    this.#slots = new Int32Array(2 ** Math.ceil(Math.log2(this.#end / fullShare + 16)));
+    for (let id = 0; id < this.#end; id++) if (this.lengthOf(id) > 0) this.#insert(this.#slots, id);
   }
 
   get size(): number {
@@ -136,40 +154,44 @@ export class Interner {
     this.#spans = withRoom(this.#spans, 3 * (this.#end + 1));
     this.#setSpan(id, this.#usedBytes, length, hash);
     this.#usedBytes = copyBytes(bytes, begin, end, this.#arena, this.#usedBytes);
-    if (2 * this.#end > this.#slots.length) this.#index();
-    else this.#insert(id);
+    this.#insert(this.#slots, id);
+    if (this.#next !== undefined && id < this.#nextEnd) this.#insert(this.#next, id);
+    if (this.#end > fullShare * this.#slots.length) this.#fillNext();
     return id;
   }
 
   /** Removes a string. Its id will be reused. */
   remove(id: number): void {
-    const slots = this.#slots;
-    const mask = slots.length - 1;
-    let hole = (this.#spans[3 * id + 2] ?? 0) & mask;
-    while (((slots[hole] ?? 0) & mask) !== id + 1) hole = (hole + 1) & mask;
-    // Knuth's algorithm R: entries that were pushed past the hole move back into it.
-    for (let slot = (hole + 1) & mask; slots[slot] !== 0; slot = (slot + 1) & mask) {
-      const other = slots[slot] ?? 0;
-      const home = this.#spans[3 * (other & mask) - 1] ?? 0;
-      if (((slot - home) & mask) < ((slot - hole) & mask)) continue;
-      slots[hole] = other;
-      hole = slot;
-    }
-    slots[hole] = 0;
+    this.#unlink(this.#slots, id);
+    if (this.#next !== undefined && id < this.#nextEnd) this.#unlink(this.#next, id);
     this.#garbageBytes += this.lengthOf(id);
     this.#setSpan(id, 0, 0, 0);
     this.#free.push(id);
     if (2 * this.#garbageBytes > this.#usedBytes + 4096) this.#compact();
   }
 
-  /** A snapshot of the strings. It shares the arena, which is safe because bytes are never overwritten. */
-  image(): InternerImage {
-    const places = new Int32Array(2 * this.#end);
-    for (let id = 0; id < this.#end; id++) {
-      places[2 * id] = this.offsetOf(id);
-      places[2 * id + 1] = this.lengthOf(id);
+  /**
+   * A snapshot of the strings, which copies nothing at once. It shares the arena, whose bytes are
+   * never overwritten. No string may be removed until its places are read.
+   */
+  image(): InternerImage<Blocks> {
+    const blocks = this.#placesOf(this.#end, this.#usedBytes);
+    return { arena: this.#usedArena(), places: { totalBytes: 8 * this.#end, blocks } };
+  }
+
+  *#placesOf(end: number, usedBytes: number): Generator<Uint8Array> {
+    const places = new Int32Array(2 * Math.min(end, idsPerBlock));
+    for (let first = 0; first < end; first += idsPerBlock) {
+      const count = Math.min(idsPerBlock, end - first);
+      for (let at = 0; at < count; at++) {
+        const offset = this.offsetOf(first + at);
+        // A string beyond the snapshot's arena has taken an id that was unused.
+        const isOld = offset < usedBytes;
+        places[2 * at] = isOld ? offset : 0;
+        places[2 * at + 1] = isOld ? this.lengthOf(first + at) : 0;
+      }
+      yield new Uint8Array(places.buffer, 0, 8 * count);
     }
-    return { arena: this.#usedArena(), places };
   }
 
   #grow(length: number): void {
@@ -189,13 +211,33 @@ export class Interner {
     this.#spans[3 * id + 2] = hash;
   }
 
-  #index(): void {
-    this.#slots = new Int32Array(2 ** Math.ceil(Math.log2(2 * this.#end + 16)));
-    for (let id = 0; id < this.#end; id++) if (this.lengthOf(id) > 0) this.#insert(id);
+  #fillNext(): void {
+    const next = (this.#next ??= new Int32Array(2 * this.#slots.length));
+    const end = Math.min(this.#end, this.#nextEnd + idsPerAdd);
+    for (let id = this.#nextEnd; id < end; id++) if (this.lengthOf(id) > 0) this.#insert(next, id);
+    this.#nextEnd = end;
+    if (end < this.#end) return;
+    this.#slots = next;
+    this.#next = undefined;
+    this.#nextEnd = 0;
   }
 
-  #insert(id: number): void {
-    const slots = this.#slots;
+  #unlink(slots: Int32Array, id: number): void {
+    const mask = slots.length - 1;
+    let hole = (this.#spans[3 * id + 2] ?? 0) & mask;
+    while (((slots[hole] ?? 0) & mask) !== id + 1) hole = (hole + 1) & mask;
+    // Knuth's algorithm R: entries that were pushed past the hole move back into it.
+    for (let slot = (hole + 1) & mask; slots[slot] !== 0; slot = (slot + 1) & mask) {
+      const other = slots[slot] ?? 0;
+      const home = this.#spans[3 * (other & mask) - 1] ?? 0;
+      if (((slot - home) & mask) < ((slot - hole) & mask)) continue;
+      slots[hole] = other;
+      hole = slot;
+    }
+    slots[hole] = 0;
+  }
+
+  #insert(slots: Int32Array, id: number): void {
     const mask = slots.length - 1;
     const hash = this.#spans[3 * id + 2] ?? 0;
     let slot = hash & mask;
@@ -250,7 +292,14 @@ export function roomFor(length: number): number {
  */
 export function reserve(sizeBytes: number): ArrayBufferLike {
   if (sizeBytes < 2 ** 20) return new ArrayBuffer(sizeBytes);
-  return new SharedArrayBuffer(Math.max(sizeBytes, 2 ** 26));
+  if (sizeBytes <= 2 ** 26) return new SharedArrayBuffer(2 ** 26);
+  try {
+    // An array that has outgrown 64 MiB gets so much room that it is not copied again.
+    return new SharedArrayBuffer(Math.max(sizeBytes, 2 ** 30));
+  } catch {
+    // Linux refuses a mapping that is larger than the host's memory.
+    return new SharedArrayBuffer(sizeBytes);
+  }
 }
 
 /** Returns the array if it has at least `length` elements, and otherwise a longer copy. */

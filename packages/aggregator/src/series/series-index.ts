@@ -9,14 +9,22 @@
  *
  * The stream and the tenant of a series are stored as if they were further labels.
  */
-import { absent, copyBytes, Interner, type InternerImage, viewOf, withRoom } from "./interner.ts";
+import {
+  absent,
+  type Blocks,
+  copyBytes,
+  Interner,
+  type InternerImage,
+  viewOf,
+  withRoom,
+} from "./interner.ts";
 import { Namesakes } from "./namesakes.ts";
 import { fieldEnd, labelTag, SeriesRef, textOf } from "./series-ref.ts";
 
 /** A snapshot of all series of a {@link SeriesIndex}, as a checkpoint saves them. */
-export interface IndexImage {
-  readonly labels: InternerImage;
-  readonly rows: InternerImage;
+export interface IndexImage<Places = Int32Array> {
+  readonly labels: InternerImage<Places>;
+  readonly rows: InternerImage<Places>;
 }
 
 /** The largest total size of the labels of one series; far more than real series need. */
@@ -194,8 +202,8 @@ export class SeriesIndex {
     return series;
   }
 
-  /** A snapshot of the series, which later changes do not affect. */
-  image(): IndexImage {
+  /** A snapshot of the series, which new ones do not affect. */
+  image(): IndexImage<Blocks> {
     return { labels: this.#labels.image(), rows: this.#rows.image() };
   }
 

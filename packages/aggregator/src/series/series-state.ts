@@ -1,4 +1,4 @@
-import { absent, reserve } from "./interner.ts";
+import { absent, type Blocks, reserve } from "./interner.ts";
 
 /** The bits of {@link SeriesState.flags}. Checkpoints store them, so their values must not change. */
 export const seriesFlags = {
@@ -96,14 +96,12 @@ export class StateArray {
   /** Two views of the same memory. A state is three doubles followed by two 32-bit integers. */
   #numbers: Float64Array;
   #integers: Int32Array;
-  /** The buffer of the views, which may have room for more; undefined while they are a snapshot's bytes. */
-  #reserved: ArrayBufferLike | undefined;
   /** The states that a snapshot has yet to read, and the copies of their blocks that have changed since. */
   #unsavedBegin = 0;
   #unsavedEnd = 0;
   #copies: (Uint8Array | undefined)[] = [];
 
-  /** Takes over the bytes of a snapshot without copying. Their offset must be a multiple of 8. */
+  /** Takes over the bytes of a snapshot, and the rest of their buffer. Their offset must be 0. */
   constructor(image: Uint8Array = new Uint8Array()) {
     const { buffer, byteOffset, length } = image;
     this.#numbers = new Float64Array(buffer, byteOffset, length >>> 3);
@@ -116,12 +114,13 @@ export class StateArray {
 
   grow(capacity: number): void {
     const sizeBytes = capacity * stateBytes;
-    if (this.#reserved === undefined || this.#reserved.byteLength < sizeBytes) {
-      this.#reserved = reserve(sizeBytes);
-      new Int32Array(this.#reserved).set(this.#integers);
+    let { buffer } = this.#integers;
+    if (buffer.byteLength < sizeBytes) {
+      buffer = reserve(sizeBytes);
+      new Int32Array(buffer).set(this.#integers);
     }
-    this.#integers = new Int32Array(this.#reserved, 0, sizeBytes / 4);
-    this.#numbers = new Float64Array(this.#reserved, 0, sizeBytes / 8);
+    this.#integers = new Int32Array(buffer, 0, sizeBytes / 4);
+    this.#numbers = new Float64Array(buffer, 0, sizeBytes / 8);
   }
 
   lastMillisAt(at: number): number {
@@ -130,6 +129,16 @@ export class StateArray {
 
   hasEndedAt(at: number): boolean {
     return ((this.#integers[8 * at + 6] ?? 0) & seriesFlags.hasEnded) !== 0;
+  }
+
+  hasFlagsAt(at: number): boolean {
+    return ((this.#integers[8 * at + 6] ?? 0) & 15) !== 0;
+  }
+
+  /** Whether a series' next sample is not due before a time, as far as its interval is known. */
+  isOnTimeAt(at: number, endMillis: number): boolean {
+    const code = ((this.#integers[8 * at + 7] ?? 0) + 2) >> historyBits;
+    return (code & 1) === 0 || this.lastMillisAt(at) + intervalOf(code >> 1) >= endMillis;
   }
 
   ownerAt(at: number): number {
@@ -194,10 +203,4 @@ export class StateArray {
     const sizeBytes = stateBytes << blockBits;
     return this.bytes(this.#unsavedEnd).subarray(block * sizeBytes, (block + 1) * sizeBytes);
   }
-}
-
-/** An array of a snapshot, in pieces. */
-export interface Blocks {
-  readonly totalBytes: number;
-  readonly blocks: Iterable<Uint8Array>;
 }

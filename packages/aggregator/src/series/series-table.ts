@@ -1,12 +1,13 @@
 import type { NativeHistogram } from "@quorate/samples";
 import { History } from "./history.ts";
+import type { Blocks } from "./interner.ts";
 import { RowHints } from "./row-hints.ts";
 import { type IndexImage, SeriesIndex } from "./series-index.ts";
 import type { SeriesRef } from "./series-ref.ts";
-import { type Blocks, SeriesState, StateArray } from "./series-state.ts";
+import { SeriesState, StateArray } from "./series-state.ts";
 
 /** A snapshot of a {@link SeriesTable}, as a checkpoint saves it. */
-export interface TableImage<States = Uint8Array> extends IndexImage {
+export interface TableImage<States = Uint8Array, Places = Int32Array> extends IndexImage<Places> {
   readonly states: States;
   readonly history: ReturnType<History["image"]>;
   readonly hints?: Uint8Array | undefined;
@@ -45,8 +46,8 @@ export class SeriesTable {
     this.histograms.delete(row);
   }
 
-  /** Takes a snapshot, which copies 8 bytes for each series at once. */
-  image(): TableImage<Blocks> {
+  /** Takes a snapshot. No series may be removed until it is read. */
+  image(): TableImage<Blocks, Blocks> {
     return {
       ...this.index.image(),
       states: this.states.snapshot(this.index.end),

@@ -4,7 +4,7 @@ import { Aggregation, type AggregationOptions } from "../aggregate/aggregation.t
 import type { Output } from "../aggregate/output.ts";
 import { OutputSet } from "../aggregate/output-set.ts";
 import { Binding } from "../aggregate/matching/binding.ts";
-import { absent } from "../series/interner.ts";
+import { absent, reserve } from "../series/interner.ts";
 import { SeriesState } from "../series/series-state.ts";
 import { SeriesTable } from "../series/series-table.ts";
 import { Migration } from "./migration.ts";
@@ -69,7 +69,7 @@ export class Restorer {
         break;
       case "block": {
         const block = this.#blocks.get(part.name) ?? {
-          bytes: new Uint8Array(part.totalBytes),
+          bytes: roomyBytes(part.name, part.totalBytes),
           filled: 0,
         };
         this.#blocks.set(part.name, block);
@@ -118,6 +118,12 @@ export class Restorer {
     }
     return aggregation;
   }
+}
+
+/** The arrays that the table takes over get room to grow, so that the next series copies none. */
+function roomyBytes(name: string, sizeBytes: number): Uint8Array {
+  if (name.endsWith("-places")) return new Uint8Array(sizeBytes);
+  return new Uint8Array(reserve(sizeBytes), 0, sizeBytes);
 }
 
 function checked<T>(restore: () => T): T {

@@ -1,9 +1,9 @@
 import type { Aggregation } from "../aggregate/aggregation.ts";
 import type { Output } from "../aggregate/output.ts";
 import type { Binding } from "../aggregate/matching/binding.ts";
-import type { Blocks } from "../series/series-state.ts";
+import type { Blocks } from "../series/interner.ts";
 import type { TableImage } from "../series/series-table.ts";
-import type { SavedState } from "./saved-state.ts";
+import type { blockNames, SavedState } from "./saved-state.ts";
 
 const blockBytes = 1024 * 1024;
 /** The most outputs, bindings or histograms in one part of a snapshot. */
@@ -32,7 +32,8 @@ export function snapshotOf(
   const typeExceptions = binder.types.exceptions;
   function* parts(): Generator<SavedState> {
     yield head;
-    yield* tableParts(table);
+    // What can change comes first, so that little of it is copied before it is read.
+    yield* blockParts([["states", table.states]]);
     const places = new Map<Output, number>();
     for (const { level, outputs } of levels) {
       for (const part of partsOf(outputs)) {
@@ -41,6 +42,7 @@ export function snapshotOf(
       }
     }
     yield* bindingParts(bindings, places);
+    yield* tableParts(table);
     yield { part: "tail", historyNext: table.history.next, typeExceptions, hints: table.hints };
   }
   return parts();
@@ -63,19 +65,22 @@ function* bindingParts(
 function* tableParts({
   labels,
   rows,
-  states,
   history,
   histograms,
-}: TableImage<Blocks>): Generator<SavedState> {
-  // The states come first, so that few of them change before they are read.
-  const arrays = [
-    ["states", states],
-    ["label-places", blocksOf(labels.places)],
-    ["row-places", blocksOf(rows.places)],
+}: TableImage<Blocks, Blocks>): Generator<SavedState> {
+  yield* blockParts([
+    ["label-places", labels.places],
+    ["row-places", rows.places],
     ["label-arena", blocksOf(labels.arena)],
     ["row-arena", blocksOf(rows.arena)],
     ["history", blocksOf(history.entries)],
-  ] as const;
+  ]);
+  for (const part of partsOf(histograms)) yield { part: "histograms", byRow: new Map(part) };
+}
+
+function* blockParts(
+  arrays: readonly (readonly [(typeof blockNames)[number], Blocks])[],
+): Generator<SavedState> {
   // Each block is copied: states may change before it is encoded.
   let block = new Uint8Array();
   for (const [name, { totalBytes, blocks }] of arrays) {
@@ -85,7 +90,6 @@ function* tableParts({
       yield { part: "block", name, totalBytes, bytes: block.subarray(0, bytes.length) };
     }
   }
-  for (const part of partsOf(histograms)) yield { part: "histograms", byRow: new Map(part) };
 }
 
 function blocksOf({ buffer, byteOffset, byteLength: totalBytes }: ArrayBufferView): Blocks {

@@ -5,6 +5,20 @@ import { fuzz } from "../../../../test/support/fuzz.ts";
 import { SeriesIndex } from "../../src/series/series-index.ts";
 import { SeriesRef } from "../../src/series/series-ref.ts";
 
+/** Restores a snapshot, of which nothing was read before another series was added. */
+function copyOf(index: SeriesIndex): SeriesIndex {
+  const image = index.image();
+  const later = SeriesRef.of(encodeLabels([{ name: "later", value: "series" }]), "");
+  index.find(later);
+  index.add(later);
+  const read = ({ arena, places }: typeof image.rows) => {
+    const blocks = Array.from(places.blocks, (block) => block.slice());
+    const bytes = Uint8Array.from(Buffer.concat(blocks));
+    return { arena: arena.slice(), places: new Int32Array(bytes.buffer) };
+  };
+  return new SeriesIndex({ labels: read(image.labels), rows: read(image.rows) });
+}
+
 const value = fc.oneof(
   fc.nat(30).map(String),
   fc.constantFrom("ü", "x".repeat(200), "y".repeat(20_000)),
@@ -26,7 +40,7 @@ fuzz(
       assert.equal(index.find(series), rows.get(tenant + key) ?? -1);
       if (!rows.has(tenant + key)) rows.set(tenant + key, index.add(series));
       const [id, row] = [...rows][choice] ?? ["", undefined];
-      if (choice === 0) index = new SeriesIndex(structuredClone(index.image()));
+      if (choice === 0) index = copyOf(index);
       if (row === undefined) continue;
       const read = index.read(row);
       assert.equal(read.tenant + read.key(), id);
