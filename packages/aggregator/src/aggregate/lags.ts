@@ -21,7 +21,7 @@
  */
 import type { Ownership } from "../model/ownership.ts";
 import { acceptedMillis } from "../model/times.ts";
-import { isOverdue, seriesFlags, SeriesState } from "../series/series-state.ts";
+import { seriesFlags, SeriesState } from "../series/series-state.ts";
 import type { SeriesTable } from "../series/series-table.ts";
 import { lookbackMillis } from "./counter.ts";
 import type { Binder } from "./matching/binder.ts";
@@ -119,10 +119,11 @@ function* countSilent(
   for (let row = 0, work = 0; row < index.end; row++) {
     const ageMillis = endMillis - states.lastMillisAt(row);
     if (ageMillis <= 0 || ageMillis > maxAgeMillis) continue;
-    if (++work % rowsPerStep === 0) yield;
-    const isLacking = isOverdue(states.read(row, state), state.lastMillis, endMillis);
+    const isLacking = !states.isOnTimeAt(row, endMillis);
     const isOld = ageMillis > group.windowMillis;
-    const binding = isOld || isLacking ? bindings.get(state.owner) : undefined;
+    if (!isOld && !isLacking) continue;
+    if (++work % rowsPerStep === 0) yield;
+    const binding = bindings.get(states.read(row, state).owner);
     if (binding === undefined || (state.flags & seriesFlags.hasEnded) !== 0) continue;
     const isUnchanged =
       binder.revalidate(binding, endMillis - 1) && binding.untilMillis > endMillis;

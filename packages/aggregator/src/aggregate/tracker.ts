@@ -209,8 +209,12 @@ export class Tracker {
     // the others are counted here, because reaching its windows misses the processor's cache.
     const tallies = new Int32Array(this.#bindings.all.length);
     const state = this.#state;
-    for (let row = 0, work = 0; row < this.#table.index.end; row++) {
+    const { index } = this.#table;
+    const sinceMillis = routedMillis === undefined ? endMillis - this.#lookbackMillis : Infinity;
+    for (let row = 0, work = 0; row < index.end; row++) {
       if (work >= rowsPerStep) work = (yield) ?? 0;
+      row = this.#tallyFrom(row, tallies, sinceMillis, endMillis);
+      if (row === index.end) break;
       const binding = this.#liveBinding(row, endMillis, lags.size > 0 ? Infinity : undefined);
       if (binding === undefined) continue;
       work += 1;
@@ -247,6 +251,25 @@ export class Tracker {
         if (output.group === group && output.closedMillis < endMillis)
           output.windowAt(endMillis - 1).liveSeries += tally - 1;
     });
+  }
+
+  /**
+   * Counts the rows from `first` on whose last sample lies between two times, as long as their
+   * bindings have a tally. @returns The first row that needs a closer look.
+   */
+  // Hot: once for each series and window, while requests wait.
+  #tallyFrom(first: number, tallies: Int32Array, sinceMillis: number, endMillis: number): number {
+    const { index, states } = this.#table;
+    const { end } = index;
+    for (let row = first; row < end; row++) {
+      const lastMillis = states.lastMillisAt(row);
+      if (lastMillis >= endMillis) continue;
+      const owner = states.ownerAt(row);
+      const tally = lastMillis < sinceMillis || states.hasFlagsAt(row) ? 0 : (tallies[owner] ?? 0);
+      if (tally === 0) return row;
+      tallies[owner] = tally + 1;
+    }
+    return end;
   }
 
   /** Whether the rules in force at `atMillis` map the series in a row to the output. */
