@@ -59,11 +59,14 @@ export interface LogDependencies extends Pick<Runtime, "timers" | "random"> {
 }
 
 /**
- * A checkpoint is due when replaying the journal would cost more than both `minWork` samples and 1.5 samples
- * per series, or when the journal exceeds `maxJournalBytes`.
+ * A checkpoint is due when replaying the journal would cost more than both `minWork` samples and
+ * 1.5 samples per series, or when the journal exceeds `maxJournalBytes`. Beyond `manySeries`, each
+ * series moves both limits further, since checkpoints would otherwise take a fifth of the time.
  */
 const minWork = 1_500_000;
 const maxJournalBytes = 256 * 1024 * 1024;
+const manySeries = 2_000_000;
+const perFurtherSeries = { work: 3, journalBytes: 80 };
 const maxRecoveredBytes = 32 * 1024 * 1024;
 /** The minimum time between two syncs. Entries that arrive in between share the next sync. */
 const syncMillis = 25;
@@ -180,9 +183,10 @@ export class Log implements LogHead {
   /** Begins a checkpoint if one is due, or tests a disk that has failed. Call it at each tick. */
   maintain(): void {
     const { work, aggregation, isBusy } = this.#state;
+    const further = Math.max(0, aggregation.seriesCount - manySeries);
     const isLong =
-      work > Math.max(minWork, 1.5 * aggregation.seriesCount) ||
-      (this.#journal?.sizeBytes ?? 0) > maxJournalBytes;
+      work > Math.max(minWork, 1.5 * aggregation.seriesCount) + perFurtherSeries.work * further ||
+      (this.#journal?.sizeBytes ?? 0) > maxJournalBytes + perFurtherSeries.journalBytes * further;
     if (!this.isIdle || isBusy || !(isLong || this.#journalState !== "whole")) return;
     void this.#exclusively(async () => {
       try {
