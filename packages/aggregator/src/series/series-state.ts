@@ -57,15 +57,6 @@ export function noteInterval(cadence: Cadence, millis: number): void {
   cadence.intervalMillis = intervalOf(codeOf(millis));
 }
 
-/** Whether a regular series whose last sample is at `lastMillis` should have had another before `endMillis`. */
-export function isOverdue(
-  { intervalMillis, isRegular }: Cadence,
-  lastMillis: number,
-  endMillis: number,
-): boolean {
-  return isRegular && lastMillis + intervalMillis < endMillis;
-}
-
 const stateBytes = 32;
 /** A block of a snapshot has 2 ** 15 states, or 1 MiB. */
 const blockBits = 15;
