@@ -353,7 +353,11 @@ export class Delivery {
       if (active && result !== undefined && result.accepted > 0)
         active.acceptedMillis = flush.endMillis;
       const hasRoom = parts && (await receiver.hasRoom?.(parts.zeros, term.signal, all));
-      if (parts && hasRoom) await receiver.send(parts.rest, term.signal, all);
+      if (parts && hasRoom) {
+        // A successor may have been refused meanwhile, and have added them to their totals.
+        await this.#confirmTerm({ receiver: lane.name, windowMillis, endMillis: lane.sentMillis });
+        await receiver.send(parts.rest, term.signal, all);
+      }
       const refused = hasRoom ? undefined : parts?.companions;
       if (progress !== undefined)
         term.append({ kind: "sent", receiver: lane.name, windowMillis, ...progress, refused });
