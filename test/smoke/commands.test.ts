@@ -72,6 +72,10 @@ describe("npm start", () => {
             : await isReady(aggregator);
           return isThere || undefined;
         });
+        if (isFirst) {
+          const status = await (await fetch(`http://${aggregator}/status`)).text();
+          assert.match(status, /"(?:passesOriginals": ?true|originals": ?"send")/);
+        }
       } finally {
         // First to npm alone, as a supervisor does; then a kill of the whole group.
         if (isFirst) process.kill(pid, "SIGTERM");
