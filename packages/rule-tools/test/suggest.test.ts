@@ -534,3 +534,18 @@ test("suggestRules names the readers that cost the most, also if two need the sa
     ["other 22", "High 22"],
   );
 });
+
+test("suggestRules folds every route of a metric that has many", () => {
+  const table = new SeriesTable();
+  for (let route = 1; route <= 60; route++)
+    for (let id = 1000; id < 1100; id++)
+      table.add(parseMetric(`c_total{job="j",path="/${"x".repeat(route)}/${id}"}`));
+  const text = "sum by (path) (rate(c_total[5m]))";
+  const readers = new Readers([{ file: "f", line: 1, place: "A", text, timing: {} }]);
+  const types = new FamilyTypes();
+  const { suggestions } = suggestRules(
+    { table, types, readers, covered: new Map(), ruleNames: new Set(), cadences: new Map() },
+    usual,
+  );
+  assert.equal(suggestions.length, 60);
+});

@@ -14,9 +14,6 @@ import { findIds } from "./ids.ts";
 import { advise, splitByNarrowReaders } from "./narrow-readers.ts";
 import { partOf } from "./parts.ts";
 
-/** The most routes of one metric that are tried. Each costs a pass over the metric's series. */
-const maxRoutes = 50;
-
 /** Splits a metric by the routes in one of its labels, if that saves much more. */
 export function splitByRoutes(
   whole: Advised,
@@ -52,7 +49,6 @@ function routesAmong(paths: readonly string[]): readonly string[] {
   return [...counts]
     .filter(([, count]) => count > 1)
     .sort(([one, count], [other, otherCount]) => otherCount - count || compareUtf8(one, other))
-    .slice(0, maxRoutes)
     .map(([route]) => route);
 }
 
