@@ -136,6 +136,8 @@ interface Closing {
   readonly endMillis: number;
   /** Whether its increase includes that of a gap since the last result, which a starting value would make a spike. */
   readonly resumes: boolean;
+  /** Whether a total repeats its value if the window has no samples. */
+  readonly isFlat: boolean;
 }
 
 /** A placeholder whose period contains no time. */
@@ -262,8 +264,14 @@ export class Output {
    * Whether a total repeats its value if a window has no samples. Before the end of a gap it has no
    * result instead, so that `rate()` divides the gap's increase by the gap's whole length.
    */
-  #isFlat(endMillis: number): boolean {
-    return this.#isLive && !this.#windows.some((window) => hasGapBefore(window, endMillis));
+  #isFlat(endMillis: number, results: Results): boolean {
+    if (!this.#isLive) return false;
+    const last = this.#windows.findIndex((window) => hasGapBefore(window, endMillis));
+    if (last < 0) return true;
+    // If the shard leaves before that window, the missing samples may have gone to its next owner,
+    // and this total never counts their increase.
+    const until = this.#windows.slice(0, last + 1);
+    return until.some(({ period }) => !results.wants(this, period.startMillis));
   }
 
   /** Whether it sums counters into one total that it sends itself. */
@@ -511,7 +519,8 @@ export class Output {
     if (isLate && !this.#writeCompanion(window, results)) countAtOnce(window);
     const resumes = isLate && this.#resultMillis > -Infinity && this.hasTotals;
     noteMixedBuckets(window, results);
-    this.#finishAll(window, { startMillis, endMillis, resumes }, results);
+    const isFlat = this.#isFlat(endMillis, results);
+    this.#finishAll(window, { startMillis, endMillis, resumes, isFlat }, results);
   }
 
   /** Makes what receivers have the own total, unless the other release is ahead for a known reason. */
@@ -574,7 +583,7 @@ export class Output {
   }
 
   #finishAll(window: Window | undefined, closing: Closing, results: Results): void {
-    const isFlat = this.#isFlat(closing.endMillis);
+    const { isFlat } = closing;
     for (const [index, type] of this.plan.aggregations.entries()) {
       const result = window?.accumulator.result(type, isFlat);
       const total = isFlat ? this.#histogramTotal : undefined;
@@ -595,7 +604,7 @@ export class Output {
     for (const [place, step] of steps.entries()) {
       if (step.type === "rollup") return this.#forward(value, closing, results);
       const { transformation } = step;
-      const goesOn = this.#isFlat(endMillis) && place === 0 && !kind.startsWith("histogram");
+      const goesOn = closing.isFlat && place === 0 && !kind.startsWith("histogram");
       if (goesOn && transformation === "Add") value ??= 0;
       if (transformation === "Reset") hasReset = true;
       else if (value !== undefined) {

@@ -90,6 +90,15 @@ test("a backlog that arrives after a cut-over counts at the new owner alone", ()
   assert.deepEqual(next, totals({ 100.001: 0, 120: 70 }));
 });
 
+test("a sample that went to the next owner of a shard makes no gap for the former one", () => {
+  const { ownership } = new Harness(rules).aggregation.options;
+  const owns = (_: string, startMillis: number) => startMillis < 120_000;
+  const it = new Harness(rules, { ownership: { ...ownership, owns } });
+  // The scrape at 125 s is missing. The next one arrives, since the shard is about to return.
+  it.add([5, 35, 65, 95, 155].flatMap((at) => scrapes("a", at, at)));
+  assert.equal(it.close(120)["x_total @120"], 90);
+});
+
 test("a total starts from 0 when its shard returns, even if it was idle all the time", () => {
   const { ownership } = new Harness(rules).aggregation.options;
   const owns = (_: string, startMillis: number) => startMillis < 80_000 || startMillis >= 100_000;
