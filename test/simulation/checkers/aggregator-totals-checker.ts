@@ -113,8 +113,9 @@ export class TotalChecker {
   }
 
   /** Judges a window after the end of its rule, in which only what it owes from before may count. */
-  judgeReturn({ endMillis }: Terms, readings: readonly Reading[]): void {
-    const total = this.#read(readings, endMillis - this.#timing.windowMillis, false);
+  judgeReturn({ endMillis, ownerBeganMillis }: Terms, readings: readonly Reading[]): void {
+    const hasMoved = ownerBeganMillis >= (this.#last?.[0] ?? Infinity);
+    const total = this.#read(readings, endMillis - this.#timing.windowMillis, hasMoved);
     this.#windows.push({ endMillis, total, companions: 0 });
     const owed = (this.#due ?? []).filter(({ ownMillis }) => ownMillis <= this.#ruledMillis);
     this.#checkRanges(owed, endMillis, true);
