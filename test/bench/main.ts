@@ -7,13 +7,14 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 
 import { etcdBinary } from "../support/etcd-process.ts";
-import { measureAggregator } from "./aggregator/aggregator-bench.ts";
+import { measureAggregator, measureLargeMetric } from "./aggregator/aggregator-bench.ts";
 import { vmagent, vmagentVersion } from "./aggregator/contenders.ts";
+import { measureLargePair } from "./aggregator/large-pair-bench.ts";
 import { measureMix } from "./aggregator/mix-bench.ts";
 import { measureReplicas } from "./aggregator/replicas-bench.ts";
 import { measureConsole } from "./console/console-bench.ts";
 import { measureDiscovery } from "./discovery/discovery-bench.ts";
-import { measureFleet } from "./fleet/fleet-bench.ts";
+import { measureFleet, measureGrowth } from "./fleet/fleet-bench.ts";
 import { measureLibrary } from "./library/library-bench.ts";
 import { runBench } from "./bench.ts";
 import { questions } from "./catalogue.ts";
@@ -82,9 +83,15 @@ async function run(options: BenchOptions): Promise<void> {
   const hasAggregator = groups.includes("aggregator");
   if (hasAggregator && vmagent !== undefined)
     process.stdout.write(`compared with ${await vmagentVersion(vmagent)}\n`);
-  if (hasAggregator)
-    for await (const line of measureMix(options.scale.series, parts))
+  const largeCount = options.scale.series * 100;
+  const mixParts = parts.filter((part) => part !== "large-pair" && part !== "large-metric");
+  if (hasAggregator && (parts.length === 0 || mixParts.length > 0))
+    for await (const line of measureMix(options.scale.series, mixParts))
       process.stdout.write(`${line}\n`);
+  if (hasAggregator && parts.includes("large-metric"))
+    process.stdout.write(`${await measureLargeMetric(largeCount)}\n`);
+  if (hasAggregator && parts.includes("large-pair"))
+    for await (const line of measureLargePair(largeCount)) process.stdout.write(`${line}\n`);
   if (hasAggregator && parts.length === 0)
     for await (const line of measureAggregator([options.scale.series, options.scale.series * 10]))
       process.stdout.write(`${line}\n`);
@@ -98,8 +105,9 @@ async function run(options: BenchOptions): Promise<void> {
       process.stdout.write(`${line}\n`);
   const hasFleet = groups.includes("fleet");
   const profileFolder = options.isProfiled ? `${cacheFolder}/profiles` : undefined;
+  const measureHosts = parts.includes("growth") ? measureGrowth : measureFleet;
   if (hasFleet)
-    for await (const line of measureFleet({ ...options, restMillis: 20_000, profileFolder }))
+    for await (const line of measureHosts({ ...options, restMillis: 20_000, profileFolder }))
       process.stdout.write(`${line}\n`);
   const hasConsole = groups.includes("console");
   if (hasConsole) for await (const line of measureConsole()) process.stdout.write(`${line}\n`);

@@ -63,6 +63,12 @@ export async function memoryOf(pids: readonly number[]): Promise<Memory> {
   };
 }
 
+/** How many bytes a process has written to files. */
+export async function writtenBytes(pid: number): Promise<number> {
+  const text = await readFile(`/proc/${pid}/io`, "utf8");
+  return Number(/^write_bytes: (\d+)/m.exec(text)?.[1]);
+}
+
 /** Lets the kernel measure peaks of memory from now on. */
 export async function forgetPeaks(pids: readonly number[]): Promise<void> {
   await Promise.all(pids.map((pid) => writeFile(`/proc/${pid}/clear_refs`, "5")));

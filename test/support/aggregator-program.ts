@@ -1,4 +1,5 @@
 /** An aggregator as a process, with a store of its own that has had its rules since ever. */
+import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { connect } from "@quorate/client";
@@ -67,9 +68,15 @@ export class AggregatorProgram implements AsyncDisposable {
     await this.#program.errorOutput(pattern);
   }
 
+  /** What the present process has logged. */
+  get log(): string {
+    return this.#program.stderr;
+  }
+
   /** Kills the process, and waits until the next one takes samples. */
-  async restart(): Promise<void> {
+  async restart({ losesDisk = false } = {}): Promise<void> {
     await this.#program[Symbol.asyncDispose]();
+    if (losesDisk) await rm(join(this.#cluster.directory, "aggregator-a"), { recursive: true });
     this.#program = this.#spawn();
     await whenReady(this.#program, this.url);
   }

@@ -90,6 +90,10 @@ export class ChildProgram implements AsyncDisposable {
     return this.#stdout;
   }
 
+  get stderr(): string {
+    return this.#stderr;
+  }
+
   write(text: string): void {
     this.#child.stdin.write(text);
   }

@@ -67,6 +67,32 @@ export async function* measureAggregator(counts: readonly number[]): AsyncGenera
   );
 }
 
+/** Measures one instance with so many series that only a few scrapes are affordable. */
+export async function measureLargeMetric(count: number): Promise<string> {
+  const load = new SeriesLoad(summed, count);
+  await using aggregator = await startAggregator("drop", [`--max-series=${2 * count}`]);
+  await using peer = vmagent === undefined ? undefined : await startVmagent(vmagent);
+  const run = new Run(load, aggregator, peer);
+  const scrape = async (times: number): Promise<readonly number[]> => {
+    process.stderr.write(`${times} scrapes of ${digits(count)} series\n`);
+    return await run.scrape(times, remoteWrite(load));
+  };
+  const fresh = await scrape(1);
+  await scrape(1);
+  run.slowestMillis.fill(0);
+  const known = await scrape(6);
+  const memory = await Promise.all(run.contenders.map(({ pid }) => memoryOf([pid])));
+  const killedMillis = performance.now();
+  await aggregator.restart();
+  return tableOf(`one metric, ${digits(count)} series`, [
+    ["us a sample of a known series", known],
+    ["us a new series", fresh],
+    ["peak memory, MiB", memory.map(({ residentBytesMax }) => residentBytesMax / 2 ** 20)],
+    ["slowest response, ms", run.slowestMillis],
+    ["restart after a kill, s", [(performance.now() - killedMillis) / 1_000]],
+  ]);
+}
+
 export function tableOf(
   heading: string,
   rows: readonly Row[],

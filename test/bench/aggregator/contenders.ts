@@ -49,7 +49,10 @@ export interface Router extends Contender {
 }
 
 /** @param originals - What becomes of samples that no rule is about. */
-export async function startAggregator(originals: "drop" | "send"): Promise<Aggregator> {
+export async function startAggregator(
+  originals: "drop" | "send",
+  flags: readonly string[] = [],
+): Promise<Aggregator> {
   const receiver = await Receiver.start();
   // On 127.0.0.1, a free port is reserved by a UDP socket.
   const statsd = { host: "127.0.0.2", port: (await freePorts(1))[0] ?? 0 };
@@ -58,6 +61,7 @@ export async function startAggregator(originals: "drop" | "send"): Promise<Aggre
     flags: [
       ...[`--remote-write-url=${receiver.url}`, `--originals=${originals}`],
       `--statsd-address=${statsd.host}:${statsd.port}`,
+      ...flags,
     ],
   });
   return {

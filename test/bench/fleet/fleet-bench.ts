@@ -51,7 +51,7 @@ export async function* measureFleet(options: FleetOptions): AsyncGenerator<strin
       : cluster.profile(`${profileFolder}/fleet-${name}`, () => fleet.usageOf(work));
   yield `${hosts} hosts, ${hosts * instancesPerHost} instances. Processor time is that of all three members; * marks wall-clock time.`;
 
-  const start = await profiled("start", () => standIns.call("start"));
+  const start = await profiled("start", () => standIns.start());
   yield `first start: ${digits(start.seconds)} s*, ${digits((1e3 * start.cpuSeconds) / hosts)} ms of processor time for each host`;
   const full = await measureAgent(cluster, third, asking);
   yield `a real agent: ${mebibytes(full.residentBytes)} MiB, ${digits(full.residentBytes / empty.residentBytes)} times as much as in an empty cluster`;
@@ -75,6 +75,54 @@ export async function* measureFleet(options: FleetOptions): AsyncGenerator<strin
   yield* fleet.troubles();
   yield await fleet.deaths(owner, asking.token);
   yield `load average of the machine: ${loadavg().map(digits).join(", ")}`;
+}
+
+/**
+ * Measures only what a host costs the members, beyond what they need without hosts. That takes a
+ * third of the time, so that sizes can be compared.
+ */
+export async function* measureGrowth(options: FleetOptions): AsyncGenerator<string> {
+  const { hosts, restMillis, profileFolder } = options;
+  await using cluster = new SecuredCluster();
+  const names = Array.from({ length: hosts }, (_, host) => nameOf(host));
+  const [one, two, ...others] = await cluster.start(["a1", "a2", ...names]);
+  if (!one || !two) throw new Error("Cannot connect the real agents");
+  await using _owner = await startRealAgent(cluster, "a1", one);
+  await using _standby = await startRealAgent(cluster, "a2", two);
+  using standIns = new StandIns();
+  await standIns.create(others);
+  const fleet = new Fleet(cluster, standIns, options);
+  const measure = (name: string, work: () => Promise<unknown>): Promise<Usage> =>
+    profileFolder === undefined
+      ? fleet.usageOf(work)
+      : cluster.profile(`${profileFolder}/fleet-${hosts}-${name}`, () => fleet.usageOf(work));
+  const empty = await fleet.usageOf(() => delay(restMillis / 4));
+  const emptyBytes = (await memoryOf(cluster.pids)).anonymousBytes;
+  const lineOf = async (what: string, seconds: number, unit: string): Promise<string> => {
+    const { anonymousBytes } = await memoryOf(cluster.pids);
+    const kilobytes = (anonymousBytes - emptyBytes) / 3 / hosts / 1e3;
+    const cost = `${digits((1e3 * seconds) / hosts)} ${unit} and ${digits(kilobytes)} kB of a member`;
+    return `  ${what}: ${cost}, which has ${mebibytes(anonymousBytes / 3)} MiB; ${await fleet.wronged()}`;
+  };
+  const beyond = (rest: Usage, { cpuSeconds: used, seconds }: Usage): number =>
+    used - (rest.cpuSeconds / rest.seconds) * seconds;
+
+  yield `one of ${hosts} hosts takes of the processor time of all three members:`;
+  const start = await measure("start", () => standIns.start());
+  yield await lineOf(`first start, ${digits(start.seconds)} s*`, beyond(empty, start), "ms");
+  // The members still collect the garbage of the start.
+  await delay(restMillis / 2);
+  const rest = await measure("rest", () => delay(restMillis));
+  yield await lineOf("at rest", beyond(empty, rest) / rest.seconds, "ms a second");
+  await cluster.backUp();
+  await cluster.restore();
+  await cluster.startMembers();
+  const restore = await measure("restore", async () => {
+    await fleet.untilCurrent();
+    await delay(restMillis);
+  });
+  const seconds = restore.seconds - restMillis / 1e3;
+  yield await lineOf(`after a restore, ${digits(seconds)} s*`, beyond(empty, restore), "ms");
 }
 
 /** What happens to a fleet that runs. */
@@ -219,7 +267,7 @@ class Fleet {
     };
     const usage = await this.usageOf(async () => {
       await Promise.all(Array.from({ length: parallel }, workOff));
-      await this.#untilCurrent();
+      await this.untilCurrent();
     });
     const told = ((await this.#heard()).changes - before.changes) / count;
     return `${what}: ${writesOf(usage, count)}, ${digits(told)} changes sent to hosts, ${this.#millisEach(usage, count)}`;
@@ -228,14 +276,14 @@ class Fleet {
   async #recovery(): Promise<string> {
     const { pids } = this.#cluster;
     const [cpuBefore, beginMillis] = [await cpuSeconds(pids), performance.now()];
-    await this.#untilCurrent();
+    await this.untilCurrent();
     const seconds = (performance.now() - beginMillis) / 1e3;
     const cpu = (await cpuSeconds(pids)) - cpuBefore;
     await delay(this.#options.restMillis);
     return `all agents are current after ${digits(seconds)} s* and ${digits(cpu)} s of processor time, ${await this.wronged()}`;
   }
 
-  async #untilCurrent(): Promise<void> {
+  async untilCurrent(): Promise<void> {
     const sinceMillis = Date.now();
     await untilExactly(waitMillis, "all agents to be current", async () => {
       await delay(200);

@@ -8,6 +8,7 @@ const parallel = 5;
 const probeMillis = 10_000;
 
 const standIns = new Map<number, StandIn>();
+let started = 0;
 
 async function forEach(work: (standIn: StandIn) => Promise<void>): Promise<void> {
   const queue = [...standIns.values()].values();
@@ -27,10 +28,12 @@ const commands = {
     forEach(async (standIn) => {
       await standIn.start();
       await standIn.register();
+      started += 1;
       void delay(Math.random() * probeMillis).then(() =>
         setInterval(() => standIn.probe(), probeMillis),
       );
     }),
+  started: () => started,
   restart: () =>
     forEach(async (standIn) => {
       await standIn.stop({ isOrderly: true });

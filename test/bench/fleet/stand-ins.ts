@@ -6,6 +6,7 @@ import type { Commands } from "./stand-ins-process.ts";
 
 const hostsPerProcess = 100;
 const commandMillis = 30 * 60_000;
+const progressMillis = 15_000;
 
 export class StandIns implements Disposable {
   readonly #children: ChildProcess[] = [];
@@ -29,6 +30,16 @@ export class StandIns implements Disposable {
       const own = [...connections.entries()].filter(([host]) => host % count === index);
       await this.#ask(child, "create", [connections.length, own]);
     }
+  }
+
+  /** Starts all hosts, and says how far that is on standard error. */
+  async start(): Promise<void> {
+    const show = async (): Promise<void> => {
+      const started = (await this.call("started")).reduce((sum, count) => sum + count, 0);
+      process.stderr.write(`${started} hosts have started\n`);
+    };
+    const timer = setInterval(() => void show().catch(() => undefined), progressMillis);
+    await this.call("start").finally(() => clearInterval(timer));
   }
 
   /** @returns The result of each process. */

@@ -1,7 +1,7 @@
 /**
  * What the Prometheus of a Kubernetes cluster sends by remote write 1.0. A quarter of the series are histograms of
  * applications, which the rules sum; a fifth are cAdvisor's, and the rest are exporters'. There are over 900 names.
- * Series are spread over eight queues, and come with exemplars, metadata and staleness markers.
+ * Series are spread over several queues, and come with exemplars, metadata and staleness markers.
  *
  * The same clock gives the same bytes.
  */
@@ -14,6 +14,7 @@ import {
   exporterPage,
   histogramsOf,
   type Page,
+  type PageSeries,
   prefixOf,
   times,
 } from "./mix-pages.ts";
@@ -24,7 +25,6 @@ export const summedPrefix = "app_";
 const applications = 30;
 const servicePods = 5;
 const podSeries = 168;
-const queueCount = 8;
 /** In each scrape, one pod in this many is replaced. */
 const podLifeScrapes = 100;
 
@@ -49,6 +49,13 @@ export interface MixRequest {
   readonly share: number;
 }
 
+/** What the summed series of a pod have gained since its last scrape, all together. */
+export interface Increase {
+  readonly job: string;
+  readonly atMillis: number;
+  readonly amount: number;
+}
+
 interface Target {
   readonly id: number;
   readonly page: Page;
@@ -65,23 +72,30 @@ interface Target {
 export class Mix {
   /** How many series the sums without `instance`, `node` and `pod` have, and how many of those grow. */
   readonly sums: { readonly all: number; readonly growing: number };
+  /** Called for each scrape of a pod but its first. */
+  onIncrease: ((increase: Increase) => void) | undefined;
   readonly #queues: readonly Queue[];
   readonly #targets: Target[] = [];
   readonly #metadata: readonly Uint8Array[];
   #ids = 0;
   #scrapes = 0;
+  #isRolloutDue = false;
 
   /**
    * @param series - The number of series, at least 1,000.
    * @param requestSamples - Prometheus' `max_samples_per_send`, which includes exemplars.
+   * @param queueCount - The number of Prometheus' shards.
    */
-  constructor(series: number, requestSamples: number) {
+  constructor(series: number, requestSamples: number, queueCount: number = 8) {
     this.#queues = times(queueCount, (queue) => new Queue(queue, requestSamples));
     const pods = Math.ceil(series / 4 / podSeries);
-    const pages = times(Math.ceil(pods / servicePods), (at) => applicationPage(at % applications));
+    const distinct = times(applications, applicationPage);
+    const pages = times(Math.ceil(pods / servicePods), (at) => distinct[at % applications] ?? []);
     let left = series;
     const add = (job: string, page: Page, service?: number): void => {
-      this.#targets.push(this.#target(job, page.slice(0, left), service));
+      this.#targets.push(
+        this.#target(job, left < page.length ? page.slice(0, left) : page, service),
+      );
       left -= page.length;
     };
     for (const service of times(pods, (pod) => pod % pages.length))
@@ -98,6 +112,11 @@ export class Mix {
     this.#metadata = metadataOf([...pages.slice(0, applications), ...shown, containerPage(0, 1)]);
   }
 
+  /** Replaces a tenth of the applications' pods in the next scrape. */
+  rollOut(): void {
+    this.#isRolloutDue = true;
+  }
+
   /**
    * Scrapes each target once. Samples that do not fill a request wait for the next scrape, or for {@link Mix.rest}.
    *
@@ -105,9 +124,11 @@ export class Mix {
    */
   *scrape(clock: (share: number) => number): Generator<MixRequest> {
     this.#scrapes += 1;
+    const lifeScrapes = this.#isRolloutDue ? 10 : podLifeScrapes;
+    this.#isRolloutDue = false;
     for (const [at, known] of this.#targets.entries()) {
       const [share, { id, page, service, scrapes }] = [at / this.#targets.length, known];
-      const isDue = (id + 37 * this.#scrapes) % podLifeScrapes === 0;
+      const isDue = (id + 37 * this.#scrapes) % lifeScrapes === 0;
       let target = known;
       if (isDue && service !== undefined && scrapes > 0) {
         yield* this.#append(known, clock(share), share, true);
@@ -117,7 +138,7 @@ export class Mix {
     }
     if (this.#scrapes % 4 !== 2) return;
     for (const body of this.#metadata)
-      yield { queue: queueCount, body, samples: 0, passed: 0, share: 1 };
+      yield { queue: this.#queues.length, body, samples: 0, passed: 0, share: 1 };
   }
 
   /** The requests that are not full yet. */
@@ -133,10 +154,16 @@ export class Mix {
     const zero = Buffer.of(0x12, 1 + time.length, 0x10, ...time);
     const sample = Buffer.of(0x12, 10 + time.length, 0x09, ...Buffer.alloc(8), 0x10, ...time);
     if (isGone) sample.writeBigUInt64LE(0x7ff0_0000_0000_0002n, 3);
+    const pace = 1 + (target.id % 5);
+    if (target.service !== undefined && target.scrapes > 1 && !isGone) {
+      const steps = target.page.slice(0, podSeries).reduce((sum, { step }) => sum + step, 0);
+      const job = `service-${target.service}`;
+      this.onIncrease?.({ job, atMillis: target.lastMillis, amount: pace * steps });
+    }
     for (const [at, { start, step, hasExemplar }] of target.page.entries()) {
-      const queue = this.#queues[scatter(target.id * 2_048 + at) % queueCount] as Queue;
+      const queue = this.#queues[scatter(target.id * 2_048 + at) % this.#queues.length] as Queue;
       const labels = target.labels.subarray(target.ends[at - 1] ?? 0, target.ends[at]);
-      const value = start * (1 + (target.id % 17)) + step * target.scrapes * (1 + (target.id % 5));
+      const value = start * (1 + (target.id % 17)) + step * target.scrapes * pace;
       if (!isGone) sample.writeDoubleLE(value, 3);
       queue.samples += 1;
       if (target.service === undefined || at >= podSeries) queue.passed += 1;
@@ -156,12 +183,14 @@ export class Mix {
       node: `ip-10-1-${id % 11}-${id % 89}.eu-central-1.internal`,
       pod: `${job}-${digitsOf(job, 9)}-${digitsOf(id, 5)}`,
     };
-    const all = page.map(({ labels }) =>
-      writeLabels(protobuf.Writer.create(), { ...own, ...labels }).finish(),
+    const encoded = new Map(
+      Object.entries(own).map(([name, value]) => [name, labelOf(name, value)]),
     );
+    const all = page.map((series) => labelsOf(series, encoded));
     let end = 0;
     const ends = Uint32Array.from(all, ({ length }) => (end += length));
-    return { id, page, service, labels: Buffer.concat(all), ends, scrapes: 0, lastMillis: 0 };
+    const labels = Buffer.from(all.join(""), "latin1");
+    return { id, page, service, labels, ends, scrapes: 0, lastMillis: 0 };
   }
 }
 
@@ -206,6 +235,37 @@ class Queue {
 function scatter(number: number): number {
   const mixed = Math.imul(number + 1, 0x7feb_352d);
   return Math.imul(mixed ^ (mixed >>> 15), 0x846c_a68b) >>> 12;
+}
+
+/** The sorted names of a series' labels, with those of its target. Many targets share a page. */
+const labelNames = new WeakMap<PageSeries, readonly string[]>();
+
+/** Encodes labels as one character for each byte, which is quick enough for ten million series. */
+function labelsOf(series: PageSeries, ofTarget: ReadonlyMap<string, string>): string {
+  const { labels } = series;
+  let names = labelNames.get(series);
+  if (names === undefined) {
+    names = [...new Set([...ofTarget.keys(), ...Object.keys(labels)])].sort();
+    labelNames.set(series, names);
+  }
+  let text = "";
+  for (const name of names) {
+    const value = labels[name];
+    text += value === undefined ? ofTarget.get(name) : labelOf(name, value);
+  }
+  return text;
+}
+
+function labelOf(name: string, value: string): string {
+  return fieldOf(0x0a, fieldOf(0x0a, name) + fieldOf(0x12, value));
+}
+
+/** A field of protobuf with less than 16 KiB of ASCII. */
+function fieldOf(tag: number, text: string): string {
+  const { length } = text;
+  return length < 0x80
+    ? String.fromCharCode(tag, length) + text
+    : String.fromCharCode(tag, 0x80 | (length & 0x7f), length >> 7) + text;
 }
 
 function writeLabels(writer: protobuf.Writer, labels: Labels): protobuf.Writer {
