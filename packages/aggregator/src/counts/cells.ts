@@ -1,4 +1,4 @@
-import { type Census, sampling, seriesLabel, splitKey } from "./census.ts";
+import { type Census, recordsPerPiece, sampling, seriesLabel, splitKey } from "./census.ts";
 
 /** The estimated size of one metric in one job. */
 export interface Cell {
@@ -11,16 +11,19 @@ export interface Cell {
   readonly routes?: ReadonlyMap<string, readonly string[]> | undefined;
 }
 
-/** Estimates all cells of a census from their sampled series. The keys are those of the census. */
-export function cellsOf({ tables }: Census): ReadonlyMap<string, Cell> {
+/** Estimates all cells of a census from their sampled series, in steps. The keys are those of the census. */
+export function* cellsOf({ tables }: Census): Generator<undefined, ReadonlyMap<string, Cell>> {
+  let records = 0;
   const sampled = new Map<string, Map<string, number>>();
   for (const [key, { count }] of tables.labels) {
+    if (++records % recordsPerPiece === 0) yield;
     const [label, cell] = splitKey(key);
     sampled.set(cell, (sampled.get(cell) ?? new Map<string, number>()).set(label, count));
   }
   const routes = routesOf(tables.routes, sampled);
   const cells = new Map<string, Cell>();
   for (const [key, { count }] of tables.cells) {
+    if (++records % recordsPerPiece === 0) yield;
     const [metric, job] = splitKey(key);
     const series = count * sampling;
     const read = sampled.get(key)?.get(seriesLabel) ?? 0;

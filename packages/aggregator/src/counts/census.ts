@@ -44,6 +44,8 @@ const tableNames: readonly Table[] = [
 /** A record begins with its table's number, and the lengths of its key and of its sketch. */
 const headBytes = 5;
 const keyLengthMax = 400;
+/** The number of records that are handled before the event loop gets a turn. */
+export const recordsPerPiece = 1_000;
 
 /** One series in this many is sampled, by its hash, so all processes choose the same ones. */
 export const sampling = 16;
@@ -78,44 +80,73 @@ export class Census {
     return this.tables[table].size >= tables[table].keysMax;
   }
 
-  encode(): Buffer {
-    let sizeBytes = 0;
-    for (const table of tableNames)
-      for (const [key, sketch] of this.tables[table])
-        sizeBytes += headBytes + Buffer.byteLength(key) + sketch.encodedBytes;
-    const bytes = Buffer.alloc(sizeBytes);
-    let at = 0;
+  /** Encodes the census in pieces. Sketches may grow between two pieces. */
+  *pieces(): Generator<Buffer> {
     for (const [number, table] of tableNames.entries()) {
-      for (const [key, sketch] of this.tables[table]) {
-        const keyBytes = bytes.write(key, at + headBytes);
-        bytes.writeUInt8(number, at);
-        bytes.writeUInt16LE(keyBytes, at + 1);
-        bytes.writeUInt16LE(sketch.encodedBytes, at + 3);
-        sketch.write(bytes, at + headBytes + keyBytes);
-        at += headBytes + keyBytes + sketch.encodedBytes;
+      let piece: (readonly [key: string, sketch: Sketch])[] = [];
+      for (const entry of this.tables[table]) {
+        if (piece.push(entry) < recordsPerPiece) continue;
+        yield encodeRecords(number, piece);
+        piece = [];
       }
+      if (piece.length > 0) yield encodeRecords(number, piece);
     }
-    return bytes;
   }
 
-  /** Adds an encoded census, without the tables that only later releases know. @throws RangeError if it is cut off. */
-  merge(encoded: Uint8Array): this {
-    const bytes = Buffer.from(encoded.buffer, encoded.byteOffset, encoded.length);
-    for (let at = 0; at < bytes.length;) {
-      const table = tableNames[bytes.readUInt8(at)];
-      const begin = at + headBytes + bytes.readUInt16LE(at + 1);
-      const end = begin + bytes.readUInt16LE(at + 3);
-      if (end > bytes.length) throw new RangeError("The sketches end within a record");
-      if (table !== undefined)
-        this.sketchOf(table, bytes.toString("utf8", at + headBytes, begin))?.merge(
-          bytes,
-          begin,
-          end,
-        );
-      at = end;
+  /** Encodes the census in steps. */
+  *encode(): Generator<undefined, Buffer> {
+    const pieces: Buffer[] = [];
+    for (const piece of this.pieces()) {
+      pieces.push(piece);
+      yield;
+    }
+    return Buffer.concat(pieces);
+  }
+
+  /**
+   * Adds encoded censuses in steps, without the tables that only later releases know.
+   *
+   * @throws RangeError if one is cut off.
+   */
+  *merge(all: Iterable<Uint8Array>): Generator<undefined, this> {
+    let records = 0;
+    for (const encoded of all) {
+      const bytes = Buffer.from(encoded.buffer, encoded.byteOffset, encoded.length);
+      for (let at = 0; at < bytes.length;) {
+        if (++records % recordsPerPiece === 0) yield;
+        at = this.#mergeRecord(bytes, at);
+      }
     }
     return this;
   }
+
+  /** @returns The end of the record. */
+  #mergeRecord(bytes: Buffer, at: number): number {
+    const table = tableNames[bytes.readUInt8(at)];
+    const begin = at + headBytes + bytes.readUInt16LE(at + 1);
+    const end = begin + bytes.readUInt16LE(at + 3);
+    if (end > bytes.length) throw new RangeError("The sketches end within a record");
+    const sketch = table && this.sketchOf(table, bytes.toString("utf8", at + headBytes, begin));
+    sketch?.merge(bytes, begin, end);
+    return end;
+  }
+}
+
+function encodeRecords(table: number, records: readonly (readonly [string, Sketch])[]): Buffer {
+  let sizeBytes = 0;
+  for (const [key, sketch] of records)
+    sizeBytes += headBytes + Buffer.byteLength(key) + sketch.encodedBytes;
+  const bytes = Buffer.alloc(sizeBytes);
+  let at = 0;
+  for (const [key, sketch] of records) {
+    const keyBytes = bytes.write(key, at + headBytes);
+    bytes.writeUInt8(table, at);
+    bytes.writeUInt16LE(keyBytes, at + 1);
+    bytes.writeUInt16LE(sketch.encodedBytes, at + 3);
+    sketch.write(bytes, at + headBytes + keyBytes);
+    at += headBytes + keyBytes + sketch.encodedBytes;
+  }
+  return bytes;
 }
 
 /** Joins two parts of a key. A line break in the first one, which is a name, becomes a blank. */

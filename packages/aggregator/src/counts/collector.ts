@@ -1,4 +1,6 @@
 import type { CountPoint, SeriesCounts } from "@quorate/placement/internal";
+import type { Timers } from "@quorate/platform";
+import { inTurns } from "../model/in-turns.ts";
 import { type Cell, cellsOf } from "./cells.ts";
 import { Census, splitKey } from "./census.ts";
 import type { CountOptions } from "./count-settings.ts";
@@ -17,31 +19,35 @@ export class Collector {
   baselines: Baselines = noBaselines;
   readonly #options: CountOptions;
   readonly #dependencies: CollectorDependencies;
+  readonly #timers: Timers;
   /** The sketches that have arrived in this round and in the one before. */
   #arrived = new Census();
-  #earlier: Uint8Array = new Uint8Array();
+  #earlier = new Census();
 
-  constructor(options: CountOptions, dependencies: CollectorDependencies) {
+  constructor(options: CountOptions, dependencies: CollectorDependencies, timers: Timers) {
+    this.#timers = timers;
     this.#options = options;
     this.#dependencies = dependencies;
   }
 
   /** Adds the encoded census of another process. @throws RangeError if it is cut off. */
-  add(encoded: Uint8Array): void {
-    this.#arrived.merge(encoded);
+  async add(encoded: Uint8Array): Promise<void> {
+    await inTurns(this.#timers, this.#arrived.merge([encoded]));
   }
 
   /** Begins a round. Sketches stay for two rounds, so that a process whose turn comes late is not missed. */
   rotate(): void {
-    this.#earlier = this.#arrived.encode();
+    this.#earlier = this.#arrived;
     this.#arrived = new Census();
   }
 
   /** Counts the series in `own` and in the sketches that have arrived. The history is the present point. */
   async collect(own: Uint8Array, atMillis: number, signal: AbortSignal): Promise<SeriesCounts> {
     const options = this.#options;
-    const census = new Census().merge(own).merge(this.#arrived.encode()).merge(this.#earlier);
-    const cells = cellsOf(census);
+    const census = new Census();
+    for (const pieces of [[own], this.#arrived.pieces(), this.#earlier.pieces()])
+      await inTurns(this.#timers, census.merge(pieces));
+    const cells = await inTurns(this.#timers, cellsOf(census));
     const metrics = new Set(census.tables.metrics.keys());
     const found = detectExplosions(this.baselines, { ...census.tables, atMillis, cells }, options);
     this.baselines = found.baselines;

@@ -18,6 +18,7 @@ import { createTicket, shardSetWriter } from "@quorate/placement";
 import { countsPrefix, isSeriesCounts, type SeriesCounts } from "@quorate/placement/internal";
 import { type Logger, messageOf, sleep, toFields } from "@quorate/platform";
 import { type SenderCredentials, trustedWriter } from "../input/sender-credentials.ts";
+import { inTurns } from "../model/in-turns.ts";
 import { openRequest, StatusError } from "../storage/state-transfer.ts";
 import { Collector, type CollectorDependencies } from "./collector.ts";
 import type { CountOptions } from "./count-settings.ts";
@@ -62,13 +63,15 @@ export class Counting {
     options: CountOptions & { readonly prefix: string },
     dependencies: CountingDependencies,
   ) {
-    const { collecting, logger } = dependencies;
+    const { client, collecting, logger } = dependencies;
     this.#options = options;
     this.#dependencies = dependencies;
     this.#roundMillis = options.countWindowMillis / roundsInWindow;
     this.counter = options.countWindowMillis > 0 ? new SeriesCounter(options.countBy) : undefined;
     this.#collector =
-      this.counter && collecting && new Collector(options, { ...collecting, logger });
+      this.counter &&
+      collecting &&
+      new Collector(options, { ...collecting, logger }, client.runtime.timers);
   }
 
   /** The counts of the cluster; undefined if there are none, or they are out of date. */
@@ -123,7 +126,7 @@ export class Counting {
         const [collector, body] = [this.#collector, await readBody(request, censusBytesMax)];
         if (collector === undefined) throw new HttpError(404, offMessage);
         try {
-          collector.add(body);
+          await collector.add(body);
         } catch (error) {
           if (!(error instanceof RangeError)) throw error;
           throw new HttpError(400, "The body is cut off or invalid: expected encoded sketches");
@@ -156,7 +159,7 @@ export class Counting {
     while (await sleep(client.runtime.timers, pauseMillis(), this.#closed.signal)) {
       const due = Math.floor((this.#nowMillis() - beginMillis) / epochMillis);
       for (epochs = Math.max(epochs, due - epochsInWindow - 1); epochs < due; epochs++)
-        counter.rotate();
+        await inTurns(client.runtime.timers, counter.rotate());
       const round = new AbortController();
       const abort = (): void => round.abort(new Error("the round has taken too long"));
       const deadline = client.runtime.timers.setTimer(roundDeadlineMillis, abort);
@@ -209,7 +212,7 @@ export class Counting {
       this.#nowMillis() + (this.#counts === undefined ? 0 : 1.5 * this.#roundMillis);
     if (this.#nowMillis() < this.#collectsFromMillis) return;
     const counts = await collector.collect(
-      counter.encode(),
+      await inTurns(client.runtime.timers, counter.encode()),
       client.runtime.clock.wallMillis(),
       signal,
     );
@@ -228,6 +231,7 @@ export class Counting {
     signal: AbortSignal,
   ): Promise<void> {
     const { client, tls } = this.#dependencies;
+    const body = await inTurns(client.runtime.timers, counter.encode());
     const authorization = await createTicket(client, countsPrefix(this.#options.prefix), {
       signal,
     });
@@ -237,7 +241,7 @@ export class Counting {
       signal,
       authorization,
       tls: await tls(),
-      body: counter.encode(),
+      body,
     };
     const { response } = await openRequest(new URL(`${exchangePath}?${query}`, url), options);
     const { counts, baselines } = toFields(await json(response));

@@ -9,7 +9,6 @@
 import { hashedLayoutOf, type SeriesBatch, seriesLayout } from "@quorate/samples";
 import { mix } from "../model/mix.ts";
 import { viewOf } from "../series/interner.ts";
-import { Census } from "./census.ts";
 import { CensusTaker } from "./census-taker.ts";
 
 /** The number of closed epochs in the window. */
@@ -67,18 +66,21 @@ export class SeriesCounter {
     return new SeriesCounter(this.#countBy);
   }
 
-  /** Closes the open epoch, and forgets the oldest one. */
-  rotate(): void {
-    this.#closed = [...this.#closed, this.#open.census.encode()].slice(-epochsInWindow);
-    // The newest epoch comes first, so that its keys get the room in full tables.
-    this.#union = this.#closed.reduceRight((all, each) => all.merge(each), new Census()).encode();
+  /** Closes the open epoch, and forgets the oldest one. Only series may be added between its steps. */
+  *rotate(): Generator<undefined> {
+    const { census } = this.#open;
     this.#open = new CensusTaker(this.#countBy);
     this.#isEmpty = true;
+    const earlier = this.#closed.slice(1 - epochsInWindow);
+    this.#closed = [...earlier, yield* census.encode()];
+    // The newest epoch comes first, so that its keys get the room in full tables.
+    yield* census.merge(earlier.toReversed());
+    this.#union = yield* census.encode();
   }
 
-  /** The encoded census of the window. */
-  encode(): Uint8Array {
-    return Buffer.concat([this.#open.census.encode(), this.#union]);
+  /** Encodes the census of the window, in steps. */
+  *encode(): Generator<undefined, Uint8Array> {
+    return Buffer.concat([yield* this.#open.census.encode(), this.#union]);
   }
 
   #hashRun(layout: Int32Array, first: number, count: number, seed: number): void {

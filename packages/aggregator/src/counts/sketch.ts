@@ -8,8 +8,11 @@
  */
 export class Sketch {
   readonly #precision: number;
-  /** An open-addressing table of the hashes, at most half full; 0 marks a free slot. */
-  #hashes = new Int32Array(4);
+  /**
+   * An open-addressing table of the hashes, at most half full; 0 marks a free slot. A census has
+   * up to 200,000 sketches, and so many typed arrays would keep the garbage collector busy.
+   */
+  #hashes = [0, 0, 0, 0];
   #size = 0;
   #registers: Uint8Array | undefined;
 
@@ -25,7 +28,7 @@ export class Sketch {
   get count(): number {
     if (this.#registers === undefined) return this.#size;
     const [size, rankMax] = [this.#registers.length, 33 - this.#precision];
-    const ranks = new Int32Array(256);
+    ranks.fill(0);
     for (const rank of this.#registers) ranks[rank] = (ranks[rank] ?? 0) + 1;
     let sum = 0;
     for (let rank = rankMax; rank >= 1; rank--) sum = (sum + (ranks[rank] ?? 0)) / 2;
@@ -40,14 +43,14 @@ export class Sketch {
 
   /** The hashes in ascending order; none once the count is an estimate. */
   sorted(): readonly number[] {
-    return [...this.#hashes.filter((hash) => hash !== 0).sort()];
+    return this.#hashes.filter((hash) => hash !== 0).sort((one, other) => one - other);
   }
 
   /** @param hash - Its bits must be well mixed. */
   // Hot: test/bench/aggregator.
   add(hash: number): void {
     const registers = this.#registers;
-    const kept = hash === 0 ? 1 : hash;
+    const kept = hash === 0 ? 1 : hash | 0;
     if (registers !== undefined) {
       const precision = this.#precision;
       const index = kept >>> (32 - precision);
@@ -87,14 +90,16 @@ export class Sketch {
   #grow(slots: number): void {
     const [hashes, slotsMax] = [this.#hashes, 1 << (this.#precision - 2)];
     const isExact = hashes.length < slotsMax && slots < Infinity;
-    this.#hashes = isExact ? new Int32Array(Math.min(slots, slotsMax)) : noHashes;
+    this.#hashes = isExact ? Array<number>(Math.min(slots, slotsMax)).fill(0) : noHashes;
     if (!isExact) this.#registers = new Uint8Array(1 << this.#precision);
     this.#size = 0;
     for (const hash of hashes) if (hash !== 0) this.add(hash);
   }
 }
 
-const noHashes = new Int32Array(0);
+const noHashes: number[] = [];
+/** How many registers of a sketch have each rank. */
+const ranks = new Int32Array(256);
 
 /** Ertl's correction for the share of registers that are still 0. */
 function sigma(share: number): number {

@@ -8,11 +8,11 @@ import { RuleStore } from "@quorate/rule-store";
 import { definitionsOf, formatRules } from "@quorate/rules";
 import { startMemberInProcess } from "../../../../test/support/member-in-process.ts";
 import { cellsOf } from "../../src/counts/cells.ts";
-import { Census } from "../../src/counts/census.ts";
 import { type Findings, harmToReceivers, respond } from "../../src/counts/explosion-responder.ts";
 import { SeriesCounter } from "../../src/counts/series-counter.ts";
 import { atStore } from "../../../ctl/test/at-store.ts";
 import { batchOf, type Given, Harness } from "../aggregate/harness.ts";
+import { atOnce, unionOf } from "./steps.ts";
 
 const cluster = await startMemberInProcess();
 const client = connect({ endpoints: cluster.endpoints });
@@ -117,7 +117,7 @@ test("paths with ids get a rule for each route, also for one that appears later,
       1,
     ]);
     counter.add("", batchOf(samples));
-    return [...cellsOf(new Census().merge(counter.encode())).values()];
+    return [...atOnce(cellsOf(unionOf(counter))).values()];
   };
   for (const prefixes of [["users"], ["users"], ["carts", "users"]]) {
     const { state } = await explode("hits_total", { label: "path", cells: cellsWith(...prefixes) });

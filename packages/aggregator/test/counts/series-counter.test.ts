@@ -2,19 +2,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { cellsOf } from "../../src/counts/cells.ts";
-import { Census } from "../../src/counts/census.ts";
 import { leadingLabelOf } from "../../src/counts/collector.ts";
 import { detectExplosions, noBaselines } from "../../src/counts/explosion-detector.ts";
 import { scrapeMillisOf } from "../../src/counts/scrape-times.ts";
 import { SeriesCounter } from "../../src/counts/series-counter.ts";
 import { batchOf } from "../aggregate/harness.ts";
+import { atOnce, unionOf } from "./steps.ts";
 
 const range = (count: number, first = 0) => Array.from({ length: count }, (_, at) => first + at);
 const batch = (series: readonly string[]) => batchOf(series.map((each) => [each, 1, 1]));
 const countsOf = (counter: SeriesCounter, table: "total" | "metrics" | "groups") =>
-  Object.fromEntries(
-    [...new Census().merge(counter.encode()).tables[table]].map(([key, { count }]) => [key, count]),
-  );
+  Object.fromEntries([...unionOf(counter).tables[table]].map(([key, { count }]) => [key, count]));
 
 test("SeriesCounter counts each series once by metric and by label, until the window has passed", () => {
   const counter = new SeriesCounter("team");
@@ -29,11 +27,11 @@ test("SeriesCounter counts each series once by metric and by label, until the wi
   assert.deepEqual(countsOf(counter, "metrics"), { a: 4, b: 1 });
   assert.deepEqual(countsOf(counter, "groups"), { "team\nx": 3, "team\nü": 1, "team\n": 1 });
   for (const _ of range(5)) {
-    counter.rotate();
+    atOnce(counter.rotate());
     counter.add("", batch(['a{team="x",n="1"}']));
   }
   assert.deepEqual(countsOf(counter, "total"), { "": 5 });
-  counter.rotate();
+  atOnce(counter.rotate());
   assert.deepEqual(countsOf(counter, "metrics"), { a: 1 });
 });
 
@@ -85,13 +83,13 @@ for (const [name, seriesAt, expected] of cases) {
     const counter = new SeriesCounter("job");
     let baselines = noBaselines;
     const found = range(11).map((minute) => {
-      if (minute % 2 === 0) counter.rotate();
+      if (minute % 2 === 0) atOnce(counter.rotate());
       counter.add("", batch(seriesAt(minute)));
-      const census = new Census().merge(counter.encode());
+      const census = unionOf(counter);
       const now = {
         ...census.tables,
         atMillis: 60_000 * (minute + 1),
-        cells: cellsOf(census),
+        cells: atOnce(cellsOf(census)),
       };
       const result = detectExplosions(baselines, now, {
         countWindowMillis: 600_000,
@@ -121,8 +119,8 @@ test("jobs of a few series explode from their real size, whatever is sampled and
       ),
     );
     counter.add("", batch(series));
-    const census = new Census().merge(counter.encode());
-    const now = { ...census.tables, atMillis: 60_000 * round, cells: cellsOf(census) };
+    const census = unionOf(counter);
+    const now = { ...census.tables, atMillis: 60_000 * round, cells: atOnce(cellsOf(census)) };
     const result = detectExplosions(baselines, now, options);
     baselines = result.baselines;
     return result.growths
@@ -167,7 +165,7 @@ test("scrapeMillisOf knows a metric's interval, or its job's, although routers t
   );
   scrape(['up{job="web"}'], 10, range(9));
   scrape(fleet(range(4), 200, "web"), 10, [9]);
-  const census = routers.reduce((all, each) => all.merge(each.encode()), new Census());
+  const census = unionOf(...routers);
   const found = ["api", "web", "none"].map((job) => scrapeMillisOf(census, "requests_total", job));
   assert.deepEqual(found, [30_000, 10_000, 15_000]);
   assert.equal(scrapeMillisOf(census, "quick", "api"), 2_000);
@@ -179,8 +177,8 @@ test("usual sizes outlast a pause of the rounds, although the first one after it
   const round = (minute: number, series: readonly string[]) => {
     const counter = new SeriesCounter("job");
     counter.add("", batch(series));
-    const census = new Census().merge(counter.encode());
-    const now = { ...census.tables, atMillis: 60_000 * minute, cells: cellsOf(census) };
+    const census = unionOf(counter);
+    const now = { ...census.tables, atMillis: 60_000 * minute, cells: atOnce(cellsOf(census)) };
     const result = detectExplosions(baselines, now, options);
     baselines = result.baselines;
     return result.growths.map(({ job }) => job);

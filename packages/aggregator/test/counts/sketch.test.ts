@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Census } from "../../src/counts/census.ts";
 import { mix } from "../../src/model/mix.ts";
+import { atOnce } from "./steps.ts";
 
 function censusOf(begin: number, end: number): Census {
   const census = new Census();
@@ -22,8 +23,13 @@ test("a sketch is exact while it is small, and within three standard errors beyo
 test("merged sketches count what one sketch of all their hashes counts", () => {
   for (const size of [30, 300, 600, 90_000]) {
     const parts = [censusOf(0, size / 2), censusOf(size / 3, size), censusOf(5, 9)];
-    const merged = new Census().merge(Buffer.concat(parts.map((each) => each.encode())));
+    const merged = atOnce(
+      new Census().merge([Buffer.concat(parts.map((each) => atOnce(each.encode())))]),
+    );
     assert.equal(countOf(merged), countOf(censusOf(0, size)), `${size} hashes`);
   }
-  assert.throws(() => new Census().merge(censusOf(0, 9).encode().subarray(0, -1)), RangeError);
+  assert.throws(
+    () => atOnce(new Census().merge([atOnce(censusOf(0, 9).encode()).subarray(0, -1)])),
+    RangeError,
+  );
 });
