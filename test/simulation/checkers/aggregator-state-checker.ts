@@ -137,7 +137,7 @@ function knowledgeOf(log: Log) {
     return [closingOf(view), closingOf(view, deliveries.delayMillis(now))];
   });
   // Of the eight words of a series, the last four hold the timestamps by which its repeated samples are known.
-  const runs = order.save().flatMap(({ entries }) => {
+  const runs = [...order.save()].flatMap(({ entries }) => {
     const hex = Buffer.from(entries).toString("hex");
     return (hex.match(/.{64}/g) ?? []).map((each) => each.slice(32));
   });

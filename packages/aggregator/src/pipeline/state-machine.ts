@@ -76,7 +76,7 @@ export class StateMachine {
   readonly budgets: Budgets;
   readonly deliveries: Deliveries;
   readonly lastFlushes: LastFlushes;
-  readonly order: SeriesOrder = new SeriesOrder();
+  readonly order: SeriesOrder;
   readonly queue: FlushQueue;
   /** The results of the last window of each length. */
   readonly latest: Map<number, Flush> = new Map();
@@ -116,6 +116,7 @@ export class StateMachine {
     } satisfies AggregationOptions & { clock: Clock };
     this.#options = options;
     this.queue = queue;
+    this.order = new SeriesOrder(options);
     this.budgets = new Budgets(options);
     this.deliveries = new Deliveries(options);
     this.lastFlushes = new LastFlushes(ownership, () => this.#aggregation.outputs);

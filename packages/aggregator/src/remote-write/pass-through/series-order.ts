@@ -25,8 +25,8 @@
 import { randomInt } from "node:crypto";
 import { hashedLayoutOf, type SeriesBatch, seriesLayout } from "@quorate/samples";
 import { mix } from "../../model/mix.ts";
-import { patienceMillis } from "../../model/times.ts";
 import type { SavedOrder } from "../../storage/saved-state.ts";
+import { entryWords, OrderTable, reservedMax, word } from "./order-table.ts";
 
 /** What is to be done with a sample. */
 export const verdicts = {
@@ -56,41 +56,18 @@ export interface Position {
   verdicts: Uint8Array | undefined;
 }
 
-/** The 32-bit words of an entry. */
-const word = {
-  low: 0,
-  high: 1,
-  request: 2,
-  /** The second at which the newest sample arrived. */
-  second: 3,
-  /** The newest timestamp, which takes two words. */
-  newest: 4,
-  /** The time from the run's first sample to the newest; negative if its steps are uneven. */
-  span: 6,
-  /** The run's steps in the upper half, and a checksum of the newest value in the lower. */
-  steps: 7,
-} as const;
-const entryWords = 8;
-const entriesMin = 1 << 12;
-/**
- * The most series in the table, which then takes 128 MiB. If over two thirds of them are recent when it
- * fills, all are forgotten.
- */
-const entriesMax = 3 << 20;
+/** The table has room for at least so many series, in 128 MiB, and for 1.5 times `--max-series`. */
+const leastEntriesMax = 3 << 20;
 /** The number of series that are hashed in one go before they are looked up. */
-const scanSeriesMax = 512;
+const scanSeriesMax = reservedMax;
 /** From this many steps on, a run cannot be one of every second or third sample by chance. */
 const sureSteps = 8;
-const entriesPerPart = 1 << 15;
 
 /** Remembers recent pass-through series. */
 export class SeriesOrder {
   #seed = randomSeed;
-  #words = new Int32Array(entriesMin * entryWords);
-  #times = new Float64Array(this.#words.buffer);
-  /** An open-addressing hash table, at most half full. A slot holds an entry's index plus one, or 0. */
-  #slots = new Int32Array(2 * entriesMin);
-  #count = 0;
+  readonly #limits: { readonly maxSeries: number };
+  readonly #table = new OrderTable();
   /** The sequence numbers of the last request and of the first request of the current round. */
   #request = 1;
   #roundBegin = 0;
@@ -101,6 +78,10 @@ export class SeriesOrder {
   #forgottenUntil = 0;
   /** The 64-bit hashes of a run of series in a request, as two words each. */
   readonly #hashes = new Int32Array(2 * scanSeriesMax);
+
+  constructor(limits: { readonly maxSeries: number } = { maxSeries: 0 }) {
+    this.#limits = limits;
+  }
 
   /** Makes the next request begin a round. */
   endRound(): void {
@@ -135,10 +116,11 @@ export class SeriesOrder {
       holeMillis: Infinity,
       verdicts: undefined,
     };
+    const entriesMax = Math.max(leastEntriesMax, Math.floor(1.5 * this.#limits.maxSeries));
     for (let first = 0; first < request.seriesCount; first += scanSeriesMax) {
       const count = Math.min(request.seriesCount - first, scanSeriesMax);
       this.#hash(layout, first, count, seed);
-      this.#reserve(count, secondOf(nowMillis));
+      if (this.#table.reserve(count, secondOf(nowMillis), entriesMax)) this.endRound();
       this.#note(request, first, count, { nowMillis, heldMillis, waits }, found);
     }
     found.beginsRound ||= this.#forgottenUntil >= this.#roundBegin;
@@ -146,21 +128,24 @@ export class SeriesOrder {
     return found;
   }
 
-  /** A copy of the table, for a checkpoint. */
-  save(): readonly SavedOrder[] {
-    const [step, end] = [entriesPerPart * entryWords, this.#count * entryWords];
-    return Array.from({ length: Math.ceil(end / step) }, (_, at) => ({
-      part: "order",
-      seed: this.#seed,
-      entries: new Uint8Array(this.#words.slice(at * step, Math.min(end, (at + 1) * step)).buffer),
-    }));
+  /**
+   * The table, for a checkpoint. Its parts are copied when they are read, so they may know later
+   * requests. That loses nothing, since a checkpoint ends by saving the queue.
+   */
+  save(): Iterable<SavedOrder> {
+    const seed = this.#seed;
+    const parts = this.#table.save();
+    return (function* () {
+      for (const entries of parts) yield { part: "order", seed, entries };
+    })();
   }
 
   /** Replaces the table with a saved one, without the series that had ended by `nowMillis`. */
-  restore(parts: readonly SavedOrder[], nowMillis: number): void {
+  restore(saved: Iterable<SavedOrder>, nowMillis: number): void {
+    const parts = [...saved];
     this.#seed = parts[0]?.seed ?? this.#seed;
-    const saved = parts.map(({ entries }) => new Int32Array(new Uint8Array(entries).buffer));
-    this.#rebuild(saved, secondOf(nowMillis), entriesMax);
+    const all = parts.map(({ entries }) => entries);
+    this.#table.restore(all, secondOf(nowMillis));
     this.#startAgain();
   }
 
@@ -184,7 +169,11 @@ export class SeriesOrder {
     found: Position,
   ): void {
     const { stride, samplesEnd } = seriesLayout;
-    const [words, times, hashes, request] = [this.#words, this.#times, this.#hashes, this.#request];
+    const table = this.#table;
+    const { entries } = table;
+    const { words, times } = entries;
+    const hashes = this.#hashes;
+    const request = this.#request;
     const bits = new Int32Array(numbers.buffer, numbers.byteOffset, 4 * sampleCount);
     const second = secondOf(time.nowMillis);
     const waits = time.waits?.size === 0 ? undefined : time.waits;
@@ -193,9 +182,8 @@ export class SeriesOrder {
       const low = hashes[2 * i] ?? 0;
       const high = hashes[2 * i + 1] ?? 0;
       at += entryWords;
-      const isNext =
-        at < this.#count * entryWords && words[at] === low && words[at + word.high] === high;
-      if (!isNext) at = this.#obtain(low, high);
+      const isNext = at < entries.end && words[at] === low && words[at + word.high] === high;
+      if (!isNext) at = table.obtain(low, high);
       const end = layout[(first + i) * stride + samplesEnd] ?? 0;
       const seenIn = words[at + word.request] ?? 0;
       if (waits !== undefined)
@@ -227,7 +215,7 @@ export class SeriesOrder {
 
   /** Adds a step of `millis` to a series' run, or begins another run with it. */
   #extendRun(at: number, millis: number, checksum: number, time: Time, found: Position): void {
-    const words = this.#words;
+    const { words, times } = this.#table.entries;
     const signed = words[at + word.span] ?? 0;
     const span = Math.abs(signed);
     const steps = (words[at + word.steps] ?? 0) >>> 16;
@@ -242,7 +230,7 @@ export class SeriesOrder {
       !this.#isSteadilyLate(at, millis, time)
     ) {
       found.holes += 1;
-      found.holeMillis = Math.min(found.holeMillis, this.#times[(at + word.newest) >> 1] ?? 0);
+      found.holeMillis = Math.min(found.holeMillis, times[(at + word.newest) >> 1] ?? 0);
     }
     const next = fits ? span + millis : millis;
     const isKept = next < 2 ** 31;
@@ -253,8 +241,9 @@ export class SeriesOrder {
 
   /** Whether a late series is as late after a step of `millis`: its clock is behind, and it has no backlog. */
   #isSteadilyLate(at: number, millis: number, { nowMillis, heldMillis }: Time): boolean {
-    const waitedMillis = 1_000 * ((secondOf(nowMillis) - (this.#words[at + word.second] ?? 0)) | 0);
-    const lagMillis = nowMillis - waitedMillis - (this.#times[(at + word.newest) >> 1] ?? 0);
+    const { words, times } = this.#table.entries;
+    const waitedMillis = 1_000 * ((secondOf(nowMillis) - (words[at + word.second] ?? 0)) | 0);
+    const lagMillis = nowMillis - waitedMillis - (times[(at + word.newest) >> 1] ?? 0);
     return lagMillis > heldMillis && Math.abs(waitedMillis - millis) < Math.max(millis / 2, 1_000);
   }
 
@@ -266,7 +255,7 @@ export class SeriesOrder {
     { nowMillis, heldMillis }: Time,
     { waitEndMillis }: Position,
   ): number {
-    const words = this.#words;
+    const { words, times } = this.#table.entries;
     const both = words[at + word.steps] ?? 0;
     if (millis === 0) return (both & 0xffff) === checksum ? verdicts.repeated : verdicts.old;
     const steps = both >>> 16;
@@ -281,63 +270,14 @@ export class SeriesOrder {
     if (nowMillis < waitEndMillis) return verdicts.send;
     const waitedMillis = 1_000 * (((secondOf(nowMillis) - (words[at + word.second] ?? 0)) | 0) - 1);
     // While a sender catches up, samples that lie far apart arrive together.
-    const ageMillis = nowMillis - (this.#times[(at + word.newest) >> 1] ?? 0);
+    const ageMillis = nowMillis - (times[(at + word.newest) >> 1] ?? 0);
     const isFarBack = ageMillis < heldMillis + stepMillis && millis > 2 * heldMillis + stepMillis;
     return waitedMillis > heldMillis || isFarBack ? verdicts.old : verdicts.send;
   }
 
   #startAgain(): void {
-    for (let entry = 0; entry < this.#count; entry += 1)
-      this.#words[entry * entryWords + word.request] = 1;
+    this.#table.renumber(1);
     this.#request = this.#roundBegin = this.#forgottenUntil = 1;
-  }
-
-  /** Finds or adds the entry with this hash, and returns its offset. A new entry has request number 0. */
-  #obtain(low: number, high: number): number {
-    const words = this.#words;
-    const slots = this.#slots;
-    const mask = slots.length - 1;
-    let slot = low & mask;
-    for (let at; (at = ((slots[slot] ?? 0) - 1) * entryWords) >= 0; slot = (slot + 1) & mask)
-      if (words[at] === low && words[at + word.high] === high) return at;
-    const at = this.#count * entryWords;
-    slots[slot] = ++this.#count;
-    words[at] = low;
-    words[at + word.high] = high;
-    this.#times[(at + word.newest) >> 1] = -Infinity;
-    return at;
-  }
-
-  #copy(source: Int32Array, from: number): void {
-    const to = this.#obtain(source[from] ?? 0, source[from + word.high] ?? 0);
-    for (let i = word.request; i < entryWords; i += 1) this.#words[to + i] = source[from + i] ?? 0;
-  }
-
-  /** Makes room for `more` entries, by dropping old series and by growing the table. */
-  #reserve(more: number, second: number): void {
-    const count = this.#count;
-    if ((count + more) * entryWords <= this.#words.length) return;
-    const used = this.#words.subarray(0, count * entryWords);
-    this.#rebuild([used], second, (2 * entriesMax) / 3 - scanSeriesMax);
-    if (this.#count < count) this.endRound();
-  }
-
-  /** Makes a new table of the recent entries of `sources`, or an empty one if they exceed `keptMax`. */
-  #rebuild(sources: readonly Int32Array[], second: number, keptMax: number): void {
-    const isRecent = (source: Int32Array, at: number): boolean =>
-      Math.abs((second - (source[at + word.second] ?? 0)) | 0) <= patienceMillis / 1_000;
-    let kept = 0;
-    for (const source of sources)
-      for (let at = 0; at < source.length; at += entryWords) if (isRecent(source, at)) kept += 1;
-    const entries = Math.min(Math.max(2 * (kept + scanSeriesMax), entriesMin), entriesMax);
-    this.#words = new Int32Array(entries * entryWords);
-    this.#times = new Float64Array(this.#words.buffer);
-    this.#slots = new Int32Array(2 ** Math.ceil(Math.log2(2 * entries)));
-    this.#count = 0;
-    if (kept > keptMax) return;
-    for (const source of sources)
-      for (let at = 0; at < source.length; at += entryWords)
-        if (isRecent(source, at)) this.#copy(source, at);
   }
 }
 
