@@ -48,6 +48,7 @@ export function* findCollisions(
   atMillis: number,
 ): Generator<undefined, readonly string[]> {
   const contested = yield* aggregation.outputs.contested();
+  for (const output of yield* findShared(aggregation)) contested.add(output);
   if (contested.size === 0) return [];
   const { table, bindings, binder } = aggregation;
   const seen = new Set<Binding>();
@@ -80,6 +81,27 @@ export function* findCollisions(
     }
   }
   return [...warnings].slice(0, maxWarnings);
+}
+
+/**
+ * Finds the outputs that several bindings lead to, unless all those are of one simple rule. That is
+ * the usual case: after a restart or any change of rules, a new pod gets a binding of its own.
+ */
+function* findShared({ bindings }: Aggregation): Generator<undefined, ReadonlySet<Output>> {
+  const signatures = new Map<Output, string>();
+  const found = new Set<Output>();
+  let visited = 0;
+  for (const binding of bindings.all) {
+    if (++visited % 10_000 === 0) yield;
+    if (binding === undefined) continue;
+    const { outputs, scope, signature } = binding;
+    for (const output of outputs) {
+      if (output.bindings < 2) continue;
+      if (!scope.isSimple || (signatures.get(output) ?? signature) !== signature) found.add(output);
+      signatures.set(output, signature);
+    }
+  }
+  return found;
 }
 
 /** The source of each output of a binding. */

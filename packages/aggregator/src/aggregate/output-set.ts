@@ -129,19 +129,17 @@ export class OutputSet {
     );
   }
 
-  /**
-   * Finds outputs that may collide: several bindings lead to them, or another one in use writes the same
-   * series.
-   */
-  *contested(): Generator<undefined, ReadonlySet<Output>> {
+  /** Finds the outputs in use whose series another one in use writes too. */
+  *contested(): Generator<undefined, Set<Output>> {
     const found = new Set<Output>();
     let visited = 0;
     for (const alike of this.#byPlace.values()) {
       if (++visited % 10_000 === 0) yield;
+      if (alike.length === 1) continue;
       for (const output of alike) {
         const overlaps = (other: Output): boolean =>
           other !== output && other.bindings > 0 && sharesReceivers(other.plan, output.plan);
-        if (output.bindings > 1 || (output.bindings > 0 && alike.some(overlaps))) found.add(output);
+        if (output.bindings > 0 && alike.some(overlaps)) found.add(output);
       }
     }
     return found;

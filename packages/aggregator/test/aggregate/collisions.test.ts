@@ -48,3 +48,14 @@ test("findCollisions does not report two versions of one rule as a collision", (
   it.add([['x{pod="2"}', 70, 1]]);
   assert.deepEqual([warningsOf(it, 55), warningsOf(it, 75)], ["", ""]);
 });
+
+test("findCollisions matches no rules for the pods that came after a restart", (t) => {
+  const it = new Harness("rules: [{ match: x, without: [pod] }]");
+  it.add([['x{pod="1"}', 50, 1]]);
+  it.restart();
+  it.add([1, 2].map((pod) => [`x{pod="${pod}"}`, 55, 1]));
+  assert.equal(it.aggregation.bindings.all.length, 2);
+  const matched = t.mock.method(it.aggregation.binder, "aggregationsOf");
+  assert.equal(warningsOf(it, 60), "");
+  assert.equal(matched.mock.callCount(), 0);
+});

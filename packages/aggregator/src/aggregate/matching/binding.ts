@@ -26,6 +26,7 @@ const never: Scope = {
   untilMillis: -Infinity,
   waitedMillis: -Infinity,
   isEmpty: true,
+  isSimple: false,
   signature: "",
 };
 

@@ -25,6 +25,8 @@ export interface Scope {
   readonly waitedMillis: number;
   /** Whether no rule can match the name in this range, and none could earlier. */
   readonly isEmpty: boolean;
+  /** Whether one aggregation rule is in force, which sets no label. Its results cannot collide. */
+  readonly isSimple: boolean;
   /** A hash of the rules in force, the same in every process that has the same rules and settings. */
   readonly signature: string;
 }
@@ -152,7 +154,12 @@ export class RuleIndex {
     else waitedMillis = -Infinity;
     const signature = hash.digest("base64").slice(0, 22);
     const isEmpty = fromMillis === -Infinity;
-    const scope = { fromMillis, untilMillis, waitedMillis, isEmpty, signature };
+    const [only, other] = candidates.filter(
+      (version) => version.fromMillis <= atMillis && atMillis < version.untilMillis,
+    );
+    const setsNoLabel = only !== undefined && "selector" in only && only.snapshot.tags.length === 0;
+    const isSimple = setsNoLabel && other === undefined;
+    const scope = { fromMillis, untilMillis, waitedMillis, isEmpty, isSimple, signature };
     this.#scopes.set(candidates.length, [scope, candidates]);
     return scope;
   }
