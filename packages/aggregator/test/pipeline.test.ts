@@ -4,6 +4,7 @@ import { type Span, trace, type Tracer } from "@opentelemetry/api";
 import { SeededRandom, SimFileSystem } from "@quorate/platform/sim";
 import type { Instance } from "../../placement/src/placement.ts";
 import { passThroughWindow } from "../src/model/flush.ts";
+import { decodeQueued } from "../src/model/queued-request.ts";
 import type { Log } from "../src/pipeline/log.ts";
 import { GatedQueue } from "../src/replication/gated-queue.ts";
 import { Lane } from "../src/replication/lane.ts";
@@ -229,4 +230,37 @@ test("many changes of large rules lead to a checkpoint, even without samples", a
   log.maintain();
   await scheduler.advanceAndDrain(1_000);
   assert.notEqual(pathOf(files, "journal"), before);
+});
+
+test("checkpoints that take long are so rare that they take a twentieth of the time", async (t) => {
+  const files = new SimFileSystem();
+  const { log, scheduler, clock } = await begin({}, files);
+  const { state } = log;
+  const snapshot = state.snapshot.bind(state);
+  const monotonicMillis = clock.monotonicMillis.bind(clock);
+  let spentMillis = 0;
+  t.mock.method(clock, "monotonicMillis", () => monotonicMillis() + spentMillis);
+  const made = t.mock.method(state, "snapshot", function* (head) {
+    yield* snapshot(head);
+    spentMillis += 500;
+  });
+  for (let second = 0; second < 25; second++) {
+    state.work = Infinity;
+    log.maintain();
+    await scheduler.advanceAndDrain(1_000);
+  }
+  assert.equal(made.mock.callCount(), 3);
+});
+
+test("the results of a window are compressed before they enter the log", async () => {
+  const { log, write, scheduler } = await begin();
+  for (let second = 0; second < 25; second++) {
+    await write(pod(1));
+    await scheduler.advanceAndDrain(1_000);
+  }
+  const requests = log.state.latest.get(10_000)?.requests.map(decodeQueued) ?? [];
+  assert.deepEqual(
+    requests.map(({ isCompressed, samples }) => [isCompressed, samples]),
+    [[true, 1]],
+  );
 });

@@ -60,13 +60,12 @@ export interface LogDependencies extends Pick<Runtime, "timers" | "random"> {
 
 /**
  * A checkpoint is due when replaying the journal would cost more than both `minWork` samples and
- * 1.5 samples per series, or when the journal exceeds `maxJournalBytes`. Beyond `manySeries`, each
- * series moves both limits further, since checkpoints would otherwise take a fifth of the time.
+ * 1.5 samples per series, or when the journal exceeds `maxJournalBytes`. It then still waits until
+ * the last one has taken no more than `checkpointShare` of the time.
  */
 const minWork = 1_500_000;
 const maxJournalBytes = 256 * 1024 * 1024;
-const manySeries = 2_000_000;
-const perFurtherSeries = { work: 3, journalBytes: 80 };
+const checkpointShare = 1 / 20;
 const maxRecoveredBytes = 32 * 1024 * 1024;
 /** The minimum time between two syncs. Entries that arrive in between share the next sync. */
 const syncMillis = 25;
@@ -98,6 +97,8 @@ export class Log implements LogHead {
   /** Entries that wait for a snapshot to be read; undefined unless one is being read. */
   #deferred: Entry[] | undefined;
   #isFailing = false;
+  /** The monotonic time before which the last checkpoint has had more than its share. */
+  #restedMillis = -Infinity;
 
   private constructor(
     options: LogOptions,
@@ -144,6 +145,11 @@ export class Log implements LogHead {
     return this.term === 0 && this.#state.shardSet === undefined;
   }
 
+  /** The size of the last checkpoint that this process has written. */
+  get checkpointBytes(): number {
+    return this.#journal?.checkpointBytes ?? 0;
+  }
+
   /** Why the data directory cannot be written; undefined if it can. */
   get diskProblem(): string | undefined {
     return this.#disk.problem;
@@ -183,11 +189,11 @@ export class Log implements LogHead {
   /** Begins a checkpoint if one is due, or tests a disk that has failed. Call it at each tick. */
   maintain(): void {
     const { work, aggregation, isBusy } = this.#state;
-    const further = Math.max(0, aggregation.seriesCount - manySeries);
     const isLong =
-      work > Math.max(minWork, 1.5 * aggregation.seriesCount) + perFurtherSeries.work * further ||
-      (this.#journal?.sizeBytes ?? 0) > maxJournalBytes + perFurtherSeries.journalBytes * further;
-    if (!this.isIdle || isBusy || !(isLong || this.#journalState !== "whole")) return;
+      work > Math.max(minWork, 1.5 * aggregation.seriesCount) ||
+      (this.#journal?.sizeBytes ?? 0) > maxJournalBytes;
+    const isDue = isLong && this.#dependencies.clock.monotonicMillis() >= this.#restedMillis;
+    if (!this.isIdle || isBusy || !(isDue || this.#journalState !== "whole")) return;
     void this.#exclusively(async () => {
       try {
         if (this.#journalState === "whole" || (await this.#disk.probe())) await this.#checkpoint();
@@ -407,7 +413,7 @@ export class Log implements LogHead {
     onSnapshot?.();
     try {
       const parts = state.snapshot({ replica, term, index });
-      await journal.save(this.#slowly(parts, resume, keepsQueue));
+      await journal.save(this.#slowly(parts, resume, keepsQueue), this.#dependencies.timers);
     } catch (error) {
       if (this.#journalState === "mending") this.#journalState = "broken";
       throw error;
@@ -427,12 +433,20 @@ export class Log implements LogHead {
     onRead: () => void,
     keepsQueue: boolean,
   ): AsyncGenerator<TransferredState> {
+    const { clock, timers } = this.#dependencies;
+    const beginMillis = clock.monotonicMillis();
+    let turnsMillis = 0;
     let blocks = 0;
     for (const part of parts) {
       yield part;
       // Blocks are quick to write, and input that arrives during a pause must be replayed after a crash.
-      if (part.part !== "block" || ++blocks % 4 === 0) await nextTurn(this.#dependencies.timers);
+      if (part.part === "block" && ++blocks % 4 !== 0) continue;
+      const pausedMillis = clock.monotonicMillis();
+      await nextTurn(timers);
+      turnsMillis += clock.monotonicMillis() - pausedMillis;
     }
+    const ownMillis = clock.monotonicMillis() - beginMillis - turnsMillis;
+    this.#restedMillis = beginMillis + ownMillis / checkpointShare;
     onRead();
     if (keepsQueue && !(await this.queue.save()))
       throw new FileSystemError("write", `${this.#options.dataDirectory}/results`, "EIO");

@@ -3,7 +3,13 @@ import type { Emit } from "../aggregate/aggregation.ts";
 import { isCompanion } from "../aggregate/companions.ts";
 import { gateCompanions, gateResults } from "../budgets/gates.ts";
 import type { Flush, FlushWindow } from "../model/flush.ts";
-import { decodeQueued, encodeQueued } from "../model/queued-request.ts";
+import {
+  compressedBody,
+  decodeQueued,
+  encodeQueued,
+  extrasOf,
+  samplesOf,
+} from "../model/queued-request.ts";
 import { RemoteWriteFlushBuilder } from "../storage/remote-write-flush-builder.ts";
 import type { StateMachine } from "./state-machine.ts";
 
@@ -33,14 +39,30 @@ export function* flushOf(
   });
   const first = main.finish();
   const last = admitted.finish();
-  const marked = last.requests.map((bytes) =>
-    encodeQueued({ ...decodeQueued(bytes), areCompanions: true }),
-  );
   const withoutRoom = refused.finish().requests;
   const samples = first.samples + last.samples;
-  const requests = [...first.requests, ...marked];
+  const requests = [
+    ...(yield* compressAll(first.requests)),
+    ...(yield* compressAll(last.requests, true)),
+  ];
   return {
     results: samples === 0 ? undefined : { ...window, requests, samples },
     refused: withoutRoom.length === 0 ? undefined : withoutRoom,
   };
+}
+
+/** A flush is one entry of the log, which is copied, checked and written without a pause. So it must be small. */
+function* compressAll(
+  requests: readonly Uint8Array[],
+  areCompanions?: true,
+): Generator<undefined, readonly Uint8Array[]> {
+  const compressed: Uint8Array[] = [];
+  for (const bytes of requests) {
+    if (compressed.length > 0) yield;
+    const request = decodeQueued(bytes);
+    const envelope = { samples: samplesOf(request), extras: extrasOf(request), areCompanions };
+    const body = compressedBody(request);
+    compressed.push(encodeQueued({ ...request, ...envelope, isCompressed: true, body }));
+  }
+  return compressed;
 }

@@ -71,7 +71,10 @@ interface Progress {
 const maxLagTicks = lagMillis / tickMillis;
 /** A follower keeps pace if it confirms within this many ticks. It has as long to renew its connection. */
 const paceTicks = 1_000 / tickMillis;
-/** The most bytes of entries that are kept for a follower that is away, and for one that catches up. */
+/**
+ * The most bytes of entries that are kept for a follower that is away, and for one that catches up.
+ * The latter gets the size of a checkpoint besides, since a larger copy takes longer.
+ */
 const maxAwayBytes = 64 * 1024 * 1024;
 const maxBehindBytes = 512 * 1024 * 1024;
 const maxWriteBytes = 1024 * 1024;
@@ -381,7 +384,8 @@ export class Leader implements Term {
       this.#changed.resolve();
     }
     for (const follower of this.#followers) {
-      const maxBytes = follower.connection === undefined ? maxAwayBytes : maxBehindBytes;
+      const maxBytes =
+        follower.connection === undefined ? maxAwayBytes : maxBehindBytes + log.checkpointBytes;
       const isOldest = follower.keptIndex <= log.tail.baseIndex;
       const isNeeded = isAwaited(follower) || this.#members.has(follower.replica);
       if (log.tail.sizeBytes <= maxBytes || !isOldest || isNeeded) continue;

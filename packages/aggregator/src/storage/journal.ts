@@ -11,13 +11,16 @@
  *
  * An entry survives a crash of the process once it is appended, and one of the machine after a sync.
  */
-import type { FileLock, FileSystem, Logger } from "@quorate/platform";
+import type { FileLock, FileSystem, Logger, Timers } from "@quorate/platform";
+import { inTurns } from "../model/in-turns.ts";
 import type { TransferredState } from "./saved-state.ts";
 import { readRecords, RecordWriter, type Rest } from "./record-file.ts";
 import { decodeState, encodeStateChunks, StateFormatError } from "./state-format.ts";
 
 /** Reads and writes the checkpoints and journal files of one data directory, which it locks. */
 export class Journal {
+  /** The size of the last checkpoint that this process has written. */
+  checkpointBytes = 0;
   readonly #files: FileSystem;
   readonly #directory: string;
   readonly #lock: FileLock;
@@ -124,12 +127,13 @@ export class Journal {
    * @param parts - A state from after the last {@link Journal.rotate}. Entries may be appended while it is read.
    * @throws FileSystemError
    */
-  async save(parts: AsyncIterable<TransferredState>): Promise<void> {
+  async save(parts: AsyncIterable<TransferredState>, timers: Timers): Promise<void> {
     const [files, number] = [this.#files, this.#newest];
     const path = this.#path("state", number);
     const writer = await RecordWriter.create(files, `${path}${partSuffix}`);
     try {
-      for await (const part of parts) writer.append(encodeStateChunks(part));
+      for await (const part of parts)
+        await inTurns(timers, writer.appendInSteps(encodeStateChunks(part)));
       await writer.datasync();
       await writer.close();
       await files.rename(`${path}${partSuffix}`, path);
@@ -140,6 +144,7 @@ export class Journal {
     }
     await files.syncDirectory(this.#directory);
     this.#saved = number;
+    this.checkpointBytes = writer.sizeBytes;
     await this.#closeAllBut(1);
     for (const name of await files.list(this.#directory)) {
       const [found = number] = [...numbersOf([name], "state"), ...numbersOf([name], "journal")];

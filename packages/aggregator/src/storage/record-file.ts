@@ -13,6 +13,7 @@ import { readInto, withFile } from "./open-file.ts";
 
 const headBytes = 8;
 const readBytes = 4 * 1024 * 1024;
+const stepBytes = 4 * 1024 * 1024;
 
 /** Appends records to a file. They survive a crash of the process, and after `datasync` a power cut. */
 export class RecordWriter {
@@ -35,13 +36,29 @@ export class RecordWriter {
   /** Appends one record, which is the concatenation of `parts`. */
   append(parts: readonly Uint8Array[]): void {
     const length = parts.reduce((sum, part) => sum + part.length, 0);
-    const head = Buffer.allocUnsafe(headBytes);
-    head.writeUInt32LE(length, 0);
-    head.writeUInt32LE(
-      parts.reduce((crc, part) => crc32c(part, crc), 0),
-      4,
-    );
-    this.#handle.writeSync([head, ...parts], this.#position);
+    const checksum = parts.reduce((crc, part) => crc32c(part, crc), 0);
+    this.#handle.writeSync([headOf(length, checksum), ...parts], this.#position);
+    this.#position += headBytes + length;
+  }
+
+  /**
+   * Appends a record of any size in steps. Its head is written last, so this is only for a file
+   * that counts once it is complete.
+   */
+  *appendInSteps(parts: readonly Uint8Array[]): Generator<undefined> {
+    if (parts.every(({ length }) => length <= stepBytes)) return this.append(parts);
+    let length = 0;
+    let checksum = 0;
+    for (const part of parts) {
+      for (let at = 0; at < part.length; at += stepBytes) {
+        const piece = part.subarray(at, at + stepBytes);
+        checksum = crc32c(piece, checksum);
+        this.#handle.writeSync([piece], this.#position + headBytes + length);
+        length += piece.length;
+        yield;
+      }
+    }
+    this.#handle.writeSync([headOf(length, checksum)], this.#position);
     this.#position += headBytes + length;
   }
 
@@ -52,6 +69,13 @@ export class RecordWriter {
   close(): Promise<void> {
     return this.#handle.close();
   }
+}
+
+function headOf(length: number, checksum: number): Buffer {
+  const head = Buffer.allocUnsafe(headBytes);
+  head.writeUInt32LE(length, 0);
+  head.writeUInt32LE(checksum, 4);
+  return head;
 }
 
 /** The bytes of a file that follow its last intact record. */
