@@ -8,7 +8,7 @@ import type { Aggregation } from "./aggregation.ts";
 import { lookbackMillis } from "./counter.ts";
 
 /** How many rows are looked at before the event loop gets a turn. */
-const rowsPerSlice = 100_000;
+const rowsPerSlice = 10_000;
 /** The share of its usual interval after which a series' next sample may come. */
 const earliestShare = 0.9;
 const scrapedTypes = new Set(["counter", "gauge", "counter-histogram", "gauge-histogram"]);

@@ -117,11 +117,11 @@ function* countSilent(
   const maxAgeMillis = 0.75 * Math.min(acceptedMillis, options.seriesTtlMillis);
   const state = new SeriesState();
   for (let row = 0, work = 0; row < index.end; row++) {
+    row = states.findBehind(row, index.end, endMillis, group.windowMillis, maxAgeMillis);
+    if (row === index.end) break;
     const ageMillis = endMillis - states.lastMillisAt(row);
-    if (ageMillis <= 0 || ageMillis > maxAgeMillis) continue;
     const isLacking = !states.isOnTimeAt(row, endMillis);
     const isOld = ageMillis > group.windowMillis;
-    if (!isOld && !isLacking) continue;
     if (++work % rowsPerStep === 0) yield;
     const binding = bindings.get(states.read(row, state).owner);
     if (binding === undefined || (state.flags & seriesFlags.hasEnded) !== 0) continue;

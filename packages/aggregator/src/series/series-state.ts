@@ -132,6 +132,26 @@ export class StateArray {
     return (code & 1) === 0 || this.lastMillisAt(at) + intervalOf(code >> 1) >= endMillis;
   }
 
+  /**
+   * Finds the first state from `begin` on that is not on time at `endMillis`, or has no sample in the
+   * window before. Those older than `maxAgeMillis` do not count. @returns `end` if there is none.
+   */
+  // Hot: once for each series and window, while requests wait. V8 compiles a generator's loop badly.
+  findBehind(
+    begin: number,
+    end: number,
+    endMillis: number,
+    windowMillis: number,
+    maxAgeMillis: number,
+  ): number {
+    for (let at = begin; at < end; at++) {
+      const ageMillis = endMillis - this.lastMillisAt(at);
+      if (ageMillis <= 0 || ageMillis > maxAgeMillis) continue;
+      if (ageMillis > windowMillis || !this.isOnTimeAt(at, endMillis)) return at;
+    }
+    return end;
+  }
+
   ownerAt(at: number): number {
     return (this.#integers[8 * at + 6] ?? 0) >> 4;
   }
