@@ -29,6 +29,9 @@ let lastLoad = performance.eventLoopUtilization();
  */
 const growth = { flag: "semi-space-growth-factor", default: 2, tuned: 8 };
 let young = { maxBytes: 32 * 1024 * 1024, maxFactor: growth.tuned };
+/** A collection of new objects takes longer in a large heap, so their space may reach this share of it. */
+const youngShare = 1 / 24;
+let oldBytes = 0;
 
 const settings = [
   inlining,
@@ -67,11 +70,14 @@ export function tuneV8(headroomBytes?: number, load: "light" | "varying" = "vary
   if (nodeMajor < 22 && load === "varying")
     new PerformanceObserver(followLoad).observe({ type: "gc" });
   if (headroomBytes === undefined) return;
+  // Otherwise each 64 MiB of buffers that have outlived a request would make V8 mark the whole heap.
+  if (nodeMajor === 24 && load === "varying")
+    setFlagsFromString("--external-memory-accounted-in-global-limit");
   setInterval(() => {
-    const usedBytes = getHeapSpaceStatistics()
+    oldBytes = getHeapSpaceStatistics()
       .filter(({ space_name: name }) => !name.startsWith("new_"))
       .reduce((sum, space) => sum + space.space_used_size, 0);
-    const percent = Math.max(20, Math.round((100 * headroomBytes) / usedBytes));
+    const percent = Math.max(20, Math.round((100 * headroomBytes) / oldBytes));
     setFlagsFromString(`--heap-growing-percent=${percent}`);
   }, 2_000).unref();
 }
@@ -84,8 +90,9 @@ function boundYoungSpace(): void {
   const space = getHeapSpaceStatistics().find(({ space_name: name }) => name === "new_space");
   // The space has two halves. `space_size` leaves out the empty one when V8 has freed it for a moment.
   const halfBytes = space === undefined ? 0 : space.space_used_size + space.space_available_size;
-  const room = Math.floor(young.maxBytes / (2 * halfBytes || 1));
-  const factor = Math.max(1, Math.min(young.maxFactor, room));
+  const roomIn = (bytes: number): number => Math.floor(bytes / (2 * halfBytes || 1));
+  const own = Math.min(young.maxFactor, roomIn(young.maxBytes));
+  const factor = Math.max(1, own, Math.min(growth.default, roomIn(youngShare * oldBytes)));
   if (factor === growth.tuned) return;
   growth.tuned = factor;
   setFlagsFromString(`--${growth.flag}=${factor}`);
