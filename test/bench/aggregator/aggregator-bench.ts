@@ -80,7 +80,7 @@ export async function measureLargeMetric(count: number): Promise<string> {
   const fresh = await scrape(1);
   await scrape(1);
   run.slowestMillis.fill(0);
-  const known = await scrape(6);
+  const known = await scrape(8);
   const memory = await Promise.all(run.contenders.map(({ pid }) => memoryOf([pid])));
   const killedMillis = performance.now();
   await aggregator.restart();

@@ -8,7 +8,7 @@ import { summedPrefix } from "../../support/traffic/mix.ts";
 
 /** A series begins with its name, after three tags, three lengths and `__name__`. */
 const nameOffset = 14;
-const prefix = Buffer.from(summedPrefix);
+const prefix = Buffer.from(summedPrefix).readInt32LE();
 const jobLabel = Buffer.from("\x0a\x03job\x12");
 /** The numbers of a series in the table: its hash, its last timestamp and its last value. */
 const entryLength = 3;
@@ -18,7 +18,7 @@ export class CheckingReceiver implements Disposable {
   samples = 0;
   /** How many samples were not the newest of their series. */
   repeated = 0;
-  /** By the end of each window: what the sums of each job have gained, and when the last one came. */
+  /** The windows by their ends: what the sums of each job have gained, and when the last one came. */
   readonly windows: Map<
     number,
     { readonly increases: Map<string, number>; arrivedMillis: number }
@@ -93,8 +93,7 @@ export class CheckingReceiver implements Disposable {
     const atMillis = varintAt(request, at + (hasValue ? 10 : 1));
     if (atMillis <= (table[entry + 1] ?? 0)) return void (this.repeated += 1);
     table[entry + 1] = atMillis;
-    if (!prefix.every((byte, place) => request[begin + nameOffset + place] === byte))
-      return void (this.samples += 1);
+    if (request.readInt32LE(begin + nameOffset) !== prefix) return void (this.samples += 1);
     if (Number.isNaN(value)) return;
     // As in PromQL, a total that falls has begun at 0 again.
     const last = table[entry + 2] ?? 0;

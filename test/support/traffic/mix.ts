@@ -56,9 +56,16 @@ export interface Increase {
   readonly amount: number;
 }
 
+/** The numbers of a page. Millions of objects would keep the garbage collector busy. */
+interface Values {
+  readonly starts: Float64Array;
+  readonly steps: Float64Array;
+  readonly haveExemplars: Uint8Array;
+}
+
 interface Target {
   readonly id: number;
-  readonly page: Page;
+  readonly values: Values;
   /** The number of a pod's service. */
   readonly service: number | undefined;
   /** The encoded labels of all series, and where those of each end. */
@@ -76,6 +83,8 @@ export class Mix {
   onIncrease: ((increase: Increase) => void) | undefined;
   readonly #queues: readonly Queue[];
   readonly #targets: Target[] = [];
+  /** The page of each service. */
+  readonly #pages: readonly Page[];
   readonly #metadata: readonly Uint8Array[];
   #ids = 0;
   #scrapes = 0;
@@ -91,6 +100,7 @@ export class Mix {
     const pods = Math.ceil(series / 4 / podSeries);
     const distinct = times(applications, applicationPage);
     const pages = times(Math.ceil(pods / servicePods), (at) => distinct[at % applications] ?? []);
+    this.#pages = pages;
     let left = series;
     const add = (job: string, page: Page, service?: number): void => {
       this.#targets.push(
@@ -127,12 +137,17 @@ export class Mix {
     const lifeScrapes = this.#isRolloutDue ? 10 : podLifeScrapes;
     this.#isRolloutDue = false;
     for (const [at, known] of this.#targets.entries()) {
-      const [share, { id, page, service, scrapes }] = [at / this.#targets.length, known];
+      const share = at / this.#targets.length;
+      const { id, service, scrapes } = known;
       const isDue = (id + 37 * this.#scrapes) % lifeScrapes === 0;
       let target = known;
       if (isDue && service !== undefined && scrapes > 0) {
         yield* this.#append(known, clock(share), share, true);
-        target = this.#targets[at] = this.#target(`service-${service}`, page, service);
+        target = this.#targets[at] = this.#target(
+          `service-${service}`,
+          this.#pages[service] ?? [],
+          service,
+        );
       }
       yield* this.#append(target, clock(share), share, false);
     }
@@ -154,21 +169,23 @@ export class Mix {
     const zero = Buffer.of(0x12, 1 + time.length, 0x10, ...time);
     const sample = Buffer.of(0x12, 10 + time.length, 0x09, ...Buffer.alloc(8), 0x10, ...time);
     if (isGone) sample.writeBigUInt64LE(0x7ff0_0000_0000_0002n, 3);
+    const { starts, steps, haveExemplars } = target.values;
     const pace = 1 + (target.id % 5);
     if (target.service !== undefined && target.scrapes > 1 && !isGone) {
-      const steps = target.page.slice(0, podSeries).reduce((sum, { step }) => sum + step, 0);
+      const amount = pace * steps.subarray(0, podSeries).reduce((sum, step) => sum + step, 0);
       const job = `service-${target.service}`;
-      this.onIncrease?.({ job, atMillis: target.lastMillis, amount: pace * steps });
+      this.onIncrease?.({ job, atMillis: target.lastMillis, amount });
     }
-    for (const [at, { start, step, hasExemplar }] of target.page.entries()) {
+    for (let at = 0; at < steps.length; at++) {
       const queue = this.#queues[scatter(target.id * 2_048 + at) % this.#queues.length] as Queue;
       const labels = target.labels.subarray(target.ends[at - 1] ?? 0, target.ends[at]);
-      const value = start * (1 + (target.id % 17)) + step * target.scrapes * pace;
+      const value =
+        (starts[at] ?? 0) * (1 + (target.id % 17)) + (steps[at] ?? 0) * target.scrapes * pace;
       if (!isGone) sample.writeDoubleLE(value, 3);
       queue.samples += 1;
       if (target.service === undefined || at >= podSeries) queue.passed += 1;
       if (queue.add(labels, value === 0 && !isGone ? zero : sample)) yield queue.take(share);
-      if (hasExemplar && !isGone && queue.add(labels, exemplarOf(target, at)))
+      if (haveExemplars[at] === 1 && !isGone && queue.add(labels, exemplarOf(target, at)))
         yield queue.take(share);
     }
   }
@@ -190,7 +207,7 @@ export class Mix {
     let end = 0;
     const ends = Uint32Array.from(all, ({ length }) => (end += length));
     const labels = Buffer.from(all.join(""), "latin1");
-    return { id, page, service, labels, ends, scrapes: 0, lastMillis: 0 };
+    return { id, values: valuesOf(page), service, labels, ends, scrapes: 0, lastMillis: 0 };
   }
 }
 
@@ -217,7 +234,9 @@ class Queue {
   /** Adds a series of 128 to 1,021 bytes. @returns Whether the request is full. */
   add(labels: Uint8Array, point: Uint8Array): boolean {
     const length = labels.length + point.length;
-    this.#bytes.set([0x0a, 0x80 | length, length >> 7], this.#end);
+    this.#bytes[this.#end] = 0x0a;
+    this.#bytes[this.#end + 1] = 0x80 | length;
+    this.#bytes[this.#end + 2] = length >> 7;
     this.#bytes.set(labels, this.#end + 3);
     this.#bytes.set(point, this.#end + 3 + labels.length);
     this.#end += 3 + length;
@@ -235,6 +254,18 @@ class Queue {
 function scatter(number: number): number {
   const mixed = Math.imul(number + 1, 0x7feb_352d);
   return Math.imul(mixed ^ (mixed >>> 15), 0x846c_a68b) >>> 12;
+}
+
+const knownValues = new WeakMap<Page, Values>();
+
+function valuesOf(page: Page): Values {
+  const values = knownValues.get(page) ?? {
+    starts: Float64Array.from(page, ({ start }) => start),
+    steps: Float64Array.from(page, ({ step }) => step),
+    haveExemplars: Uint8Array.from(page, ({ hasExemplar }) => Number(hasExemplar === true)),
+  };
+  knownValues.set(page, values);
+  return values;
 }
 
 /** The sorted names of a series' labels, with those of its target. Many targets share a page. */
