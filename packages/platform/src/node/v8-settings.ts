@@ -32,6 +32,8 @@ let young = { maxBytes: 32 * 1024 * 1024, maxFactor: growth.tuned };
 /** A collection of new objects takes longer in a large heap, so their space may reach this share of it. */
 const youngShare = 1 / 24;
 let oldBytes = 0;
+/** The size from which marking a heap costs more than the memory that it frees is worth. */
+const largeHeapBytes = 256 * 1024 * 1024;
 
 const settings = [
   inlining,
@@ -70,15 +72,15 @@ export function tuneV8(headroomBytes?: number, load: "light" | "varying" = "vary
   if (nodeMajor < 22 && load === "varying")
     new PerformanceObserver(followLoad).observe({ type: "gc" });
   if (headroomBytes === undefined) return;
-  // Otherwise each 64 MiB of buffers that have outlived a request would make V8 mark the whole heap.
-  if (nodeMajor === 24 && load === "varying")
-    setFlagsFromString("--external-memory-accounted-in-global-limit");
   setInterval(() => {
     oldBytes = getHeapSpaceStatistics()
       .filter(({ space_name: name }) => !name.startsWith("new_"))
       .reduce((sum, space) => sum + space.space_used_size, 0);
     const percent = Math.max(20, Math.round((100 * headroomBytes) / oldBytes));
     setFlagsFromString(`--heap-growing-percent=${percent}`);
+    // Otherwise each 64 MiB of buffers that have outlived a request make V8 mark the whole heap.
+    if (nodeMajor === 24 && oldBytes > largeHeapBytes)
+      setFlagsFromString("--external-memory-accounted-in-global-limit");
   }, 2_000).unref();
 }
 
