@@ -87,7 +87,6 @@ export async function* measureLargeAdvice(count: number): AsyncGenerator<string>
       "dry-run",
       `--file=${file}`,
       `--endpoints=${store.endpoints.join()}`,
-      `--limit=${seriesCount}`,
       source,
     ]);
   } finally {

@@ -93,7 +93,7 @@ const sources = {
   }),
   limit: count({
     placeholder: "COUNT",
-    help: "largest number of series to read (default 2000000)",
+    help: "largest number of series to read (default 60000000)",
   }),
   tenant: text({ placeholder: "NAME", help: "X-Scope-OrgID for --prometheus and --aggregator" }),
   "token-file": text({
@@ -102,11 +102,6 @@ const sources = {
   }),
   ...reachSettings,
 };
-
-const adviceLimit = count({
-  placeholder: "COUNT",
-  help: "largest number of series to read (default 60000000)",
-});
 
 const grafana = {
   grafana: text({
@@ -271,7 +266,6 @@ export const rulesCommands: Group<Context> = {
       ],
       flags: {
         ...sources,
-        limit: adviceLimit,
         count: count({ placeholder: "COUNT", help: "how many metrics to show (default 20)" }),
         prefix: aggregatorSettings.prefix,
       },
@@ -313,7 +307,6 @@ export const rulesCommands: Group<Context> = {
       ],
       flags: {
         ...sources,
-        limit: adviceLimit,
         expressions: texts({
           placeholder: "PATH",
           help: "dashboards, rule files and query logs whose values must stay; can be repeated",

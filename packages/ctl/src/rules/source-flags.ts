@@ -35,19 +35,15 @@ export interface SourceFlags extends ReachValues {
   readonly "token-file": string | undefined;
 }
 
-/** The default of `--limit` for `top` and `suggest`, which keep only a few bytes of a series. */
-export const adviceLimit = 60_000_000;
+/** The default of `--limit`. The commands keep only a few bytes of a series. */
+const defaultLimit = 60_000_000;
 
 /**
  * The sources that the flags name, with progress on standard error.
  *
  * @throws {@link Failure} for wrong flags.
  */
-export async function sourcesOf(
-  context: Context,
-  flags: SourceFlags,
-  defaultLimit?: number,
-): Promise<SeriesSources> {
+export async function sourcesOf(context: Context, flags: SourceFlags): Promise<SeriesSources> {
   const { output, signal } = context;
   const { prometheus, aggregator, "listen-remote-write": address } = flags;
   const selector = selectorOf(flags.match);

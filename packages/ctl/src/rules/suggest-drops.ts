@@ -7,7 +7,7 @@ import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { type ReaderFlags, readersOf } from "./readers.ts";
 import { type SettingFlags, settingsOf } from "./setting-flags.ts";
-import { adviceLimit, type SourceFlags, sourcesOf } from "./source-flags.ts";
+import { type SourceFlags, sourcesOf } from "./source-flags.ts";
 
 /** The flags of `suggest` that matter here, besides those in its options. */
 interface DropFlags extends SourceFlags, ReaderFlags, Omit<SettingFlags, "aggregator"> {
@@ -33,7 +33,7 @@ export async function suggestDrops(
 ): Promise<void> {
   const { output } = context;
   checkFlags(flags);
-  const sources = await sourcesOf(context, flags, adviceLimit);
+  const sources = await sourcesOf(context, flags);
   const { found } = await readersOf(context, { ...flags, "ignore-stored": true });
   const readers = await findReaders(found, sources.prometheus);
   const problems = [

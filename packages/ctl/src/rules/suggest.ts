@@ -13,7 +13,7 @@ import { Failure } from "../program/failure.ts";
 import { type ReaderFlags, readersOf } from "./readers.ts";
 import { openRules } from "./rule-access.ts";
 import { type SettingFlags, settingsOf } from "./setting-flags.ts";
-import { adviceLimit, type SourceFlags, sourcesOf } from "./source-flags.ts";
+import { type SourceFlags, sourcesOf } from "./source-flags.ts";
 import { suggestDrops } from "./suggest-drops.ts";
 
 /** Flags of `quoratectl rules suggest`; durations in milliseconds. */
@@ -34,7 +34,7 @@ export async function suggest(context: Context, flags: SuggestFlags): Promise<vo
   const options = optionsOf(flags);
   if (flags.relabel !== undefined)
     return await suggestDrops(context, flags, flags.relabel, options);
-  const sources = await sourcesOf(context, flags, adviceLimit);
+  const sources = await sourcesOf(context, flags);
   const stored = await readStored(context, flags);
   const { found, ages } = await expressionsOf(context, flags);
   const readers = await findReaders(found, sources.prometheus);

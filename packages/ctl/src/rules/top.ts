@@ -3,7 +3,7 @@ import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { formatTable } from "../program/table.ts";
 import { topOfCounts } from "./counts.ts";
-import { adviceLimit, type SourceFlags, sourcesOf } from "./source-flags.ts";
+import { type SourceFlags, sourcesOf } from "./source-flags.ts";
 
 const shownRemovals = 3;
 
@@ -25,7 +25,7 @@ export async function top(
   }
   if (aggregator !== undefined)
     output.note("Without --aggregator, this command shows the cluster's counts at once.");
-  const sources = await sourcesOf(context, flags, adviceLimit);
+  const sources = await sourcesOf(context, flags);
   const { topMetrics } = await import("@quorate/operations/advice");
   const {
     series: count,
