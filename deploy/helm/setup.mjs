@@ -1,10 +1,10 @@
-// The chart's setup job. It makes the two objects that must outlast every rendering of the chart:
-// the passwords, if Helm does not make them, and the record that the cluster exists.
+// The chart's setup job. It makes the objects that must outlast every rendering of the chart: the
+// random values that Helm does not make, and the record that the cluster exists.
 import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 
-const [namespace, release, ...passwords] = process.argv.slice(2);
+const [namespace, release, ...values] = process.argv.slice(2);
 const { KUBERNETES_SERVICE_HOST: host = "", KUBERNETES_SERVICE_PORT: port } = process.env;
 const server = `https://${host.includes(":") ? `[${host}]` : host}:${port}`;
 const token = readFileSync(new URL("token", import.meta.url), "utf8");
@@ -28,11 +28,15 @@ async function apply(kind, name, fields) {
   process.stdout.write(`Wrote the ${kind} ${name}.\n`);
 }
 
-const stored = passwords.length > 0 && (await call("api/v1", `secrets/${release}-passwords`))?.data;
-if (passwords.some((key) => !stored?.[key])) {
+// Each value is given as SECRET/KEY.
+const places = values.map((value) => value.split("/"));
+for (const secret of new Set(places.map(([name]) => name))) {
+  const keys = places.filter(([name]) => name === secret).map(([, key]) => key);
+  const stored = (await call("api/v1", `secrets/${secret}`))?.data;
+  if (keys.every((key) => stored?.[key])) continue;
   const make = () => btoa(randomBytes(20).toString("hex"));
-  const entries = passwords.map((key) => [key, stored?.[key] ?? make()]);
-  await apply("Secret", `${release}-passwords`, { data: Object.fromEntries(entries) });
+  const entries = keys.map((key) => [key, stored?.[key] ?? make()]);
+  await apply("Secret", secret, { data: Object.fromEntries(entries) });
 }
 
 // A member that is ready shows that the cluster exists; a failed installation shows nothing.

@@ -33,7 +33,9 @@ security:
   clientAuth: certificate
   # By default the chart makes one. Quote a number. To change it, see "Secrets" in the manual.
   rootPassword: ""
-  # With false, you provide the secrets.
+  # The name of a secret of yours whose key root-password has that password, in place of rootPassword.
+  existingSecret: ""
+  # With false, you provide the certificates and the other secrets.
   createSecrets: true
   # cert-manager issues and renews the certificates. Choose this for Argo CD.
   certManager: false

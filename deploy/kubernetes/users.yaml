@@ -1,4 +1,4 @@
-# The output of deploy/helm (4d1365887497); test/README.md says how to renew it.
+# The output of deploy/helm (1d1522630995); test/README.md says how to renew it.
 ---
 # Source: quorate/templates/users.yaml
 apiVersion: v1

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { TestContext } from "node:test";
+import { setTimeout as pause } from "node:timers/promises";
 import { parse } from "yaml";
 import { chartDirectory, writeParentChart } from "../support/manifests.ts";
 import { stepsOf } from "../support/steps.ts";
@@ -37,6 +38,7 @@ function writeChart(): string {
       stringData: {
         RCLONE_S3_PROVIDER: "SeaweedFS",
         RCLONE_S3_ENDPOINT: `http://${nodeAddress}:8333`,
+        RCLONE_S3_REGION: "eu-west-1",
         RCLONE_S3_ACCESS_KEY_ID: credentials.accessKey,
         RCLONE_S3_SECRET_ACCESS_KEY: credentials.secretKey,
       },
@@ -117,7 +119,7 @@ export async function embed(t: TestContext): Promise<void> {
     await operator.quoratectl("recover --backup /tmp/backup.db --yes");
     assert.equal(await read(), "yes\n");
   };
-  const { etcd } = valuesWith("clientAuth");
+  const { etcd } = valuesWith("rootPassword");
   // All releases must fit on two cores.
   etcd.member = { resources: { requests: { cpu: "20m", memory: "64Mi" } } };
 
@@ -136,6 +138,41 @@ export async function embed(t: TestContext): Promise<void> {
     const own = await operator.quoratectl(`${member} get kept --print-value-only --consistency=s`);
     assert.deepEqual([await read(), own], ["yes\n", "yes\n"]);
   });
+  await step("a client's token lasts through a rolling restart", async () => {
+    const { clusterIP } = JSON.parse(await operator.kubectl("get service shop-etcd -o=json")).spec;
+    const call = (path: string, body: object, authorization = "") =>
+      fetch(`http://${clusterIP}:2379/v3/${path}`, {
+        method: "POST",
+        headers: { authorization, connection: "close" },
+        body: JSON.stringify(body),
+        signal: AbortSignal.timeout(5_000),
+      });
+    const user = { name: "root", password: etcd.security.rootPassword };
+    const { token } = (await (await call("auth/authenticate", user)).json()) as { token: string };
+    await operator.kubectl("rollout restart statefulset/shop-etcd");
+    let isRestarted = false;
+    const restart = operator.awaitPods("statefulsets").finally(() => (isRestarted = true));
+    const statuses: number[] = [];
+    for (; !isRestarted; await pause(200)) {
+      const response = await call("kv/range", { key: btoa("kept") }, token).catch(() => undefined);
+      statuses.push(response?.status ?? 0);
+    }
+    await restart;
+    assert.ok(!statuses.includes(401), statuses.join());
+    assert.equal(statuses.at(-1), 200);
+  });
+  await step("a sidecar without its secret takes no member out of service", async () => {
+    const { backupSidecar } = valuesWith("backupSidecar").member;
+    const [{ secretRef }] = backupSidecar.envFrom;
+    const envFrom = [{ secretRef: { ...secretRef, name: "missing" } }];
+    etcd.member.backupSidecar = { ...backupSidecar, image: toolsImage, envFrom };
+    etcd.member.settings = { "backup-interval": "20s" };
+    await helm("upgrade", { etcd });
+    await eventually(90, "the reason", async () =>
+      assert.match(await operator.kubectl("logs shop-etcd-2 -c member"), /not in the secret s3/),
+    );
+    assert.equal(await read(), "yes\n");
+  });
   await step("the doctor tells while backups do not reach S3", async () => {
     const { backupSidecar } = valuesWith("backupSidecar").member;
     // By default rclone retries for minutes.
@@ -144,7 +181,6 @@ export async function embed(t: TestContext): Promise<void> {
       value: "1",
     }));
     etcd.member.backupSidecar = { ...backupSidecar, image: toolsImage, env };
-    etcd.member.settings = { "backup-interval": "20s" };
     await helm("upgrade", { etcd });
     await eventually(90, "the finding", async () =>
       assert.match(await operator.doctor("--output=json"), /backup-command-failing/),

@@ -198,9 +198,36 @@ describe("the chart", { skip }, () => {
     assert.doesNotMatch(await embed("etcd.enabled=false"), /etcd/);
   });
 
+  test("as a dependency, accepts the parent's values unless they contradict its own", async () => {
+    const embed = (more: string) =>
+      run("helm", "template", "cart", parentChart(), `--set=etcd.security.enabled=false,${more}`);
+    assert.equal((await embed("etcd.prefix=/a,etcd.service.port=1,etcd.replicaCount=3")).code, 0);
+    assert.match((await embed("etcd.replicaCount=5")).stderr, /the same in member.replicas/);
+    assert.match((await embed("etcd.member.replica=5")).stderr, /additional propert.*replica/i);
+  });
+
+  test("renders the same text twice without security, and lets the job make the join token", async () => {
+    const words = ["--set=security.enabled=false,security.createSecrets=true"];
+    const text = await render(...words);
+    assert.equal(await render(...words), text);
+    assert.match(text, /"quorate-passwords\/join-token"/);
+  });
+
+  test("gives root the password that the values name, whoever makes the other secrets", async () => {
+    const secretOf = (text: string) =>
+      /name: (\S+), items: \[\{ key: root-password/.exec(text)?.[1];
+    assert.equal(secretOf(await render("--set=security.existingSecret=mine")), "mine");
+    const text = await render("--set=security.rootPassword=chosen");
+    const [secret] = resourcesIn(text, "Secret");
+    assert.deepEqual(secret?.data, { "root-password": btoa("chosen") });
+    assert.equal(secretOf(text), secret?.metadata.name);
+  });
+
   test("rejects values that would not work", async () => {
     for (const [values, complaint] of [
       ["member.replica=5", /additional propert.*replica/i],
+      ["recevier=none", /recevier: the chart has no such value/],
+      ["security.rootPassword=a,security.existingSecret=b", /remove one of them/],
       ["receiver=storage:9090", /receiver/],
       ["router.replicas=2", /set receiver, too/],
       ["agent.settings.prefix=/a/", /made for the default prefix/],

@@ -38,6 +38,26 @@ unless that contains it. Releases up to 0.4.0 added nothing, so members that alr
 {{ if eq (.Values.security.clientAuth | default "") "password" }}true{{ end }}
 {{- end }}
 
+{{/* The name of the secret whose key root-password has root's password. */}}
+{{- define "quorate.rootSecret" -}}
+{{- $isApart := and .Values.security.rootPassword (not .Values.security.createSecrets) }}
+{{- .Values.security.existingSecret | default (printf "%s-%s" (include "quorate.fullname" .) (ternary "root-password" "passwords" (not (not $isApart)))) }}
+{{- end }}
+
+{{/* The keys of the secret NAME-passwords, separated by spaces. */}}
+{{- define "quorate.passwordKeys" -}}
+{{- if not .Values.security.enabled }}join-token
+{{- else if .Values.security.existingSecret }}sender-token
+{{- else }}root-password sender-token
+{{- end }}
+{{- end }}
+
+{{/* Not empty if the setup job makes those passwords, because Helm makes no certificates and may not see its secrets. */}}
+{{- define "quorate.jobMakesPasswords" -}}
+{{- $isRenderedOpen := and (not .Values.security.enabled) (not (include "quorate.seesCluster" .)) }}
+{{- if and .Values.security.createSecrets (or .Values.security.certManager $isRenderedOpen) }}true{{ end }}
+{{- end }}
+
 {{/* "https", or "http" without security. */}}
 {{- define "quorate.scheme" -}}
 {{ ternary "https" "http" .Values.security.enabled }}

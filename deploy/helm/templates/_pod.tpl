@@ -198,6 +198,8 @@ spec:
 - secret: { name: {{ $name }}-passwords, items: [{ key: sender-token, path: tokens }] }
 {{- else if eq $folder "join" }}
 - secret: { name: {{ $name }}-passwords, items: [{ key: join-token, path: token }] }
+{{- else if eq $folder "signing" }}
+- secret: { name: {{ $name }}-signing }
 {{- else if eq $folder "setup" }}
 - configMap: { name: {{ $name }}-setup }
 - configMap: { name: kube-root-ca.crt }
@@ -205,7 +207,7 @@ spec:
 {{- else if eq $folder "admin" }}
 - configMap: { name: {{ $name }}-admin }
 - secret: { name: {{ $name }}-root }
-- secret: { name: {{ $name }}-passwords, items: [{ key: root-password, path: root-password }] }
+- secret: { name: {{ include "quorate.rootSecret" $ }}, items: [{ key: root-password, path: root-password }] }
 {{- end }}
 {{- end }}
 

@@ -6,14 +6,45 @@
 {{- if not (kindIs "string" (printf "name: %s" $store | fromYaml).name) }}
 {{- fail (printf "YAML does not read the release's name %q as text: expected another name" $store) }}
 {{- end }}
+{{- /* Only a parent chart has a reason for values that this one does not read. */}}
+{{- if .Chart.IsRoot }}
+{{- range omit .Values "enabled" "nameOverride" "fullnameOverride" "global" "image" "receiver" "clients" "security" "networkPolicy" "monitoring" "admissionPolicy" "userId" "clusterDomain" "listenAddress" "storageClass" "member" "agent" "aggregator" "router" "admin" | keys | sortAlpha }}
+{{- fail (printf "%s: the chart has no such value; expected one of those in values.yaml" .) }}
+{{- end }}
+{{- end }}
+{{- /* These values of Bitnami's chart are about the store, so they must not contradict ours. */}}
+{{- $bitnami := pick .Values "replicaCount" "persistence" "auth" }}
+{{- range list
+  (list "replicaCount" $bitnami.replicaCount "member.replicas" .Values.member.replicas)
+  (list "persistence.size" (dig "persistence" "size" "" $bitnami) "member.storage" .Values.member.storage)
+  (list "auth.rbac.rootPassword" (dig "auth" "rbac" "rootPassword" "" $bitnami) "security.rootPassword" .Values.security.rootPassword)
+  (list "auth.rbac.existingSecret" (dig "auth" "rbac" "existingSecret" "" $bitnami) "security.existingSecret" .Values.security.existingSecret)
+}}
+{{- if and (index . 1) (ne (toString (index . 1)) (toString (index . 3))) }}
+{{- fail (printf "%s: only Bitnami's chart reads this; expected the same in %s" (index . 0) (index . 2)) }}
+{{- end }}
+{{- end }}
 {{- if eq (toString .Values.enabled) "false" }}
 {{- fail (printf "enabled: Helm leaves a chart out only if its parent's Chart.yaml says so; add \"condition: %s.enabled\" to the dependency" .Chart.Name) }}
 {{- end }}
-{{- if and (not .Values.security.enabled) (or .Values.security.rootPassword (include "quorate.takesPasswords" .)) }}
-{{- fail "security: there are no passwords without security.enabled; remove clientAuth and rootPassword" }}
+{{- if and (not .Values.security.enabled) (or .Values.security.rootPassword .Values.security.existingSecret (include "quorate.takesPasswords" .)) }}
+{{- fail "security: there are no passwords without security.enabled; remove clientAuth, rootPassword and existingSecret" }}
 {{- end }}
 {{- if and .Values.clients (include "quorate.takesPasswords" .) }}
 {{- fail "clients: they get certificates, which security.clientAuth=password does not take; add users with quoratectl user add" }}
+{{- end }}
+{{- if and .Values.security.rootPassword .Values.security.existingSecret }}
+{{- fail "security.existingSecret: it takes the place of security.rootPassword; remove one of them" }}
+{{- end }}
+{{- with .Values.security.existingSecret }}
+{{- $secret := lookup "v1" "Secret" $.Release.Namespace . }}
+{{- $given := dig "data" "root-password" "" $secret }}
+{{- if and $secret (not $given) }}
+{{- fail (printf "security.existingSecret: the secret %s has no key root-password; expected root's password there" .) }}
+{{- end }}
+{{- if and $given (ne $given (lookup "v1" "Secret" $.Release.Namespace (printf "%s-passwords" $store) | dig "data" "root-password" $given)) }}
+{{- fail (printf "security.existingSecret: root has another password; expected the one in the secret %s-passwords. To change it, first run quoratectl user passwd root, and write the new one there" $store) }}
+{{- end }}
 {{- end }}
 {{- with .Values.security.rootPassword }}
 {{- if ne (b64enc .) (lookup "v1" "Secret" $.Release.Namespace (printf "%s-passwords" $store) | dig "data" "root-password" (b64enc .)) }}

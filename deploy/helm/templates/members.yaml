@@ -24,6 +24,10 @@ key-file: /etc/quorate/tls/tls.key
 trusted-ca-file: /etc/quorate/tls/ca.crt
 client-cert-auth: true
 require-users: true
+{{- if include "quorate.takesPasswords" . }}
+# A signed token is valid at every member, also after a restart.
+auth-token: jwt,sign-method=HS256,priv-key=/etc/quorate/signing/key,ttl=10m
+{{- end }}
 peer-cert-file: /etc/quorate/peer/tls.crt
 peer-key-file: /etc/quorate/peer/tls.key
 peer-trusted-ca-file: /etc/quorate/peer/ca.crt
@@ -41,8 +45,10 @@ join-token-file: /etc/quorate/join/token
   (dict "name" "peer" "containerPort" 2380)
   (dict "name" "metrics" "containerPort" 2381) -}}
 {{- $target := "client" -}}
+{{- $folders := ternary (list "tls" "peer") (list "join") .Values.security.enabled -}}
 {{- if include "quorate.takesPasswords" . -}}
 {{- $target = "plain" -}}
+{{- $folders = append $folders "signing" -}}
 {{- $ports = append $ports (dict "name" "plain" "containerPort" 2378) -}}
 {{- end -}}
 apiVersion: v1
@@ -66,6 +72,6 @@ spec:
   "probe" (dict "port" "metrics" "scheme" "http")
   "claims" (dict "data" "/var/lib/quorate" "backups" "/var/backups/quorate")
   "sizes" (dict "data" .Values.member.storage "backups" .Values.member.backupStorage)
-  "folders" (ternary (list "tls" "peer") (list "join") .Values.security.enabled)
+  "folders" $folders
   "minReadySeconds" 10
 ) }}

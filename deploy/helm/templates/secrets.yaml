@@ -18,16 +18,17 @@ data:
   ca.crt: {{ b64enc (index . 3).Cert }}
 {{- end -}}
 
-{{- if and .Values.security.createSecrets .Values.security.certManager .Values.security.rootPassword -}}
-{{- /* The setup job adds the token for senders. */ -}}
+{{- $makesAll := and .Values.security.createSecrets (not (include "quorate.jobMakesPasswords" .)) -}}
+{{- if and (not $makesAll) .Values.security.rootPassword -}}
+{{- /* The token for senders comes from the setup job, or from the operator. */ -}}
 apiVersion: v1
 kind: Secret
 metadata:
-  name: {{ include "quorate.fullname" . }}-passwords
+  name: {{ include "quorate.rootSecret" . }}
   annotations: { helm.sh/resource-policy: keep }
 data:
   root-password: {{ b64enc .Values.security.rootPassword }}
-{{- else if and .Values.security.createSecrets (not .Values.security.certManager) -}}
+{{- else if $makesAll -}}
 {{- if not (include "quorate.seesCluster" .) }}
 {{- fail "security.createSecrets: the chart is only rendered, so it cannot read its secrets back and would replace them each time. Set security.certManager=true, or security.createSecrets=false (see Argo CD in deploy/manual/kubernetes.md), or render with --dry-run=server" }}
 {{- end }}
@@ -42,7 +43,7 @@ metadata:
   name: {{ $name }}-passwords
   annotations: {{- toYaml $keep | nindent 4 }}
 data:
-  {{- range ternary (list "root-password" "sender-token") (list "join-token") .Values.security.enabled }}
+  {{- range include "quorate.passwordKeys" . | splitList " " }}
   {{ . }}: {{ get $passwords . | default (randAlphaNum 40 | b64enc) }}
   {{- end }}
 

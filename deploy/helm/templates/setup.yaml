@@ -1,8 +1,15 @@
 {{- $store := include "quorate.fullname" . -}}
 {{- $name := printf "%s-setup" $store -}}
-{{- $passwords := list -}}
-{{- if and .Values.security.createSecrets .Values.security.certManager -}}
-{{- $passwords = ternary (list "root-password" "sender-token") (list "join-token") .Values.security.enabled -}}
+{{- /* The random values that the job makes, as SECRET/KEY, and their secrets. */ -}}
+{{- $values := list -}}
+{{- $secrets := list -}}
+{{- if include "quorate.jobMakesPasswords" . -}}
+{{- range include "quorate.passwordKeys" . | splitList " " }}{{ $values = append $values (printf "%s-passwords/%s" $store .) }}{{ end -}}
+{{- $secrets = append $secrets (printf "%s-passwords" $store) -}}
+{{- end -}}
+{{- if include "quorate.takesPasswords" . -}}
+{{- $values = append $values (printf "%s-signing/key" $store) -}}
+{{- $secrets = append $secrets (printf "%s-signing" $store) -}}
 {{- end -}}
 apiVersion: v1
 kind: ServiceAccount
@@ -16,8 +23,8 @@ metadata:
 rules:
   - { apiGroups: [apps], resources: [statefulsets], resourceNames: [{{ $store }}], verbs: [get] }
   - { apiGroups: [""], resources: [configmaps], resourceNames: [{{ $store }}-state], verbs: [create, patch] }
-  {{- if $passwords }}
-  - { apiGroups: [""], resources: [secrets], resourceNames: [{{ $store }}-passwords], verbs: [get, create, patch] }
+  {{- if $secrets }}
+  - { apiGroups: [""], resources: [secrets], resourceNames: {{ toJson $secrets }}, verbs: [get, create, patch] }
   {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -39,7 +46,7 @@ data:
   "root" .
   "name" $name
   "role" "setup"
-  "command" (concat (list "node" "/etc/quorate/setup/setup.mjs" .Release.Namespace $store) $passwords)
+  "command" (concat (list "node" "/etc/quorate/setup/setup.mjs" .Release.Namespace $store) $values)
   "folders" (list "setup")
   "input" (.Files.Get "setup.mjs")
 ) }}
