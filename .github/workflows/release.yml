@@ -38,6 +38,8 @@ jobs:
         run: |
           "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/helm" --override-channels --channel conda-forge kubernetes-helm=4.2.0
           echo "KUBERNETES_BINARIES=$RUNNER_TEMP/helm/bin" >> "$GITHUB_ENV"
+      - name: The packages name this repository, as npm demands for their provenance
+        run: npm pkg set repository.type=git "repository.url=git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git"
       - run: npm run release
       - if: runner.os == 'Linux'
         run: sudo --preserve-env=PATH,KUBERNETES_BINARIES sh -c 'git config --global --add safe.directory "*" && PATH=$0 npm run test:release' "$PATH"
@@ -71,12 +73,17 @@ jobs:
           GH_TOKEN: ${{ github.token }}
         run: |
           changelog="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/.github/CHANGELOG.md"
-          gh release create "$GITHUB_REF_NAME" .cache/release/* --draft --verify-tag \
+          gh release view "$GITHUB_REF_NAME" >/dev/null || gh release create "$GITHUB_REF_NAME" --draft --verify-tag \
             --title "Quorate ${GITHUB_REF_NAME#v}" --notes "Read the [changelog]($changelog) before you upgrade."
+          gh release upload "$GITHUB_REF_NAME" .cache/release/* --clobber
   publish:
     if: github.ref_type == 'tag' && (vars.NPM_REGISTRY || vars.IMAGE_REPOSITORY || vars.CHART_REGISTRY)
-    needs: draft
+    needs: build
     runs-on: ubuntu-24.04
+    permissions:
+      contents: read
+      # npm trusts this job by its identity, and needs no stored token.
+      id-token: write
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v7
@@ -86,16 +93,18 @@ jobs:
       - uses: actions/download-artifact@v8
         with:
           path: .cache/built
+      # Without its program, only that destination fails below.
       - if: vars.IMAGE_REPOSITORY
+        continue-on-error: true
         run: sudo apt-get update && sudo apt-get install --yes buildah
       - if: vars.CHART_REGISTRY
+        continue-on-error: true
         run: |
           "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/helm" --override-channels --channel conda-forge kubernetes-helm=4.2.0
           echo "$RUNNER_TEMP/helm/bin" >> "$GITHUB_PATH"
       - run: node .scripts/release/publish.mjs .cache/built/ubuntu-24.04/*.tgz .cache/built/*/*.image.tar
         env:
           NPM_REGISTRY: ${{ vars.NPM_REGISTRY }}
-          NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
           IMAGE_REPOSITORY: ${{ vars.IMAGE_REPOSITORY }}
           IMAGE_USER: ${{ secrets.IMAGE_USER }}
           IMAGE_PASSWORD: ${{ secrets.IMAGE_PASSWORD }}

@@ -109,12 +109,13 @@ export async function stageClient(folder) {
   const entry = join(root, "packages/app/dist/index.d.ts");
   writeTypes(entry, readFileSync(entry, "utf8"), folder, new Set());
   write(join(folder, "index.d.mts"), `export * from "${types}.js";\n`);
-  const { version, license, engines } = manifest;
+  const { version, license, engines, repository } = manifest;
   const own = {
     name: "quorate-client",
     version,
     description: "Service discovery, locks, elections and metric rules on Quorate and etcd",
     license,
+    repository,
     type: "commonjs",
     main: "./index.js",
     types: `${types}.d.ts`,

@@ -13,57 +13,70 @@ const { version } = manifest;
 /** Holds the credentials, so that the machine's own are neither used nor changed. */
 const scratch = mkdtempSync(join(tmpdir(), "quorate-publish-"));
 const destinations = [
-  { variable: "NPM_REGISTRY", secrets: ["NPM_TOKEN"], push: pushPackages },
-  { variable: "IMAGE_REPOSITORY", secrets: ["IMAGE_USER", "IMAGE_PASSWORD"], push: pushImage },
-  { variable: "CHART_REGISTRY", secrets: ["CHART_USER", "CHART_PASSWORD"], push: pushChart },
+  { variable: "NPM_REGISTRY", push: () => pushPackage("quorate-client") },
+  { variable: "NPM_REGISTRY", push: () => pushPackage("quorate") },
+  { variable: "IMAGE_REPOSITORY", push: pushImage },
+  { variable: "CHART_REGISTRY", push: pushChart },
 ].filter(({ variable }) => env[variable]);
 
-try {
-  checkSettings();
-  for (const { push } of destinations) push();
-} catch (error) {
-  console.error(`Cannot publish: ${error instanceof Error ? error.message : String(error)}`);
-  process.exitCode = 1;
-} finally {
-  rmSync(scratch, { recursive: true });
+// A destination that fails holds back no other.
+for (const { push } of destinations) {
+  try {
+    push();
+  } catch (error) {
+    console.error(`Cannot publish: ${error instanceof Error ? error.message : String(error)}`);
+    process.exitCode = 1;
+  }
+}
+rmSync(scratch, { recursive: true });
+
+/**
+ * Checks the address of a registry of images or charts, and that its secrets are set.
+ *
+ * @param {"IMAGE_REPOSITORY" | "CHART_REGISTRY"} variable
+ */
+function checkRegistry(variable) {
+  const secrets = ["USER", "PASSWORD"].map((name) => variable.replace(/_.+/, `_${name}`));
+  const missing = secrets.find((name) => !env[name]);
+  if (missing) throw new Error(`the variable ${variable} is set, but not the secret ${missing}.`);
+  checkAddress(variable);
 }
 
-function checkSettings() {
-  for (const { variable, secrets } of destinations) {
-    const missing = secrets.find((name) => !env[name]);
-    if (missing) throw new Error(`the variable ${variable} is set, but not the secret ${missing}.`);
-  }
-  if (NPM_REGISTRY && !/^https?:\/\//.test(NPM_REGISTRY))
-    throw new Error("NPM_REGISTRY must be a URL.");
+/** @param {string} variable */
+function checkAddress(variable) {
   // Without a host, buildah would choose a registry by itself.
-  for (const [name, value] of Object.entries({ IMAGE_REPOSITORY, CHART_REGISTRY })) {
-    if (value && !/^[\w-]+[.:][\w.:-]+(\/[a-z\d._-]+)+$/.test(value))
-      throw new Error(`${name} must be HOST/PATH in lower case, without a scheme or a tag.`);
-  }
-  if (CHART_REGISTRY && !IMAGE_REPOSITORY)
-    throw new Error("the chart names the image, so CHART_REGISTRY needs IMAGE_REPOSITORY.");
-  if (IMAGE_REPOSITORY === `${CHART_REGISTRY}/quorate`)
-    throw new Error(`the chart would replace the image at ${IMAGE_REPOSITORY}:${version}.`);
+  if (!/^[\w-]+[.:][\w.:-]+(\/[a-z\d._-]+)+$/.test(env[variable] ?? ""))
+    throw new Error(`${variable} must be HOST/PATH in lower case, without a scheme or a tag.`);
 }
 
-function pushPackages() {
+/**
+ * In a job that the registry trusts, npm gets a token by itself, and adds the provenance if the
+ * repository is public. NPM_TOKEN is for a registry that knows no trusted jobs.
+ *
+ * @param {string} name
+ */
+function pushPackage(name) {
+  if (!/^https?:\/\//.test(NPM_REGISTRY)) throw new Error("NPM_REGISTRY must be a URL.");
+  if (!env["ACTIONS_ID_TOKEN_REQUEST_URL"] && !env["NPM_TOKEN"])
+    throw new Error(`${name} needs a job with the permission "id-token: write", or NPM_TOKEN.`);
   const registry = NPM_REGISTRY.replace(/\/?$/, "/");
   const settings = join(scratch, "npmrc");
-  write(settings, `${registry.replace(/^https?:/, "")}:_authToken=\${NPM_TOKEN}\n`);
+  const token = `${registry.replace(/^https?:/, "")}:_authToken=\${NPM_TOKEN}\n`;
+  write(settings, env["NPM_TOKEN"] ? token : "");
   const flags = [`--registry=${registry}`, `--userconfig=${settings}`, "--loglevel=warn"];
-  for (const name of ["quorate-client", "quorate"]) {
-    const [id, file] = [`${name}@${version}`, given(`${name}-${version}.tgz`)];
-    const integrity = `sha512-${createHash("sha512").update(readFileSync(file)).digest("base64")}`;
-    // This prints nothing if the version is new. If the registry fails, so does the publishing.
-    const view = ["view", id, "dist.integrity", "--prefer-online", ...flags];
-    const published = spawnSync("npm", view, { cwd: scratch, encoding: "utf8" }).stdout.trim();
-    if (published === "") run("npm", ["publish", file, ...flags], { cwd: scratch });
-    else if (published !== integrity) throw new Error(`${id} is published with other content.`);
-    console.log(`${id} is at ${registry}`);
-  }
+  const id = `${name}@${version}`;
+  const file = given(`${name}-${version}.tgz`);
+  const integrity = `sha512-${createHash("sha512").update(readFileSync(file)).digest("base64")}`;
+  // This prints nothing if the version is new. If the registry fails, so does the publishing.
+  const view = ["view", id, "dist.integrity", "--prefer-online", ...flags];
+  const published = spawnSync("npm", view, { cwd: scratch, encoding: "utf8" }).stdout.trim();
+  if (published === "") run("npm", ["publish", file, ...flags], { cwd: scratch });
+  else if (published !== integrity) throw new Error(`${id} is published with other content.`);
+  console.log(`${id} is at ${registry}`);
 }
 
 function pushImage() {
+  checkRegistry("IMAGE_REPOSITORY");
   const files = ["x64", "arm64"].map((cpu) => given(`quorate-${version}-linux-${cpu}.image.tar`));
   const store = [`--root=${scratch}/root`, `--runroot=${scratch}/run`, "--storage-driver=vfs"];
   const credentials = `--authfile=${scratch}/buildah.json`;
@@ -79,6 +92,12 @@ function pushImage() {
 }
 
 function pushChart() {
+  checkRegistry("CHART_REGISTRY");
+  if (!IMAGE_REPOSITORY)
+    throw new Error("the chart names the image, so CHART_REGISTRY needs IMAGE_REPOSITORY.");
+  checkAddress("IMAGE_REPOSITORY");
+  if (IMAGE_REPOSITORY === `${CHART_REGISTRY}/quorate`)
+    throw new Error(`the chart would replace the image at ${IMAGE_REPOSITORY}:${version}.`);
   const folder = join(scratch, "chart");
   cpSync(join(root, "deploy/helm"), folder, { recursive: true });
   const values = readFileSync(join(folder, "values.yaml"), "utf8");

@@ -1,6 +1,9 @@
 /** Publishes to registries on loopback, and uses what arrived. Needs Prometheus, docker-registry, buildah and Helm. */
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { basename, join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
@@ -51,12 +54,12 @@ function imageAndChart(host: string) {
   };
 }
 
-test("without a destination nothing happens, and wrong settings are refused before the first push", async () => {
+test("without a destination nothing happens, and each one with wrong settings says so", async () => {
   assert.deepEqual(await publish({ NPM_TOKEN: "a" }), { code: 0, stdout: "", stderr: "" });
   const host = `127.0.0.1:${(await freePorts(1))[0]}`;
   const all = { NPM_REGISTRY: `http://${host}`, NPM_TOKEN: "a", ...imageAndChart(host) };
   for (const [change, reason] of [
-    [{ NPM_TOKEN: "" }, /NPM_REGISTRY is set, but not the secret NPM_TOKEN/],
+    [{ NPM_TOKEN: "" }, /quorate needs a job with the permission "id-token: write"/],
     [{ IMAGE_USER: "" }, /IMAGE_REPOSITORY is set, but not the secret IMAGE_USER/],
     [{ CHART_PASSWORD: "" }, /CHART_REGISTRY is set, but not the secret CHART_PASSWORD/],
     [{ NPM_REGISTRY: host }, /NPM_REGISTRY must be a URL/],
@@ -64,10 +67,39 @@ test("without a destination nothing happens, and wrong settings are refused befo
     [{ CHART_REGISTRY: `oci://${host}/team` }, /CHART_REGISTRY must be HOST\/PATH/],
     [{ IMAGE_REPOSITORY: "" }, /CHART_REGISTRY needs IMAGE_REPOSITORY/],
     [{ CHART_REGISTRY: `${host}/team` }, /the chart would replace the image/],
-    [{}, /no argument is the file quorate-client-/],
+    // Each destination has had its turn.
+    [{}, /the file quorate-client-[^]*the file quorate-[^]*\.image\.tar[^]*Cannot run helm/],
   ] as const)
     await assertRefuses({ ...all, ...change }, [], reason);
 });
+
+test(
+  "a job that the registry trusts publishes without a stored token",
+  { skip: Number.parseInt(process.versions.node) < 24 && "it takes the npm of Node 24" },
+  async () => {
+    const arrived: string[] = [];
+    await using server = createServer(({ method, url = "", headers }, response) => {
+      const send = (status: number, body: object) =>
+        response.writeHead(status).end(JSON.stringify(body));
+      if (url.startsWith("/identity")) return send(200, { value: "identity" });
+      if (url.includes("/oidc/") && headers.authorization === "Bearer identity")
+        return send(200, { token: "exchanged" });
+      if (method !== "PUT" || headers.authorization !== "Bearer exchanged") return send(404, {});
+      arrived.push(url);
+      return send(200, {});
+    });
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const job = {
+      GITHUB_ACTIONS: "true",
+      ACTIONS_ID_TOKEN_REQUEST_URL: `${url}/identity`,
+      ACTIONS_ID_TOKEN_REQUEST_TOKEN: "job",
+    };
+    const files = ["quorate-VERSION.tgz", "quorate-client-VERSION.tgz"].map(released);
+    await assertPublishes({ NPM_REGISTRY: url, ...job }, files);
+    assert.deepEqual(arrived, ["/quorate-client", "/quorate"]);
+  },
+);
 
 test(
   "the npm packages",
@@ -94,7 +126,9 @@ test(
       await assertPublishes(settings, [whole, client]);
       const other = join(scratchFolder(), basename(client));
       copyFileSync(whole, other);
-      await assertRefuses(settings, [whole, other], /is published with other content/);
+      const { code, stdout, stderr } = await publish(settings, [whole, other]);
+      assert.match(stderr, /quorate-client@\S+ is published with other content/);
+      assert.deepEqual([code, stdout], [1, `quorate@${version} is at ${url}/\n`]);
     });
 
     await t.test("one npx command prints what rules would save in a Prometheus", async () => {
@@ -158,7 +192,9 @@ test(
     const manifests = () =>
       Promise.all(["quorate", "charts/quorate"].map((name) => get(`${name}/manifests/${version}`)));
 
-    await assertRefuses({ ...settings, IMAGE_PASSWORD: "wrong" }, files, /invalid username/);
+    const failed = await publish({ ...settings, IMAGE_PASSWORD: "wrong" }, files);
+    assert.match(failed.stderr, /invalid username/);
+    assert.deepEqual([failed.code, failed.stdout.startsWith("The chart is at")], [1, true]);
     await assertPublishes(settings, files);
     const first = await manifests();
     const list = JSON.parse(first[0] ?? "") as {
