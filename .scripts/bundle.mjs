@@ -227,7 +227,7 @@ async function bundleCommandLine() {
     format: "cjs",
     external: [
       // They read files from their own folders; few commands need a member.
-      ...["@grpc/grpc-js", "@quorate/operations/child", "@quorate/snapshot", "snappy"],
+      ...["@grpc/grpc-js", "@quorate/operations/child", "@quorate/snapshot"],
       ...signing,
     ],
     supported: { "dynamic-import": false },

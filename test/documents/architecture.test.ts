@@ -29,6 +29,35 @@ function filesImportedBy(file: string): readonly string[] {
   return paths.map((path) => join(dirname(file), path));
 }
 
+// Knip counts an import in a test as a use, and cannot tell what the bundle of a command leaves out.
+test("a package depends only on libraries that its source imports, or that its command's bundle does", () => {
+  const sources = new Map([...manifests.keys()].map((name) => [name, sourceOf(name)]));
+  for (const [name, { bin, dependencies = {} }] of manifests) {
+    const users = bin === undefined ? [name] : [name, ...importsOf(name)];
+    const libraries = Object.keys(dependencies).filter((each) => !each.startsWith("@quorate/"));
+    const peers = libraries.flatMap(peersOf);
+    for (const library of libraries.filter((each) => !peers.includes(each))) {
+      const use = new RegExp(`(from |import[ (]|\\)\\(|require\\()"${library}["/]`);
+      const isUsed = users.some((user) => use.test(sources.get(user) ?? ""));
+      assert.ok(isUsed, `${name} does not use ${library}`);
+    }
+  }
+});
+
+/** The libraries that one needs its user to install. */
+function peersOf(library: string): readonly string[] {
+  const text = readFileSync(join(root, "node_modules", library, "package.json"), "utf8");
+  return Object.keys((JSON.parse(text) as { peerDependencies?: object }).peerDependencies ?? {});
+}
+
+function sourceOf(name: string): string {
+  const folder = join(root, "packages", name, "src");
+  return readdirSync(folder, { recursive: true, encoding: "utf8" })
+    .filter((path) => /\.tsx?$/.test(path))
+    .map((path) => readFileSync(join(folder, path), "utf8"))
+    .join("\n");
+}
+
 // Oxlint's rule against circles does not follow `import()`.
 test("no files import each other in a circle", () => {
   const checked = new Set<string>();
