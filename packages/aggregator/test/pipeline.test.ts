@@ -6,6 +6,7 @@ import type { Instance } from "../../placement/src/placement.ts";
 import { passThroughWindow } from "../src/model/flush.ts";
 import { decodeQueued } from "../src/model/queued-request.ts";
 import type { Log } from "../src/pipeline/log.ts";
+import type { LogHead } from "../src/pipeline/state-machine.ts";
 import { GatedQueue } from "../src/replication/gated-queue.ts";
 import { Lane } from "../src/replication/lane.ts";
 import { decodeState } from "../src/storage/state-format.ts";
@@ -240,7 +241,7 @@ test("checkpoints that take long are so rare that they take a twentieth of the t
   const monotonicMillis = clock.monotonicMillis.bind(clock);
   let spentMillis = 0;
   t.mock.method(clock, "monotonicMillis", () => monotonicMillis() + spentMillis);
-  const made = t.mock.method(state, "snapshot", function* (head) {
+  const made = t.mock.method(state, "snapshot", function* (head: LogHead) {
     yield* snapshot(head);
     spentMillis += 500;
   });
