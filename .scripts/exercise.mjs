@@ -15,7 +15,8 @@ const scratch = fileURLToPath(new URL("../.cache", import.meta.url));
 mkdirSync(scratch, { recursive: true });
 const folder = mkdtempSync(join(scratch, "exercise-"));
 process.on("exit", () => rmSync(folder, { recursive: true, force: true }));
-const [clients, peers] = [await freeAddress(), await freeAddress()];
+const clients = await freeAddress();
+const peers = await freeAddress();
 process.argv.splice(
   2,
   Infinity,

@@ -88,7 +88,8 @@ function stagePackages(home) {
   const commands = [];
   const { packages } = readJson(join(root, "package-lock.json"));
   for (const [path, { dev, link, resolved }] of Object.entries(packages)) {
-    const [from, to] = [join(root, path), join(home, path)];
+    const from = join(root, path);
+    const to = join(home, path);
     // Native modules for other systems are not installed.
     if (path === "" || dev || !existsSync(from)) continue;
     if (link) {

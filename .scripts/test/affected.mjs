@@ -47,7 +47,8 @@ export function affectedBy(tests, changed, dependents) {
   };
   // Programs are not made of the code of tests, but checks of the repository read that too.
   const product = changed.filter((path) => !/(^|\/)test\/.*\.ts$/.test(path));
-  const [all, ofProduct] = [reach(changed, []), reach(product, [])];
+  const all = reach(changed, []);
+  const ofProduct = reach(product, []);
   const named = reach(changed, [".", "packages", "test"]);
   return tests.filter((path) =>
     startsPrograms(path) ? named.has(path) || ofProduct.has(path) : all.has(path),

@@ -44,7 +44,8 @@ async function* report(source) {
     }
     if (type !== "test:pass" && type !== "test:fail") continue;
     const [suite, ...names] = [...ancestors.slice(0, data.nesting), data.name];
-    const [file, name] = [Number(suite.slice(1)), names.join(" > ") || "a hook of the file"];
+    const file = Number(suite.slice(1));
+    const name = names.join(" > ") || "a hook of the file";
     if (type === "test:fail") {
       const { error } = data.details;
       if (Reflect.get(error, "failureType") === "subtestsFailed") continue;

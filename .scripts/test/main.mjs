@@ -29,7 +29,8 @@ export function chooseFiles(wanted, parts, fail) {
   const named = (part) =>
     files.filter((path) => tierOf(path) && path.includes(part.replace(/^\.\//, "")));
   const chosen = parts.flatMap((part) => {
-    const [own, near] = [inTiers(named(part), wanted), inTiers(named(part), plain)];
+    const own = inTiers(named(part), wanted);
+    const near = inTiers(named(part), plain);
     if (own.length + near.length > 0) return own.length > 0 ? own : near;
     const [other] = named(part).map(commandOf);
     const reason = other ? `its tests are run by ${other}` : "no test file has it in its path";

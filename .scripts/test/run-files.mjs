@@ -117,7 +117,9 @@ async function runGroup(group, { bundles, options, env, onEvent }) {
   });
   workers.add(worker);
   current.state = "running";
-  let [begunMillis, usedSeconds, trouble] = [performance.now(), 0, ""];
+  let begunMillis = performance.now();
+  let usedSeconds = 0;
+  let trouble = "";
   /** @param {number} seconds @param {string} how */
   const endAfter = (seconds, how) =>
     setTimeout(() => {
@@ -141,7 +143,8 @@ async function runGroup(group, { bundles, options, env, onEvent }) {
       result.state = "ended";
       result.seconds = (performance.now() - begunMillis) / 1_000;
       result.processorSeconds = event.seconds - usedSeconds;
-      [begunMillis, usedSeconds] = [performance.now(), event.seconds];
+      begunMillis = performance.now();
+      usedSeconds = event.seconds;
       current = group[event.file + 1] ?? result;
       if (current !== result) current.state = "running";
       else endAfter(exitSeconds, "not ended, because a test has left something open");

@@ -108,7 +108,8 @@ async function tryRows(programs: Programs, caller: Caller): Promise<readonly str
     what: string,
     got: Response | undefined,
   ): void => {
-    const [outcome, wanted] = [outcomeOf(got), expected(setup, listener, rule, caller)];
+    const outcome = outcomeOf(got);
+    const wanted = expected(setup, listener, rule, caller);
     if (outcome === wanted) return;
     wrong.push(
       `${caller}, ${listener} ${what}: ${outcome}, expected ${wanted}: ${got?.text.slice(0, 99)}`,

@@ -78,7 +78,8 @@ export class Programs implements AsyncDisposable {
     const { urls, storeFlags } = programs;
     await programs.#startMember();
     if (setup.hasUsers) await programs.#enableUsers();
-    const [exporter, rules] = [new URL(urls.exporter).host, new URL(urls.rules).host];
+    const exporter = new URL(urls.exporter).host;
+    const rules = new URL(urls.rules).host;
     await Promise.all([
       programs.startAggregator("a1", urls.aggregator),
       programs

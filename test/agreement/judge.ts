@@ -30,7 +30,9 @@ export interface Finding {
   readonly text: string;
 }
 
-const [stepMillis, forMillis, tolerance] = [15_000, 60_000, 0.1];
+const stepMillis = 15_000;
+const forMillis = 60_000;
+const tolerance = 0.1;
 
 /** Each range is a user's own choice, and so is judged by itself. Nobody uses one with less than two scrapes. */
 function alertsOf({ name, traffic, scrapeSeconds }: Job) {
@@ -55,7 +57,8 @@ function alertsOf({ name, traffic, scrapeSeconds }: Job) {
 
 export async function judge({ jobs, begin }: Day, storeUrl: string): Promise<Finding[]> {
   // Evaluations do not coincide with the ends of windows, where Prometheus 2 and 3 would differ.
-  const [startMillis, endMillis] = [1_000 * (begin + 607), 1_000 * (begin + daySeconds - 113)];
+  const startMillis = 1_000 * (begin + 607);
+  const endMillis = 1_000 * (begin + daySeconds - 113);
   const ask = async (job: Job, query: string, side: string) => {
     const prefix = side === "raw" ? "" : job.prefix;
     const steps = { firstMillis: startMillis, lastMillis: endMillis, stepMillis };

@@ -2,7 +2,9 @@
 import { SeededRandom } from "@quorate/platform/sim";
 
 /** A day has a quiet beginning, and then slots. In each slot, each job may have a trouble and an incident. */
-const [quietSeconds, slotSeconds, slots] = [900, 1_620, 4];
+const quietSeconds = 900;
+const slotSeconds = 1_620;
+const slots = 4;
 export const daySeconds = quietSeconds + slots * slotSeconds;
 
 const common = ["none", "rollout", "backlog", "backlog and another rule", "new interval"] as const;

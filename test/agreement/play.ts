@@ -66,7 +66,8 @@ export async function play(
   });
   const newest = new Map<string, number>();
   const deliveries = new Deliveries({ latenessMillis });
-  const [scratch, samples] = [new Scratch(), [] as Sample[]];
+  const scratch = new Scratch();
+  const samples = [] as Sample[];
   let builder = new RemoteWriteFlushBuilder({ windowMillis: 0, endMillis: 0 });
   /** @returns Whether all its series had room. */
   const send = ({ requests }: Flush): boolean => {

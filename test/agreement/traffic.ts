@@ -53,7 +53,8 @@ export class Traffic {
 
   /** @param begin - The day's beginning, in seconds since 1970. */
   constructor(job: Job, seed: number, begin: number) {
-    [this.#job, this.#begin] = [job, begin];
+    this.#job = job;
+    this.#begin = begin;
     this.#random = new SeededRandom(BigInt(seed)).split(`traffic of ${job.name}`);
     for (let place = 0; place < job.pods; place++) {
       let pod = this.#addPod(place, -86_400);
@@ -121,7 +122,8 @@ export class Traffic {
     if (responds) pod.seenBy.add(sender);
     else if (!pod.seenBy.delete(sender)) return;
     const { path, skewSeconds, scrapeSeconds } = this.#job;
-    const [stamp, values] = [second + sender * skewSeconds, responds ? pod.values : undefined];
+    const stamp = second + sender * skewSeconds;
+    const values = responds ? pod.values : undefined;
     const silence = second - this.#elected.second;
     if (sender === this.#elected.sender || silence > Math.max(failoverSeconds, scrapeSeconds))
       this.#elected = { sender, second };
@@ -142,7 +144,8 @@ export class Traffic {
   /** Each collector in the row adds its name. After its restart, that is new, and so are the start times. */
   #export(pod: Pod, sender: number, second: number): void {
     const { name, path, scrapeSeconds } = this.#job;
-    const [isDelta, started] = [path === "deltas", this.#starts[sender] ?? 0];
+    const isDelta = path === "deltas";
+    const started = this.#starts[sender] ?? 0;
     const nanos = (at: number): string => `${this.#begin + at}250000000`;
     const attributes = (all: Record<string, string>) =>
       Object.entries(all).map(([key, stringValue]) => ({ key, value: { stringValue } }));
@@ -170,7 +173,8 @@ export class Traffic {
     };
     const resourceMetrics = [{ resource, scopeMetrics: [{ scope: { name }, metrics }] }];
     const bytes = Buffer.from(JSON.stringify({ resourceMetrics }));
-    const [[good = 0, failed = 0], before] = [counts, pod.delivered];
+    const [good = 0, failed = 0] = counts;
+    const before = pod.delivered;
     pod.delivered = [before[0] + good, before[1] + failed, pod.values[2]];
     this.#send(
       sender,

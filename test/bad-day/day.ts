@@ -140,7 +140,8 @@ export class Day {
 
   /** A client of root on the operator's host. */
   connect(members = this.hosts.members): Client {
-    const [endpoints, tls] = [members.map(clientUrlOf), this.credentials.tlsOf("root")];
+    const endpoints = members.map(clientUrlOf);
+    const tls = this.credentials.tlsOf("root");
     return connect({ endpoints, tls, defaultDeadlineMillis: 30_000 });
   }
 

@@ -16,10 +16,8 @@ export const operator = "op1";
 
 export function hostsOf(memberCount: number): Hosts {
   const members = Array.from({ length: memberCount }, (_, index) => `m${index + 1}`);
-  const [clients, aggregators] = [
-    ["h1", "h2", "h3"],
-    ["a1", "a2"],
-  ];
+  const clients = ["h1", "h2", "h3"];
+  const aggregators = ["a1", "a2"];
   return {
     members,
     clients,
@@ -59,17 +57,16 @@ export const spareShardSet = ["a5", "a6"];
 /** The hosts of a day on which two routers stand in front of two shard sets. */
 export function routedHosts(): Hosts {
   const { members } = hostsOf(1);
-  const [aggregators, routers] = [
-    ["a1", "a2", "a3", "a4"],
-    ["r1", "r2"],
-  ];
+  const aggregators = ["a1", "a2", "a3", "a4"];
+  const routers = ["r1", "r2"];
   const all = [...members, ...aggregators, ...spareShardSet, ...routers, scraper];
   return { members, clients: [], aggregators, routers, balanced: routers, all };
 }
 
 /** The hosts of a day on which two routers stand in front of one pair. */
 export function routedPairHosts(): Hosts {
-  const [{ members, aggregators }, routed] = [hostsOf(1), routedHosts()];
+  const { members, aggregators } = hostsOf(1);
+  const routed = routedHosts();
   return { ...routed, aggregators, all: [...members, ...aggregators, ...routed.routers, scraper] };
 }
 

@@ -26,7 +26,9 @@ export function settingsDirectoryOf(host: string): string {
 /** @returns Whether the host's program is to be started, or started again. */
 export async function install(day: Day, host: string, role: Role): Promise<boolean> {
   const root = rootOf(host);
-  const [copy, bin, restart] = [`${root}/${host}`, `${root}/bin`, `${root}/restart`];
+  const copy = `${root}/${host}`;
+  const bin = `${root}/bin`;
+  const restart = `${root}/restart`;
   fs.mkdirSync(bin, { recursive: true });
   for (const [name, script] of Object.entries(standIns))
     fs.writeFileSync(`${bin}/${name}`, `#!/bin/sh\n${script}\n`, { mode: 0o755 });

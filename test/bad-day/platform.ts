@@ -14,7 +14,8 @@ export type Role = "member" | "agent" | "aggregator" | "router";
 
 /** Where the aggregators send their results. */
 export function receiverOf({ all }: Hosts) {
-  const [host, port] = [all.includes(storage) ? storage : operator, 9090];
+  const host = all.includes(storage) ? storage : operator;
+  const port = 9090;
   return { host, port, url: `http://${addressOf(host)}:${port}/api/v1/write` };
 }
 

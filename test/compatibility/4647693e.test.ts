@@ -66,7 +66,8 @@ test("an agent follows a store that was accepted without its users", async (cont
 });
 
 test("a member knows what it was recovered from, and what its last backup holds", async () => {
-  const [folder, files] = [unpackFixture("4647693e.tgz"), new NodeFileSystem()];
+  const folder = unpackFixture("4647693e.tgz");
+  const files = new NodeFileSystem();
   assert.equal((await readGeneration(files, join(folder, "member"))).origin?.revision, 2);
   const last = await readLast(files, join(folder, "backups"), "old");
   assert.deepEqual(

@@ -65,7 +65,8 @@ export class LaterPrograms {
     receiver: Receiver,
     moreAt: (atMillis: number) => readonly Sample[] = () => [],
   ): Promise<readonly string[]> {
-    const [firstMillis, nowMillis] = [this.#firstScrapeMillis, this.nowMillis];
+    const firstMillis = this.#firstScrapeMillis;
+    const nowMillis = this.nowMillis;
     const send = async (first: number, last: number): Promise<void> => {
       const samples = steps(first, last, scrapeMillis).flatMap((atMillis) => [
         ...scrapeAt(atMillis),

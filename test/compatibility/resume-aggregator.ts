@@ -81,7 +81,8 @@ function nextSamples(killedMillis: number): Uint8Array {
 export async function copy(from: string, files: FileSystem, to: string): Promise<void> {
   await files.makeDirectory(to);
   for (const entry of readdirSync(from, { withFileTypes: true })) {
-    const [source, target] = [join(from, entry.name), `${to}/${entry.name}`];
+    const source = join(from, entry.name);
+    const target = `${to}/${entry.name}`;
     if (entry.isDirectory()) await copy(source, files, target);
     else {
       const handle = await files.open(target, "create-or-truncate");

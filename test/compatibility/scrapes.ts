@@ -218,7 +218,8 @@ export class Receiver implements AsyncDisposable {
     const [beginMillis = 0] = ends;
     const increases = new Map<number, number>();
     const restarts: string[] = [];
-    let [increase, before] = [0, 0];
+    let increase = 0;
+    let before = 0;
     for (const [at, value] of this.series.get(name) ?? []) {
       if (value === "stale") continue;
       if (value < before) restarts.push(timeOf(at));

@@ -10,7 +10,8 @@ import { startAgent } from "../support/agent-process.ts";
 import { unpackFixture } from "./fixture.ts";
 import { assertResponses, open } from "./store.ts";
 
-const [first, second] = [unpackFixture("format-1.tgz"), unpackFixture("bcf8506.tgz")];
+const first = unpackFixture("format-1.tgz");
+const second = unpackFixture("bcf8506.tgz");
 
 test("a data directory of c800079 opens whole", async (context) => {
   // Killed while the last writes were in the log alone.

@@ -214,7 +214,9 @@ async function runProgram(
     // Its own process group, so that what bash has started ends with it.
     detached: true,
   });
-  const [exit, stdout, stderr] = [once(child, "exit"), text(child.stdout), text(child.stderr)];
+  const exit = once(child, "exit");
+  const stdout = text(child.stdout);
+  const stderr = text(child.stderr);
   const stop = (): void => {
     if (child.pid !== undefined && child.exitCode === null) process.kill(-child.pid, "SIGTERM");
   };

@@ -147,7 +147,8 @@ test("a member says which lines it has caught up on, and which revisions a snaps
   const flags = ["--snapshot-count=20", "--snapshot-catchup-entries=10"];
   await using cluster = await ClusterProcesses.start(3, { flags });
   await using client = connect({ endpoints: cluster.member(0).endpoint });
-  const [member, path] = [cluster.member(2), join(cluster.directory, "audit")];
+  const member = cluster.member(2);
+  const path = join(cluster.directory, "audit");
   const missed = async (keys: readonly string[]): Promise<void> => {
     await member.stop();
     for (const key of keys) await client.put(key, "");

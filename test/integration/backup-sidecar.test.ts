@@ -30,7 +30,8 @@ async function startHangingCopy(t: TestContext) {
   const limits = { timers: new NodeTimers(), timeoutMillis: 60_000 };
   const ask = (signal = t.signal) =>
     runCommand(scriptOf(/askSidecar" -}}\n(.*)/), later.output, { ...limits, signal });
-  const [sidecar, deadline] = [startSidecar(), new AbortController()];
+  const sidecar = startSidecar();
+  const deadline = new AbortController();
   t.after(() => rmSync(cwd, { recursive: true }));
   const first = ask(deadline.signal);
   await until(

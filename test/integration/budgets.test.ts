@@ -21,7 +21,8 @@ import { startMemberInProcess } from "../support/member-in-process.ts";
 const waitMillis = 120_000;
 const users = (job: string, count: number): string[] =>
   Array.from({ length: count }, (_, user) => `visits{job="${job}",user="${user}"}`);
-const [exploded, quiet] = [users("web", 2_000), users("shop", 200)];
+const exploded = users("web", 2_000);
+const quiet = users("shop", 200);
 
 async function post(url: string, series: readonly string[], seconds: number) {
   const headers = { "content-encoding": "identity", "content-type": "application/x-protobuf" };

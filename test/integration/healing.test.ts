@@ -69,7 +69,9 @@ async function changeOwner({ dataDirectory }: MemberProcess): Promise<void> {
 test("with --join, a member returns by itself", async (t) => {
   const step = stepsOf(t);
   await using cluster = await ClusterProcesses.start(3, { isJoining: true });
-  const [first, second, third] = [cluster.member(0), cluster.member(1), cluster.member(2)];
+  const first = cluster.member(0);
+  const second = cluster.member(1);
+  const third = cluster.member(2);
   await use(first, (client) => client.put("owner", "ann"));
 
   await step("from a lost disk, but only with the right token", async () => {
@@ -169,7 +171,9 @@ test("with --join, a member returns by itself", async (t) => {
 test("member replace needs no other settings", async (t) => {
   const step = stepsOf(t);
   await using cluster = await ClusterProcesses.start(3);
-  const [first, second, third] = [cluster.member(0), cluster.member(1), cluster.member(2)];
+  const first = cluster.member(0);
+  const second = cluster.member(1);
+  const third = cluster.member(2);
   await use(first, (client) => client.put("owner", "ann"));
   const replace = (...words: string[]): ReturnType<typeof quoratectl> =>
     quoratectl(["member", "replace", ...words, "--endpoints", cluster.endpoints.join()]);

@@ -30,7 +30,8 @@ test("with QUORATE_NO_NODE_INTERNALS a cluster replicates, and checks client cer
     `--trusted-ca-file=${save(cluster.directory, ca).certFile}`,
   ];
   const environment = { NODE_OPTIONS: `--require=${JSON.stringify(preload)}` };
-  const [first, second] = [cluster.member(0), cluster.member(1)];
+  const first = cluster.member(0);
+  const second = cluster.member(1);
   first.launch({ flags, environment });
   assert.equal((await first.ended()).code, 70, "without the switch");
 

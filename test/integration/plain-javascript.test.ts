@@ -84,7 +84,8 @@ test("every field of a bare RPC is accepted under the name that its codec has", 
 });
 
 test("a lease is named by whatever has one, also after a round trip through JSON", async () => {
-  const [held, grant] = [await client.lease.hold(600), await client.lease.grant(600)];
+  const held = await client.lease.hold(600);
+  const grant = await client.lease.grant(600);
   for (const [lease, id] of [
     [held, held.id],
     [grant, grant.id],

@@ -29,7 +29,9 @@ test("quoratectl recover", async (t) => {
   const step = stepsOf(t);
   await using cluster = await ClusterProcesses.create(3, { isJoining: true });
   const { members, directory } = cluster;
-  const [first, second, third] = [cluster.member(0), cluster.member(1), cluster.member(2)];
+  const first = cluster.member(0);
+  const second = cluster.member(1);
+  const third = cluster.member(2);
   const backups = join(directory, "backups");
   const launch = (member: MemberProcess): void => {
     // The second member has its log elsewhere.
@@ -245,12 +247,15 @@ test("a bumped restore of a file from before a recovery serves no lower revision
 test("quoratectl recover changes nothing while a member is cut off from a majority that serves", async () => {
   const schemes = { clientScheme: "https", peerScheme: "https" } as const;
   await using cluster = await ClusterProcesses.create(3, { isJoining: true, ...schemes });
-  const [own, foreign] = [issue("ca", { isCa: true }), issue("foreign", { isCa: true })];
+  const own = issue("ca", { isCa: true });
+  const foreign = issue("foreign", { isCa: true });
   const certify = (name: string, issuer = own) => ({
     ...save(cluster.directory, issue(name, { issuer, hosts: ["127.0.0.1"] })),
     caFile: save(cluster.directory, issuer).certFile,
   });
-  const [root, sound, botched] = [certify("root"), certify("member"), certify("bad", foreign)];
+  const root = certify("root");
+  const sound = certify("member");
+  const botched = certify("bad", foreign);
   const flagsOf = (prefix: string, { certFile, keyFile, caFile }: typeof root): string[] => [
     ...[`--${prefix}cert-file=${certFile}`, `--${prefix}key-file=${keyFile}`],
     ...[`--${prefix}trusted-ca-file=${caFile}`, `--${prefix}client-cert-auth`],
@@ -262,7 +267,8 @@ test("quoratectl recover changes nothing while a member is cut off from a majori
     ...[`--cacert=${root.caFile}`, `--cert=${root.certFile}`, `--key=${root.keyFile}`],
     `--endpoints=${members.map(({ endpoint }) => `https://${endpoint}`).join()}`,
   ];
-  const [first, majority] = [cluster.member(0), cluster.members.slice(1)];
+  const first = cluster.member(0);
+  const majority = cluster.members.slice(1);
   await Promise.all(cluster.members.map((member) => member.start(life(sound))));
   await until(waitMillis, "the first member to know the others' URLs", async () => {
     const { stdout } = await quoratectl(["member", "list", ...asRoot([first])]);

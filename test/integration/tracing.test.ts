@@ -69,7 +69,8 @@ test("a member samples as its callers say, else at its rate, and sends all spans
   const flags = [...collector.flags, "--distributed-tracing-sampling-rate=1000000"];
   await using cluster = await ClusterProcesses.start(1, { flags });
   const { endpoint } = cluster.member(0);
-  const [traceId, parentId] = ["a".repeat(32), "b".repeat(16)];
+  const traceId = "a".repeat(32);
+  const parentId = "b".repeat(16);
   await post(endpoint, "lease/grant", { TTL: 60 }, `00-${traceId}-${parentId}-01`);
   await post(endpoint, "kv/put", { key: "YQ==" }, `00-${traceId}-${parentId}-00`);
   await post(endpoint, "kv/range", { key: "YQ==", revision: 99 }, "malformed");

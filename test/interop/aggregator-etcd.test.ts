@@ -24,7 +24,8 @@ test("on etcd, aggregators follow the rules, and a replica continues the total o
   await using etcd = await startStore("etcd");
   await using receiver = await Prometheus.start();
   await using client = connect({ endpoints: etcd.endpoints, defaultDeadlineMillis: waitMillis });
-  const [store, options] = [new RuleStore(client), { author: "test", cutoverNanos: 1n }];
+  const store = new RuleStore(client);
+  const options = { author: "test", cutoverNanos: 1n };
   const [rules = {}] = parseRules("rules: [{ match: orders_total, by: [], interval: 1s }]");
   await store.createNamespace("default", options);
   await store.change("default", (present) => planChanges(present, rules), options);

@@ -113,7 +113,8 @@ for (const transport of ["native", "grpc-js"]) {
 
 /** Returns the headers of an answer, trailers too. */
 async function curl(url: string, ...args: readonly string[]): Promise<string> {
-  const [head, body] = [join(folder, "head"), join(folder, "body")];
+  const head = join(folder, "head");
+  const body = join(folder, "body");
   const all = ["--silent", "--show-error", "-D", head, "-o", body, ...args, url];
   const { code, stderr } = await ChildProgram.run("/usr/bin/curl", all, { timeoutMillis });
   assert.equal(code, 0, stderr);

@@ -24,7 +24,9 @@ const bin = (name: string): string => join(import.meta.dirname, "../../node_modu
 
 const cleanups: (() => unknown)[] = [];
 const faults: string[] = [];
-let [folder, origin, aggregator] = ["", "", ""];
+let folder = "";
+let origin = "";
+let aggregator = "";
 let storeFlags: readonly string[];
 /** The pages of a user who may change rules, and of one who may only read them. */
 let page: Page;

@@ -112,7 +112,8 @@ test("members, aggregators and agents tell systemd when they serve, with the sys
     t.after(() => program[Symbol.asyncDispose]());
     return program;
   };
-  const [first, second] = [cluster.member(0), cluster.member(1)];
+  const first = cluster.member(0);
+  const second = cluster.member(1);
   const listen = async (name: string) => {
     const path = join(cluster.directory, `${name}.socket`);
     const script = join(root, "test/interop/python/notify-socket.py");

@@ -34,7 +34,8 @@ test("no bundle has a package both from its sources and compiled", () => {
     const text = readFileSync(`${root}packages/${path}`, "utf8");
     const packagesFrom = (folder: string) =>
       new Set(text.match(RegExp(`(?<=^ *// packages/)[\\w-]+(?=/${folder}/)`, "gm")));
-    const [sources, compiled] = [packagesFrom("src"), packagesFrom("dist")];
+    const sources = packagesFrom("src");
+    const compiled = packagesFrom("dist");
     assert.ok(sources.size > 0 && compiled.size > 0, path);
     assert.deepEqual(
       [...compiled].filter((name) => sources.has(name)),

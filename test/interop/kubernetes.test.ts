@@ -27,7 +27,8 @@ function certificate(name: string, issuer: Issued, user: string, ...services: re
 }
 
 const resources = manifests.readManifests();
-const [ca, peerCa] = [issue("ca", { isCa: true }), issue("peers", { isCa: true })];
+const ca = issue("ca", { isCa: true });
+const peerCa = issue("peers", { isCa: true });
 const pods = new Pods();
 after(() => pods[Symbol.asyncDispose]());
 const provided = [
@@ -51,7 +52,8 @@ test("the manifests come from the chart as it is now, name this version, and hav
   }
   const read = (path: string) =>
     parse(readFileSync(join(manifests.chartDirectory, path), "utf8")) as Record<string, string>;
-  const [chart, { version }] = [read("Chart.yaml"), read("../../package.json")];
+  const chart = read("Chart.yaml");
+  const { version } = read("../../package.json");
   assert.deepEqual([chart["version"], chart["appVersion"]], [version, version]);
   assert.ok(resources.every(({ kind }) => kind !== "Secret"));
 });

@@ -88,7 +88,8 @@ test(`recording rules give Prometheus' values, QUORATE_FUZZ_SEED=${seed}`, async
     return sentMillis >= windows.lastMillis + backlogMillis || (await pause(100, undefined));
   });
 
-  let [compared, skipped] = [0, 0];
+  let compared = 0;
+  let skipped = 0;
   for (const { record, judgedBy, replicas } of cases) {
     await context.test(`${judgedBy} ${JSON.stringify(replicas) ?? ""}`, async () => {
       // A sample at the very end of a window is in the next one, except in a range.

@@ -40,7 +40,8 @@ async function startWitnesses(operator: Operator, receiver: Receiver) {
     const files = await operator.secret(name);
     return { ca: files["ca.crt"] ?? "", cert: files["tls.crt"] ?? "", key: files["tls.key"] ?? "" };
   };
-  const [root, shop] = [await tlsOf("quorate-root"), await tlsOf("quorate-client-shop")];
+  const root = await tlsOf("quorate-root");
+  const shop = await tlsOf("quorate-client-shop");
   const passwords = await operator.secret("quorate-passwords");
   await operator.quoratectl("rules apply -f - --propagation-delay=2s", JSON.stringify({ rules }));
   // The rules begin with the next of their longest windows.

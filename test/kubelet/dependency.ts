@@ -66,7 +66,8 @@ async function startS3(): Promise<void> {
 
 /** The parent as it was: with a real etcd that has the names and the data directory of Bitnami's chart. */
 function writeFormerChart(chart: string): string {
-  const [metadata, labels] = [{ name: "shop-etcd" }, { "app.kubernetes.io/name": "etcd" }];
+  const metadata = { name: "shop-etcd" };
+  const labels = { "app.kubernetes.io/name": "etcd" };
   const urls = ["listen", "advertise"].map((flag) => `--${flag}-client-urls=http://0.0.0.0:2379`);
   const etcd = {
     name: "etcd",
@@ -99,7 +100,8 @@ function writeFormerChart(chart: string): string {
 }
 
 export async function embed(t: TestContext): Promise<void> {
-  const [step, chart] = [stepsOf(t), writeChart()];
+  const step = stepsOf(t);
+  const chart = writeChart();
   const flags = ["-n", operator.namespace, "--create-namespace", "--values=-"];
   const submit = (verb: string, values: object, folder = chart) =>
     run(["helm", verb, "shop", folder, ...flags], JSON.stringify(values));

@@ -30,7 +30,8 @@ export class Operator {
 
   /** @param members - The name of the members, if they are those of a dependency. */
   constructor(way: Way, namespace: string = way, members = "quorate") {
-    [this.#members, this.admin] = [members, `deploy/${members}-admin`];
+    this.#members = members;
+    this.admin = `deploy/${members}-admin`;
     this.#way = way;
     this.namespace = namespace;
   }

@@ -283,7 +283,8 @@ export class Metrics {
 
   /** Says what is wrong up to `millis`, since this was last asked. */
   judge(millis: number, mayRestart: boolean): readonly string[] {
-    const [beginMillis, endMillis] = [this.#beginMillis, this.#endOf(millis)];
+    const beginMillis = this.#beginMillis;
+    const endMillis = this.#endOf(millis);
     const span = { firstMillis: this.#firstMillis, beginMillis, endMillis, mayRestart };
     const problems = [...this.#sender.problems(endMillis), ...this.#receiver.problems(span)];
     if (!mayRestart) return problems;

@@ -13,7 +13,8 @@ import { Prometheus } from "../support/prometheus.ts";
 
 const misses = Array.from({ length: 15 }, (_, at) => at + 1);
 const rule = { match: "requests_total", without: ["instance"], interval: "15s" };
-const [truth, threshold] = [8, 5];
+const truth = 8;
+const threshold = 5;
 
 test("pods that miss 1 to 15 scrapes in a row hide none of their errors", async (t) => {
   const illMillis = Date.now() + 60_000;
@@ -25,7 +26,8 @@ test("pods that miss 1 to 15 scrapes in a row hide none of their errors", async 
     const turn = scrapes.get(url) ?? Math.floor((pod * round) / 3);
     if (illSeconds > 0) scrapes.set(url, turn + 1);
     if (illSeconds > 0 && turn % round < missed) return void response.writeHead(503).end();
-    const [all, errors] = [Math.floor(Date.now() / 10) % 1e9, Math.floor(32 * illSeconds)];
+    const all = Math.floor(Date.now() / 10) % 1e9;
+    const errors = Math.floor(32 * illSeconds);
     response.setHeader("content-type", "text/plain; version=0.0.4");
     response.end(
       `requests_total{code="200"} ${all - errors}\nrequests_total{code="500"} ${errors}\n`,

@@ -13,7 +13,8 @@ import { Prometheus } from "../support/prometheus.ts";
 import { throttle } from "../support/throttle.ts";
 
 const cores = 0.1;
-const [podSeries, scrapeSeconds] = [2_000, 2];
+const podSeries = 2_000;
+const scrapeSeconds = 2;
 
 test("at three times its capacity a pair keeps its pace and its follower, and loses nothing", async (t) => {
   const page = Array.from({ length: podSeries }, (_, at) => `load{shelf="${at}"} 1\n`).join("");
@@ -69,7 +70,8 @@ test("at three times its capacity a pair keeps its pace and its follower, and lo
       samples: number;
     };
   const rateOver = async (seconds: number) => {
-    const [{ samples }, beganMillis] = [await status(), Date.now()];
+    const { samples } = await status();
+    const beganMillis = Date.now();
     await pause(1_000 * seconds);
     return (1_000 * ((await status()).samples - samples)) / (Date.now() - beganMillis);
   };
@@ -85,7 +87,8 @@ test("at three times its capacity a pair keeps its pace and its follower, and lo
   const peak = await rateOver(30);
   await first[Symbol.asyncDispose]();
 
-  const [before, podCount] = [await inSync(), Math.ceil((3 * peak * scrapeSeconds) / podSeries)];
+  const before = await inSync();
+  const podCount = Math.ceil((3 * peak * scrapeSeconds) / podSeries);
   await using raw = await startSender("pods", podCount, 50);
   await pause(30_000);
   const rate = await rateOver(60);

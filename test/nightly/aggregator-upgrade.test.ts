@@ -128,7 +128,8 @@ async function upgrade(order: readonly Part[], course: Course = {}): Promise<voi
     const own = [...flags, `--data-dir=${cluster.directory}/${id}`];
     return new Instance(id, ports[at] ?? 0, id.startsWith("r") ? [store, "--role=router"] : own);
   });
-  const [replicas, routers] = [all.slice(0, 4), all.slice(4)];
+  const replicas = all.slice(0, 4);
+  const routers = all.slice(4);
   await addRules(cluster.endpoints);
   if (isRouted) {
     const places = replicas.map(({ id, url }) => `${id}=${url},group=${id}`);

@@ -86,7 +86,8 @@ function handOut(): void {
 
 function connectAs(folder: string, names = members, caFile = `${folder}/ca.crt`): Client {
   const endpoints = names.map((host) => `https://127.0.0.1:${hosts.portsOf(host).client}`);
-  const [certFile, keyFile] = [path(`${folder}/tls.crt`), path(`${folder}/tls.key`)];
+  const certFile = path(`${folder}/tls.crt`);
+  const keyFile = path(`${folder}/tls.key`);
   return connectToStore({ endpoints, caFile: path(caFile), certFile, keyFile });
 }
 

@@ -27,7 +27,8 @@ test("bcf8506 drops nothing that only aggregation rules aggregate, and its chang
         stdio: "pipe",
         timeout: 120_000,
       });
-  const [old, present] = [ctlOf(earlier), ctlOf(`${import.meta.dirname}/../../node_modules/.bin`)];
+  const old = ctlOf(earlier);
+  const present = ctlOf(`${import.meta.dirname}/../../node_modules/.bin`);
   const fates = () =>
     ["a", "b"].map((name) => {
       const text = old(`explain --in 1h ${name}{pod="1"}`);

@@ -34,7 +34,8 @@ test(
 
 async function play(command: readonly [string, ...string[]]) {
   await using store = await ClusterProcesses.start(1, { command });
-  const [[port = 0], token] = [await freePorts(1), randomUUID()];
+  const [port = 0] = await freePorts(1);
+  const token = randomUUID();
   await using server = startApiServer(store, port, token);
   await server.errorOutput(/Serving securely/);
   const agent = new Agent({

@@ -190,7 +190,8 @@ async function fill(client: Client, model: Model): Promise<void> {
     await client.auth.roleAdd({ name });
     await client.auth.userGrantRole({ user: name, role: name });
   }
-  const [key, rangeEnd] = [Buffer.from("keys/"), Buffer.from("keys0")];
+  const key = Buffer.from("keys/");
+  const rangeEnd = Buffer.from("keys0");
   const perm = { permType: PermissionType.READWRITE, key, rangeEnd };
   await client.auth.roleGrantPermission({ name: "web", perm });
   await client.auth.authEnable({});

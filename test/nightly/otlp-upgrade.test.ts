@@ -34,7 +34,8 @@ for (const commit of ["4647693e", "bdfbae34"])
       return program;
     };
     const others = await Promise.all([0, 1, 2].map(start));
-    let [turn, value] = [0, 0];
+    let turn = 0;
+    let value = 0;
     /** Sends three exports through each router. Each adds `increase` to the counter. */
     const send = async (collectors: number, increase = 10): Promise<void> => {
       for (const end = turn + 6; turn < end; turn++, await pause(1_000)) {

@@ -138,7 +138,8 @@ test(
     const tidy = logOf("tidy.log", [...own, ...own]);
     const paths = [mixins, tidy, logOf("untidy.log", [...untidy, ...untidy, ...once])];
     const fleet = fleetReadBy((await readExpressions([mixins, tidy])).expressions);
-    const [alone, advice] = [await suggest(fleet, [tidy]), await suggest(fleet, paths)];
+    const alone = await suggest(fleet, [tidy]);
+    const advice = await suggest(fleet, paths);
     const ownRules = ({ suggestions }: Advice): unknown =>
       suggestions
         .filter(({ names }) => /^(orders|carts)_/.test(names.join()))

@@ -83,7 +83,8 @@ async function fileOf(directory: string, name: string, content: object): Promise
 /** Lets the pods export to a collector. Prometheus 2 takes no OTLP, so it gets what the collector accepts from here. */
 async function exportTo({ address, rawUrl }: Place): Promise<void> {
   for (const { job, instance } of pods) {
-    const [atMillis, requests_total] = [Date.now(), requestsNow()];
+    const atMillis = Date.now();
+    const requests_total = requestsNow();
     const point = { seconds: atMillis / 1_000, value: requests_total, startSeconds };
     const { bytes: body } = exportOf(
       { "service.name": job, "service.instance.id": instance },

@@ -15,7 +15,8 @@ test("SHA256SUMS has the checksum of every file", async () => {
 
 test("the archive has units and completions, and its programs run and trace without a Node in the path", async (t) => {
   const folder = scratchFolder();
-  const [prefix, commands] = [join(folder, "a prefix"), join(folder, "commands")];
+  const prefix = join(folder, "a prefix");
+  const commands = join(folder, "commands");
   for (const each of [prefix, commands]) mkdirSync(each);
   const archive = released(`quorate-VERSION-${process.platform}-${process.arch}.tar.gz`);
   await run("tar", ["-xzf", archive, "-C", prefix, "--strip-components=1"], folder);

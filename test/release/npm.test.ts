@@ -79,10 +79,8 @@ test("the client is small, has no native module, and works from ESM, CommonJS, T
     const options = { absWorkingDir: folder, entryPoints: ["a.mjs"], bundle: true, minify: true };
     await build({ ...options, platform: "node", format, outfile });
   }
-  const [runners, peers] = [
-    ["jest@30", "vitest@3"],
-    ["@grpc/grpc-js@1.14", "@opentelemetry/api@1", "prom-client@15"],
-  ];
+  const runners = ["jest@30", "vitest@3"];
+  const peers = ["@grpc/grpc-js@1.14", "@opentelemetry/api@1", "prom-client@15"];
   await run("npm", ["install", "--no-audit", "--ignore-scripts", ...runners, ...peers], folder);
   const withPeers = `
       const [{ Catalog, registerResolver }, prom, { trace }] = [require("quorate-client"), require("prom-client"), require("@opentelemetry/api")];

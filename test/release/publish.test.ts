@@ -23,7 +23,8 @@ type Settings = Readonly<Record<string, string>>;
 const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as {
   readonly version: string;
 };
-const [user, password] = ["owner", "a password"];
+const user = "owner";
+const password = "a password";
 const timeoutMillis = 800_000;
 
 function publish(settings: Settings, files: readonly string[] = []): Promise<ProgramEnd> {
@@ -114,10 +115,8 @@ test(
     });
     const { token } = (await response.json()) as { token: string };
     const settings = { NPM_REGISTRY: url, NPM_TOKEN: token };
-    const [whole, client] = [
-      released("quorate-VERSION.tgz"),
-      released("quorate-client-VERSION.tgz"),
-    ];
+    const whole = released("quorate-VERSION.tgz");
+    const client = released("quorate-client-VERSION.tgz");
     const flags = [`--registry=${url}`, `--cache=${scratchFolder()}`, "--no-audit"];
 
     await t.test("are published with the token, and again only with the same content", async () => {
@@ -262,7 +261,8 @@ async function startDockerRegistry(
   tls: ReturnType<typeof save>,
 ): Promise<ChildProgram> {
   const folder = scratchFolder();
-  const [file, path] = [join(folder, "config.yaml"), join(folder, "htpasswd")];
+  const file = join(folder, "config.yaml");
+  const path = join(folder, "htpasswd");
   const configuration = {
     version: "0.1",
     storage: { filesystem: { rootdirectory: folder } },

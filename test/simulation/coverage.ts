@@ -112,7 +112,8 @@ export class Coverage {
   describeResults(): string {
     const countOf = (name: string): number => this.#counts.promises.get(name) ?? 0;
     const parts = Object.entries({ gauges: "R6", totals: "R8" }).flatMap(([what, promise]) => {
-      const [equal, bounded] = [countOf(`${promise} equal`), countOf(`${promise} bounded`)];
+      const equal = countOf(`${promise} equal`);
+      const bounded = countOf(`${promise} bounded`);
       const text = `results of ${what}: ${equal} compared with equality, ${bounded} only with bounds\n`;
       return equal + bounded > 0 ? text : [];
     });

@@ -70,7 +70,8 @@ export async function assertAsBefore(
   ];
   let differences: string[] = [];
   await until(waitMillis, "all rows to go", async () => {
-    const [old, now] = [linesOf(before), linesOf(await takeCensus(client))];
+    const old = linesOf(before);
+    const now = linesOf(await takeCensus(client));
     differences = [
       ...old.filter((line) => !now.includes(line)).map((line) => `- ${line}`),
       ...now.filter((line) => !old.includes(line)).map((line) => `+ ${line}`),

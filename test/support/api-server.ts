@@ -9,7 +9,8 @@ import type { ClusterProcesses } from "./cluster-processes.ts";
 export const binaries: string = process.env["KUBERNETES_BINARIES"] ?? "";
 
 export function startApiServer(store: ClusterProcesses, port: number, token: string): ChildProgram {
-  const [key, tokens] = [join(store.directory, "key.pem"), join(store.directory, "tokens.csv")];
+  const key = join(store.directory, "key.pem");
+  const tokens = join(store.directory, "tokens.csv");
   const { privateKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
   writeFileSync(key, privateKey.export({ type: "pkcs1", format: "pem" }));
   writeFileSync(tokens, `${token},admin,1,system:masters\n`);

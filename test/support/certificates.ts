@@ -79,7 +79,8 @@ export function save(
   folder: string,
   { name, cert, key }: Pick<Issued, "name" | "cert" | "key">,
 ): { readonly certFile: string; readonly keyFile: string } {
-  const [certFile, keyFile] = [join(folder, `${name}.crt`), join(folder, `${name}.key`)];
+  const certFile = join(folder, `${name}.crt`);
+  const keyFile = join(folder, `${name}.key`);
   writeFileSync(certFile, cert);
   writeFileSync(keyFile, key);
   return { certFile, keyFile };

@@ -89,7 +89,8 @@ export const fuzzDamage: fc.Arbitrary<Damage> = fc.oneof(
 export function damage(bytes: Uint8Array, { kind, ...how }: Damage): Buffer {
   const source = Buffer.from(bytes);
   const at = how.at % Math.max(1, source.length);
-  const [before, after] = [source.subarray(0, at), source.subarray(at)];
+  const before = source.subarray(0, at);
+  const after = source.subarray(at);
   if (kind === "cut") return before;
   const given = "bytes" in how ? Buffer.from(how.bytes) : Buffer.alloc(0);
   const length = "length" in how ? how.length : 0;

@@ -20,14 +20,19 @@ export function usedMillis(pid: number): number {
 
 /** Gives a process of this test so much of a core, until the result is disposed of. */
 export function throttle(pid: number, cores: number): Disposable {
-  let [creditMillis, before, lookedMillis] = [0, usedMillis(pid), performance.now()];
+  let creditMillis = 0;
+  let before = usedMillis(pid);
+  let lookedMillis = performance.now();
   const look = (): void => {
-    const [used, nowMillis] = [usedMillis(pid), performance.now()];
+    const used = usedMillis(pid);
+    const nowMillis = performance.now();
     const earned = creditMillis + cores * (nowMillis - lookedMillis);
     const leftMillis = Math.min(earned - Math.max(0, used - before), cores * savedMillis);
     if (leftMillis < 0 !== creditMillis < 0)
       process.kill(pid, leftMillis < 0 ? "SIGSTOP" : "SIGCONT");
-    [creditMillis, before, lookedMillis] = [leftMillis, used, nowMillis];
+    creditMillis = leftMillis;
+    before = used;
+    lookedMillis = nowMillis;
   };
   const timer = setInterval(look, lookMillis);
   return {

@@ -6,7 +6,8 @@ import { decode, encode } from "dns-packet";
 import type { CountedPrograms, Work } from "./counted-programs.ts";
 import { send, startStore } from "./set-up.ts";
 
-const [services, instances] = [4, 16];
+const services = 4;
+const instances = 16;
 
 export async function countAgent(programs: CountedPrograms): Promise<Record<string, Work>> {
   const agent = programs.start("quorate-agent", [

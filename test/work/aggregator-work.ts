@@ -5,7 +5,8 @@ import { decodeSamples, encodeSamples, type Sample } from "../support/traffic/wr
 import type { CountedPrograms, Work } from "./counted-programs.ts";
 import { startAggregator } from "./set-up.ts";
 
-const [pods, seriesPerPod] = [10, 500];
+const pods = 10;
+const seriesPerPod = 500;
 const intervalMillis = 2_000;
 const rule = { name: "apps", match: '{__name__=~"app_.+"}', without: ["id", "instance", "pod"] };
 

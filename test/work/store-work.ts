@@ -80,7 +80,8 @@ async function start(programs: CountedPrograms, size: number) {
   };
   const countRequests = async (kind: "put" | "range" | "txn", rounds: number, length: number) => {
     // A connection compresses the path of only its first method.
-    const [connection, source] = [await connect(), requestSource({ kind, ...keys })];
+    const connection = await connect();
+    const source = requestSource({ kind, ...keys });
     const send = async (_: unknown, at: number): Promise<void> => {
       const request = source.request(at).subarray(prefixBytes);
       const response = await callOnce(connection, source.path(at), request);

@@ -81,7 +81,8 @@ export class FileRegistrations {
     if (!isReload && isUnchanged) return;
     const unreadable = new Map(leftOut);
     const declared = parseServiceFiles(files, this.#rules, onBroken);
-    [this.#leftOut, this.#unreadable] = [leftOut, unreadable];
+    this.#leftOut = leftOut;
+    this.#unreadable = unreadable;
     if (declared.ignored.length > 0)
       this.#local.catalog.client.runtime.logger?.warn("keys of service files are ignored", {
         keys: declared.ignored,

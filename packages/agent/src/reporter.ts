@@ -94,10 +94,8 @@ export class Reporter {
       problems: await this.#examination.problems(signal),
       ...(await this.#describe()),
     };
-    const [value, atMillis] = [
-      JSON.stringify(report),
-      this.#client.runtime.clock.monotonicMillis(),
-    ];
+    const value = JSON.stringify(report);
+    const atMillis = this.#client.runtime.clock.monotonicMillis();
     const lease = await this.#keepLease(signal);
     if (value === this.#written.value && atMillis < this.#written.atMillis + rewriteMillis) return;
     const key = `${agentReportPrefix(prefix)}${node}/${lease.toString(16)}`;
@@ -108,7 +106,8 @@ export class Reporter {
   /** Renews the lease in this loop, which spares a slow store a keep-alive stream and retried renewals. */
   async #keepLease(signal: AbortSignal): Promise<bigint> {
     const { lease: leases, runtime } = this.#client;
-    const [held, renewedMillis] = [this.#lease, runtime.clock.monotonicMillis()];
+    const held = this.#lease;
+    const renewedMillis = runtime.clock.monotonicMillis();
     try {
       if (held !== undefined && renewedMillis >= held.renewedMillis + renewalMillis) {
         await leases.keepAliveOnce(held.id, { signal });

@@ -73,8 +73,10 @@ export class SelfExamination {
     if (!isAmiss) this.#wellMillis = this.#now();
     // An agent starts without touching the sessions, so only a test shows that it has permission for them.
     const isInDoubt = isAmiss || this.#denied?.length !== 0;
-    if (isInDoubt && this.#now() - this.#testedMillis >= permissionsMillis)
-      [this.#denied, this.#testedMillis] = [await this.#findDenied(signal), this.#now()];
+    if (isInDoubt && this.#now() - this.#testedMillis >= permissionsMillis) {
+      this.#denied = await this.#findDenied(signal);
+      this.#testedMillis = this.#now();
+    }
     const denied = this.#denied ?? [];
     const isStuck =
       this.#now() - this.#wellMillis > patienceMillis &&
@@ -122,7 +124,8 @@ export class SelfExamination {
     const { client } = this.#parts.local.catalog;
     const denied: string[] = [];
     for (const part of ["acl/", ...writtenParts]) {
-      const [prefix, isWritten] = [this.#parts.prefix + part, writtenParts.includes(part)];
+      const prefix = this.#parts.prefix + part;
+      const isWritten = writtenParts.includes(part);
       try {
         await client
           .txn()

@@ -116,10 +116,8 @@ test("an HTTP check sends a body with GET, and headers in UTF-8", async (context
 
 test("a server that speaks only HTTP/2 passes HTTP and H2PING checks", async (context) => {
   const server = createSecureServer({ cert, key }, (_, response) => response.end("fine"));
-  const [secure, plain] = [
-    await listen(context, server),
-    await listen(context, createHttp2Server()),
-  ];
+  const secure = await listen(context, server);
+  const plain = await listen(context, createHttp2Server());
   const { output } = await probe({ HTTP: `https://${secure}/`, TLSSkipVerify: true });
   assert.match(output, /200  Output: fine$/);
   assert.equal((await probe({ H2PING: secure, TLSSkipVerify: true })).status, "passing");

@@ -2,7 +2,8 @@ import type { SeriesCounts } from "@quorate/placement/internal";
 import type { Instruments } from "@quorate/telemetry";
 import type { aggregatorCatalogue } from "./aggregator-metrics.ts";
 
-const [metricsMax, groupsMax] = [50, 100];
+const metricsMax = 50;
+const groupsMax = 100;
 
 /** Updates the metrics of active series and explosions. Without current counts, they have no samples. */
 export function collectCountMetrics(

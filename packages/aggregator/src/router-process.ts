@@ -78,7 +78,8 @@ export class RouterProcess {
       recalled: recalled?.promise,
       connect: httpPeers(client, options.prefix, tls, tickets).connect,
     });
-    [this.#inputs, this.#router] = [inputs, router];
+    this.#inputs = inputs;
+    this.#router = router;
     collectProcessMetrics(registry);
     registry.onCollect(() => {
       collectRouterMetrics(instruments, router);

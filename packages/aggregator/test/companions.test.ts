@@ -16,7 +16,8 @@ test("a total takes what its receiver has no room for, or what a flag keeps from
     const world = new Replicas();
     await world.setRules("rules: [{ match: x_total, without: [pod], interval: 2s }]");
     const launch = { takesCompanions: true, hasRoom: async () => hasRoom, flags };
-    const [a, b] = [await world.start("a", launch), await world.start("b", launch)];
+    const a = await world.start("a", launch);
+    const b = await world.start("b", launch);
     for (let second = 0; second < 34; second++) {
       const at = Math.floor(a.clock.wallMillis() / 1_000);
       const pods = second > 8 && second < 18 ? ["a"] : ["a", "b"];

@@ -44,7 +44,8 @@ async function createPair() {
     const instance = await world.start(id, { send });
     return instance;
   };
-  const [a, b] = [await start("a"), await start("b")];
+  const a = await start("a");
+  const b = await start("b");
   const feed = async (seconds: number, names = ["up", 'x_total{pod="1"}']) => {
     for (; seconds > 0; seconds -= 5) {
       const now = Math.floor(b.clock.wallMillis() / 1_000);

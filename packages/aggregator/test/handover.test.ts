@@ -42,7 +42,9 @@ test("a total that moves begins with a 0 only where its reset would not show, or
   for (const { id, url } of ["a", "b"].map(instanceOf))
     instances.set(url, await world.start(id, { peers: { fetch } }));
 
-  let [scrapes, rare, moveMillis] = [0, 0, Infinity];
+  let scrapes = 0;
+  let rare = 0;
+  let moveMillis = Infinity;
   /** Scrapes once in the middle of each window. The rare counter rises only in the first window after a move. */
   const run = async (windows: number) => {
     for (const end = scrapes + windows; scrapes < end; scrapes++) {

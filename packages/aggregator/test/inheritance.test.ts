@@ -6,8 +6,10 @@ import { RecordingLogger } from "@quorate/platform/testing";
 import { Inheritance, type InheritanceDependencies } from "../src/replication/inheritance.ts";
 
 test("a new owner asks the successor of a former leader that hangs", async () => {
-  const [scheduler, stop] = [new SimScheduler(), new AbortController()];
-  const [leaders, adopted]: [string[], unknown[]] = [["hangs", "works"], []];
+  const scheduler = new SimScheduler();
+  const stop = new AbortController();
+  const leaders: string[] = ["hangs", "works"];
+  const adopted: unknown[] = [];
   const client = {
     runtime: { timers: new SimTimers(scheduler) },
     range: () => {

@@ -14,7 +14,8 @@ function setUp() {
     {
       clock: { monotonicMillis: () => nowMillis, wallMillis: () => nowMillis },
       connect: async (_, signal) => {
-        const [written, messages] = [[] as string[], new PassThrough({ objectMode: true, signal })];
+        const written = [] as string[];
+        const messages = new PassThrough({ objectMode: true, signal });
         connections.push({ written, messages });
         return {
           messages,

@@ -68,7 +68,8 @@ fuzz(
     const writes = [leader.write(batchOf(ballast))];
     for (const { samples, padding, type, wait, follower: fate } of steps) {
       if (typeof wait === "number") await scheduler.advanceAndDrain(wait * 1_000);
-      const [index, endMillis] = [log.index, clock.wallMillis() + 15_000];
+      const index = log.index;
+      const endMillis = clock.wallMillis() + 15_000;
       if (wait === "entry")
         await scheduler.drainUntil(() => log.index > index || clock.wallMillis() > endMillis);
       const given = samples.map(({ name, job, zone, pod, ageSeconds, value }): Given => {

@@ -226,7 +226,8 @@ test("many changes of large rules lead to a checkpoint, even without samples", a
   const files = new SimFileSystem();
   const large = rulesOf(`rules: [{ match: 'load{a="${"x".repeat(50_000)}"}', without: [pod] }]`);
   const { log, scheduler } = await begin({ rules: large }, files);
-  const [before, config] = [pathOf(files, "journal"), log.state.config ?? assert.fail()];
+  const before = pathOf(files, "journal");
+  const config = log.state.config ?? assert.fail();
   for (let at = 0; at < 70; at++) log.state.configure({ ...config, receivers: [`${at}`] });
   log.maintain();
   await scheduler.advanceAndDrain(1_000);

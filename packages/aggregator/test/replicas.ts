@@ -45,7 +45,8 @@ export class Replicas extends SimulatedStore {
   }
 
   async setRules(text: string): Promise<void> {
-    const [store, change] = [new RuleStore(this.client), { author: "test", cutoverNanos: 1n }];
+    const store = new RuleStore(this.client);
+    const change = { author: "test", cutoverNanos: 1n };
     await this.settle(store.createNamespace("default", change));
     const [document = {}] = parseRules(text);
     await this.settle(store.change("default", (present) => planChanges(present, document), change));
@@ -118,7 +119,8 @@ export class Replicas extends SimulatedStore {
       const channel = this.store.factory(...given);
       return { ...channel, unary: (...call) => (death.aborted ? never : channel.unary(...call)) };
     };
-    const [clock, random] = [new SimClock(this.scheduler), this.#random.nextBigUint64()];
+    const clock = new SimClock(this.scheduler);
+    const random = this.#random.nextBigUint64();
     const runtime = { clock, timers, createChannel, random: new SeededRandom(random) };
     return connect({ endpoints: "a:1", runtime });
   }
@@ -134,7 +136,8 @@ export class Replicas extends SimulatedStore {
       signal: AbortSignal,
       serve: (requests: AsyncIterable<Out>) => AsyncIterable<In>,
     ) => {
-      const [there, back] = [this.#wire<Out>(signal), this.#wire<In>(signal)];
+      const there = this.#wire<Out>(signal);
+      const back = this.#wire<In>(signal);
       (async () => {
         for await (const message of serve(there.messages)) back.write(message);
       })().then(back.end, back.end);

@@ -21,10 +21,8 @@ function createLeader(wrongBy = 0, backoff?: Backoff) {
     monotonicMillis: () => clock.now * 1_000,
     wallMillis: () => (start + clock.now + clock.wrongBy) * 1_000,
   });
-  const [own, deliveries] = [
-    new Senders(10_000, steady),
-    new Deliveries({ latenessMillis: 10_000 }),
-  ];
+  const own = new Senders(10_000, steady);
+  const deliveries = new Deliveries({ latenessMillis: 10_000 });
   const { watermarks } = own;
   const note = (newestMillis: number, source: string, oldestMillis = Infinity): void => {
     const leader = { at: own.now, receivedMillis: 0, watermarks: watermarks.save() };
@@ -75,7 +73,8 @@ function restart(
   backoff?: Backoff,
 ) {
   const next = createLeader(0, backoff);
-  [next.clock.now, next.deliveries.known] = [clock.now + seconds, known];
+  next.clock.now = clock.now + seconds;
+  next.deliveries.known = known;
   next.own.lead({ deliveries: next.deliveries, receivedMillis: 0, closedMillis: 0 });
   return next;
 }
@@ -147,7 +146,8 @@ test("a message that was held up or overtaken does not count as fresh", () => {
 });
 
 test("a new leader waits for the entrances of its predecessor, whether it has followed that or restarts", () => {
-  const [former, follower] = [createLeader(), createLeader()];
+  const former = createLeader();
+  const follower = createLeader();
   former.run(20, sound, { ...sound, b: () => 3 });
   follower.clock.now = 20;
   follower.watermarks.adopt(JSON.parse(JSON.stringify(former.watermarks.save())));
@@ -182,7 +182,9 @@ test("after an earlier release has stopped in the middle of a backlog, nothing c
 
 test("a sender that falls behind is waited for as long as it is the only one, or the fault is ours", () => {
   const slow = (second: number): number => -second / 2;
-  const [alone, beside, overloaded] = [createLeader(), createLeader(), createLeader()];
+  const alone = createLeader();
+  const beside = createLeader();
+  const overloaded = createLeader();
   for (const { run } of [alone, beside, overloaded]) run(20, sound);
   assert.deepEqual(
     [alone.run(2_001, { a: slow }).at(-1), alone.seen.reason],

@@ -25,7 +25,8 @@ async function start(passesOriginals: boolean) {
     receivers: [""],
     rules: new Map(),
   });
-  const [clock, timers] = [new SteadyClock(new NodeClock()), new NodeTimers()];
+  const clock = new SteadyClock(new NodeClock());
+  const timers = new NodeTimers();
   const runtime = {
     clock,
     timers,
@@ -34,7 +35,8 @@ async function start(passesOriginals: boolean) {
     logger: noopLogger,
   };
   const log = await Log.open(options, { ...runtime, currentConfig: () => config });
-  const [levels, queued]: [string[], Uint8Array[]] = [[], []];
+  const levels: string[] = [];
+  const queued: Uint8Array[] = [];
   const missing: string[] = [];
   const term: Term = {
     signal: new AbortController().signal,

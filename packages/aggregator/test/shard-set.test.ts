@@ -11,7 +11,8 @@ import { type Instance, Replicas } from "./replicas.ts";
 async function createPair(launch: Parameters<Replicas["launch"]>[1] = {}) {
   const world = new Replicas();
   await world.setRules("rules: [{ match: [x_total, hits], without: [pod], interval: 10s }]");
-  const [a, b] = [await world.start("a", launch), await world.start("b", launch)];
+  const a = await world.start("a", launch);
+  const b = await world.start("b", launch);
   /** Writes a counter that rises by 1 every five seconds, for a while. */
   const feed = async (instance: Instance, seconds: number) => {
     for (; seconds > 0; seconds -= 5) {
@@ -54,7 +55,8 @@ test("beside a collector, windows wait after the death of a replica that nobody 
   ] as const) {
     const world = new Replicas();
     await world.setRules("rules: [{ match: x_total, without: [pod], interval: 10s }]");
-    const [a, b] = [await world.start("a"), await world.start("b")];
+    const a = await world.start("a");
+    const b = await world.start("b");
     const [idle, { replica, clock }] = idleId === "a" ? [a, b] : [b, a];
     const reasons = new Set<string | undefined>();
     for (let second = 0; second < 40; second++) {
@@ -145,7 +147,8 @@ test("a leader that was replaced, and restarts without the store, confirms nothi
 
 test("a follower that has only just copied the state keeps the term that it is offered", async () => {
   const world = new Replicas();
-  const [a, b] = [await world.start("a"), await world.start("b")];
+  const a = await world.start("a");
+  const b = await world.start("b");
   await world.settle(resign(a));
   await world.wait(3);
   assert.deepEqual(leads(a, b), [false, true]);
@@ -281,7 +284,8 @@ test("the next owner of a shard learns the types of metrics from the former one"
   const placed = (id: string) => [{ id, url: `http://${id}:1`, isolationGroup: id }];
   await world.settle(store.create(placed("a"), { replicas: 1 }));
   const typesOf = ({ replica }: Instance) => replica.log?.state.aggregation.binder.types;
-  const [a, b] = [await world.start("a"), await world.start("b")];
+  const a = await world.start("a");
+  const b = await world.start("b");
   typesOf(a)?.learn("", { name: "items_count", type: 2 });
   await world.settle(store.change((present, times) => addInstances(present, placed("b"), times)));
   await world.wait(3);

@@ -12,7 +12,8 @@ function reportOf({ options, clock, replica, matcher }: Instance) {
 
 test("the status says who is in sync, and why a replica is not", async () => {
   const world = new Replicas();
-  const [a, b] = [await world.start("a"), await world.start("b")];
+  const a = await world.start("a");
+  const b = await world.start("b");
   const shown = (instance: Instance) => {
     const { state, inSync, leader, startProblem } = reportOf(instance);
     return [state, inSync?.join(), leader?.id, startProblem];

@@ -100,7 +100,8 @@ describe("decoding", () => {
   });
 
   test("shares nothing that can change between messages", () => {
-    const [first, second] = [decodeTxnRequest(emptyBytes), decodeTxnRequest(emptyBytes)];
+    const first = decodeTxnRequest(emptyBytes);
+    const second = decodeTxnRequest(emptyBytes);
     first.compare.push({
       result: 0,
       target: 0,

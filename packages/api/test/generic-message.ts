@@ -78,7 +78,8 @@ export function toReflected(schema: MessageSchema, message: Message): Message {
 export function mergeModel(schema: MessageSchema, first: Message, second: Message): Message {
   const merged: Message = {};
   for (const slot of schema.slots) {
-    const [a, b] = [first[slot.name], second[slot.name]];
+    const a = first[slot.name];
+    const b = second[slot.name];
     merged[slot.name] =
       slot.kind === "oneof" ? mergeOneof(slot.members, a, b) : mergeField(slot, a, b);
   }

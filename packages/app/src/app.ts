@@ -72,7 +72,9 @@ export class App implements AsyncDisposable {
   #closing: Promise<void> | undefined;
 
   private constructor(client: Client, options: JoinOptions, logger: Logger) {
-    [this.client, this.#options, this.#logger] = [client, options, logger];
+    this.client = client;
+    this.#options = options;
+    this.#logger = logger;
     this.#metrics = new AppMetrics(options.metrics);
     this.#owners = new Owners(client, options.ttlSeconds ?? 10, logger, this.#metrics);
     this.#caller = new Caller(client, this.#metrics, options.zone);

@@ -59,7 +59,9 @@ export class Caller implements Disposable {
 
   /** @param zone - The zone whose instances are preferred. */
   constructor(client: Client, metrics: AppMetrics, zone: string | undefined) {
-    [this.#client, this.#metrics, this.#zone] = [client, metrics, zone];
+    this.#client = client;
+    this.#metrics = metrics;
+    this.#zone = zone;
     this.#catalog = new Catalog(client, { isPartial: true });
   }
 
@@ -84,7 +86,8 @@ export class Caller implements Disposable {
       throw new TypeError('Cannot fetch: expected tags to be a list such as ["primary"]');
     const isRequest = input instanceof Request || given instanceof Request;
     let [url, init] = isRequest ? await optionsOf(input, given) : [new URL(input), given];
-    const [service, part] = [url.hostname, catalogParts.service(url.hostname)];
+    const service = url.hostname;
+    const part = catalogParts.service(url.hostname);
     if (service === "" || url.username + url.password !== "")
       throw new TypeError(
         `Cannot fetch "${url.protocol}//${url.host}${url.pathname}": expected a URL such as http://prices/items/7, without credentials`,
@@ -122,7 +125,8 @@ export class Caller implements Disposable {
     waitMillis: number,
     signal: AbortSignal | undefined,
   ): Promise<void> {
-    const [catalog, part] = [this.#catalog, catalogParts.service(service)];
+    const catalog = this.#catalog;
+    const part = catalogParts.service(service);
     const release = catalog.keep(part);
     this.#starting ??= catalog.start().then(
       () => {

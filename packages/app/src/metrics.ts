@@ -80,7 +80,8 @@ class Metric {
   readonly #samples = new Map<string, { readonly labels: Labels; readonly value: number }>();
 
   constructor(name: MetricName) {
-    [this.name, this.help] = [name, appCatalogue[name].help];
+    this.name = name;
+    this.help = appCatalogue[name].help;
     this.type = name.endsWith("_total") ? "counter" : "gauge";
   }
 

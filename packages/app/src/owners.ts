@@ -103,12 +103,10 @@ export class Owners {
   readonly #warned = new Set<unknown>();
 
   constructor(client: Client, ttlSeconds: number, logger: Logger, metrics: AppMetrics) {
-    [this.#client, this.#ttlSeconds, this.#logger, this.#metrics] = [
-      client,
-      ttlSeconds,
-      logger,
-      metrics,
-    ];
+    this.#client = client;
+    this.#ttlSeconds = ttlSeconds;
+    this.#logger = logger;
+    this.#metrics = metrics;
   }
 
   /** @param holder - The name under which others see this process. */

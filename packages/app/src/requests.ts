@@ -100,7 +100,8 @@ export function targetOf(
 
 /** The request that follows a redirect, as in the standard's "HTTP-redirect fetch". */
 export function redirected(init: RequestInit, status: number, isSameOrigin: boolean): RequestInit {
-  const [headers, method] = [new Headers(init.headers), init.method?.toUpperCase() ?? "GET"];
+  const headers = new Headers(init.headers);
+  const method = init.method?.toUpperCase() ?? "GET";
   const becomesGet =
     status === 303 ? method !== "GET" && method !== "HEAD" : status < 303 && method === "POST";
   for (const name of [

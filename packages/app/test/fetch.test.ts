@@ -110,7 +110,8 @@ test("a POST is not repeated when its instance redirects it and then refuses con
 
 test("an instance that responds with 503, or whose request is aborted late, is avoided, but never all", async () => {
   const ports: number[] = [];
-  let [bad, isHanging]: [readonly number[], boolean] = [[], false];
+  let bad: readonly number[] = [];
+  let isHanging: boolean = false;
   const abort = new AbortController();
   await using service = await serve("mixed", "ab", ({ socket: { localPort = 0 } }, response) => {
     ports.push(localPort);
@@ -136,7 +137,8 @@ test("an instance that responds with 503, or whose request is aborted late, is a
   const hung = both.indexOf(ports[0] ?? 0);
   isHanging = false;
   assert.equal((await reached())[hung], 0);
-  [bad, nowMillis] = [both.slice(0, 1), nowMillis + 1_000];
+  bad = both.slice(0, 1);
+  nowMillis = nowMillis + 1_000;
   assert.deepEqual(await reached(), [1, 5]);
   bad = both;
   assert.ok((await reached()).every((count) => count > 0));
@@ -205,7 +207,8 @@ test("fetch chooses by tag, and prefers its own zone while an instance there res
 });
 
 test("closing deregisters, and then lets a request finish that takes a lock", async () => {
-  const [arrived, mayEnd] = [deferred(), deferred()];
+  const arrived = deferred();
+  const mayEnd = deferred();
   await using service = await serve("slow", "a", (_request, response) => {
     arrived.resolve();
     void mayEnd.promise.then(() => app.withLock("slow", () => response.end("done")));
@@ -232,7 +235,8 @@ test("a caller's calls are below its span, and those in the background are not",
   const tracer = new TracerProvider({
     spanProcessors: [new SimpleSpanProcessor({ exporter })],
   }).getTracer("test");
-  const [span, led] = [tracer.startSpan("request"), deferred()];
+  const span = tracer.startSpan("request");
+  const led = deferred();
   await using app = await context.with(trace.setSpan(context.active(), span), async () => {
     const own = await all.join({ ...usual, tracer, service: "traced", port: 80 });
     await own.withLock("traced", () => undefined);

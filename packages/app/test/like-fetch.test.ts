@@ -14,7 +14,8 @@ import { startMemberInProcess } from "../../../test/support/member-in-process.ts
 
 const respond: RequestListener = (request, response) => {
   const { pathname, searchParams } = new URL(request.url ?? "", "http://any");
-  const [to, status] = [searchParams.get("to"), Number(pathname.slice(1))];
+  const to = searchParams.get("to");
+  const status = Number(pathname.slice(1));
   void text(request).then(
     (body) => {
       const { method, url, headers } = request;
@@ -30,7 +31,8 @@ const respond: RequestListener = (request, response) => {
     () => undefined,
   );
 };
-const [server, other] = [createServer(respond), createServer(respond)];
+const server = createServer(respond);
+const other = createServer(respond);
 const [own, elsewhere] = await Promise.all(
   [server, other].map(async (each) => {
     await once(each.listen(0, "127.0.0.1"), "listening");

@@ -11,11 +11,13 @@ import { MemoryStore } from "../../recipes/test/memory-store.ts";
 
 function start() {
   const scheduler = new SimScheduler();
-  const [store, random] = [new MemoryStore(scheduler), new SeededRandom(1n)];
+  const store = new MemoryStore(scheduler);
+  const random = new SeededRandom(1n);
   const pass = (millis: number) => scheduler.advanceAndDrain(millis);
   const warnings: string[] = [];
   const open = async (options: object = {}) => {
-    const [clock, timers] = [new SimClock(scheduler), new SimTimers(scheduler)];
+    const clock = new SimClock(scheduler);
+    const timers = new SimTimers(scheduler);
     const runtime = { clock, timers, random, createChannel: store.factory };
     const client = connect({ endpoints: "a:1", runtime });
     const joined = join({ client, logger: { warn: (line) => warnings.push(line) }, ...options });
@@ -28,7 +30,8 @@ function start() {
 
 test("after an outage one candidate leads within five seconds, and the former has been told", async () => {
   const { store, pass, open } = start();
-  const [terms, metrics]: [Owned[], Registry] = [[], new Registry()];
+  const terms: Owned[] = [];
+  const metrics: Registry = new Registry();
   for (const app of [await open({ metrics }), await open(), await open()])
     void app.lead("reporter", (owned) => terms.push(owned));
   for (const [before, seconds] of [30, 11, 300].entries()) {
@@ -53,7 +56,9 @@ test("after an outage one candidate leads within five seconds, and the former ha
 
 test("a leader whose work throws is logged, and lets another lead", async () => {
   const { pass, open, warnings } = start();
-  const [one, other, leaders] = [await open(), await open(), [] as string[]];
+  const one = await open();
+  const other = await open();
+  const leaders = [] as string[];
   let signal: AbortSignal | undefined;
   void one.lead("reporter", (owned) => {
     signal = owned.signal;
@@ -75,7 +80,9 @@ test("a leader whose work throws is logged, and lets another lead", async () => 
 
 test("work that has lost its lock is told, fails, and never overlaps with the next", async () => {
   const { store, pass, open, keys } = start();
-  const [app, mayEnd, events] = [await open(), deferred(), [] as string[]];
+  const app = await open();
+  const mayEnd = deferred();
+  const events = [] as string[];
   const first = app.withLock("invoices", async ({ signal }) => {
     signal.addEventListener("abort", () => events.push("told"));
     await mayEnd.promise;
@@ -107,7 +114,8 @@ test("work that has lost its lock is told, fails, and never overlaps with the ne
 
 test("a wait that ends says who has the lock, or that the store is away; ifFree does not wait", async () => {
   const { store, pass, open, keys, warnings } = start();
-  const [one, other] = [await open({ service: "cart", id: "1", port: 80 }), await open()];
+  const one = await open({ service: "cart", id: "1", port: 80 });
+  const other = await open();
   const mayEnd = deferred();
   const held = one.withLock("invoices", () => mayEnd.promise, { ifFree: true });
   await pass(100);
@@ -149,7 +157,8 @@ test("a deadline limits only the wait for a lock, and a signal also stops the wo
 
 test("an instance that starts unready is registered only once it is healthy", async () => {
   const { store, pass, open, keys } = start();
-  let [isWell, revisions] = [false, 0];
+  let isWell = false;
+  let revisions = 0;
   store.onRevision = () => (revisions += 1);
   await open({ service: "cart", port: 80, health: () => isWell });
   await pass(5_000);
@@ -161,7 +170,8 @@ test("an instance that starts unready is registered only once it is healthy", as
 
 test("closing deregisters and resigns first, and waits for work under locks", async () => {
   const { pass, open, keys } = start();
-  const [app, mayEnd] = [await open({ service: "cart", port: 80, address: "::1" }), deferred()];
+  const app = await open({ service: "cart", port: 80, address: "::1" });
+  const mayEnd = deferred();
   assert.equal(app.registration?.instance.address, "[::1]:80");
   void app.lead("reporter", () => undefined);
   const work = app.withLock("invoices", ({ signal }) => mayEnd.promise.then(() => signal.aborted));
@@ -180,7 +190,8 @@ test("closing deregisters and resigns first, and waits for work under locks", as
 
 test("closing keeps its deadline without a store, and with work that does not stop", async () => {
   const { store, pass, open, warnings } = start();
-  const [hang, checks] = [() => new Promise<void>(() => undefined), [true]];
+  const hang = () => new Promise<void>(() => undefined);
+  const checks = [true];
   const app = await open({ service: "cart", port: 80, health: () => checks.pop() ?? hang() });
   void app.withLock("invoices", hang);
   await pass(4_000);

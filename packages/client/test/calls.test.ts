@@ -125,7 +125,8 @@ testChannels(
 );
 
 test("A stream is no success if its connection breaks before its last messages are read", async () => {
-  const [paused, sent] = [deferred(), deferred()];
+  const paused = deferred();
+  const sent = deferred();
   await using server = await serving();
   server.onServerStream(services.maintenance.snapshot, async function* () {
     yield { blob: Uint8Array.of(1) };

@@ -100,7 +100,8 @@ test("Behind a load balancer, the client connects again until it reaches its clu
   for (const runtime of [{}, { createChannel: createHttp2Channel }]) {
     await using own = await startCluster(1n, 50);
     await using other = await startCluster(2n, 70);
-    const [ports, sockets] = [[own.port, other.port], new Array<Socket>()];
+    const ports = [own.port, other.port];
+    const sockets = new Array<Socket>();
     const balancer = createServer((socket) => {
       const target = connectTcp(ports.shift() ?? own.port, "127.0.0.1");
       for (const each of [socket, target]) sockets.push(each.on("error", () => undefined));

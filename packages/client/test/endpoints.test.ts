@@ -236,7 +236,8 @@ test("A busy server that has accepted a connection is not dialed again and again
 
 test("An attempt to connect that hangs is replaced, although retries use up the budget", async () => {
   const scheduler = new SimScheduler();
-  const [clock, timers] = [new SimClock(scheduler), new SimTimers(scheduler)];
+  const clock = new SimClock(scheduler);
+  const timers = new SimTimers(scheduler);
   const outageMillis = 30_000;
   let dials = 0;
   // Like grpc-js behind a Service whose pods are deleted: it neither gives up, nor tells how far it got.

@@ -5,14 +5,17 @@ import { RetryBudget } from "../src/calls/retry-budget.ts";
 
 function createBudget() {
   const scheduler = new SimScheduler();
-  const [clock, timers] = [new SimClock(scheduler), new SimTimers(scheduler)];
+  const clock = new SimClock(scheduler);
+  const timers = new SimTimers(scheduler);
   return { scheduler, budget: new RetryBudget({ clock, timers, random: new SeededRandom(1n) }) };
 }
 
 test("a thousand calls that fail are retried no more often than one, and drain once a retry succeeds", async () => {
   for (const calls of [1, 1_000]) {
     const { scheduler, budget } = createBudget();
-    let [retries, done, isUp] = [0, 0, false];
+    let retries = 0;
+    let done = 0;
+    let isUp = false;
     const call = async (): Promise<void> => {
       while ((await budget.spendOnRetry(Infinity, {})) && !isUp) retries += 1;
       budget.noteSuccess("retry");

@@ -34,7 +34,8 @@ for (const [channel, runtime] of Object.entries(runtimes))
     });
     await once(server.listen(0, "127.0.0.1"), "listening");
     context.after(() => server.close());
-    const [old, renewed] = [issue("old", { issuer: ca }), issue("renewed", { issuer: ca })];
+    const old = issue("old", { issuer: ca });
+    const renewed = issue("renewed", { issuer: ca });
     await using client = connectToStore(
       {
         endpoints: [`https://127.0.0.1:${(server.address() as AddressInfo).port}`],

@@ -321,11 +321,9 @@ test("A watch ends when its loop is left, its signal aborts or the client is clo
     assert.throws(() => client.watch("a", { startRevision }), { code: "invalid-argument" });
   }
   const controller = new AbortController();
-  const [left, aborted, open] = [
-    client.watch("a"),
-    client.watch("b", { signal: controller.signal }),
-    client.watch("c"),
-  ];
+  const left = client.watch("a");
+  const aborted = client.watch("b", { signal: controller.signal });
+  const open = client.watch("c");
   for await (const event of left) {
     assert.equal(event.kv.modRevision, 8);
     break;

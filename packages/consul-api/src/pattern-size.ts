@@ -9,7 +9,8 @@ const part =
 export function patternSize(source: string): number {
   /** The sizes of the groups that are open, up to where the inner one begins. */
   const outer: number[] = [];
-  let [size, last] = [0, 0];
+  let size = 0;
+  let last = 0;
   for (const [text, low, high] of source.matchAll(part)) {
     if (low !== undefined) {
       const copies = Math.max(Number(low), Number(high ?? 0), 1);
@@ -17,12 +18,14 @@ export function patternSize(source: string): number {
       last *= copies;
     } else if (text === "(") {
       outer.push(size);
-      [size, last] = [0, 0];
+      size = 0;
+      last = 0;
     } else if (text === ")") {
       last = size + 1;
       size = (outer.pop() ?? 0) + last;
     } else if (/^[*+?]$/.test(text)) {
-      [size, last] = [size + 1, last + 1];
+      size = size + 1;
+      last = last + 1;
     } else {
       last = text.startsWith("\\Q") ? text.length : 1;
       size += last;

@@ -308,7 +308,8 @@ export class Tokens {
 
   /** Without users, nothing else would close an agent whose flag was forgotten. */
   async #shareDefaultPolicy(): Promise<void> {
-    const [own, shared] = [this.#options.defaultPolicy, this.rows.defaultPolicy];
+    const own = this.#options.defaultPolicy;
+    const shared = this.rows.defaultPolicy;
     if (own === undefined || own === shared || shared === "deny" || this.hasUsers) return;
     const key = `${this.rows.root}default-policy`;
     await this.#client

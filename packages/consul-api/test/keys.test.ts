@@ -19,12 +19,14 @@ const closers: (() => unknown)[] = [() => root.close(), () => cluster[Symbol.asy
 after(async () => {
   for (const close of closers) await close();
 });
-const [agent, other] = [await startAgent("one"), await startAgent("two")];
+const agent = await startAgent("one");
+const other = await startAgent("two");
 const { get, put } = agent;
 
 async function startAgent(name: string, user = "root") {
   const client = connect({ endpoints, auth: { user, password: "secret" } });
-  const [watched, watch] = [new Set<string>(), client.watch.bind(client)];
+  const watched = new Set<string>();
+  const watch = client.watch.bind(client);
   client.watch = (range, options) => {
     if (typeof range === "object" && "prefix" in range) watched.add(String(range.prefix));
     return watch(range, options);
@@ -264,10 +266,12 @@ test("an agent without a right to keys acts with its callers' rights, and the lo
   await addUser(root, "viewer", { "consul/kv/shop/": 0 });
   await root.auth.authEnable({});
   const host = await startAgent("three", "host");
-  const [shop, viewer] = ["token=shop:secret", "token=viewer:secret"];
+  const shop = "token=shop:secret";
+  const viewer = "token=viewer:secret";
   const create = async (): Promise<string> =>
     JSON.parse((await host.put(`session/create?${shop}`, { LockDelay: "60s" })).text).ID;
-  const [first, second] = [await create(), await create()];
+  const first = await create();
+  const second = await create();
   assert.equal((await host.put(`kv/shop/leader?acquire=${first}&${shop}`)).text, "true");
   const held = await host.get(`kv/?recurse&${viewer}`);
   const waiting = host.get(`kv/?recurse&index=${held.index}&${viewer}`);

@@ -77,10 +77,8 @@ test("the store lets each token do exactly what its rules say, also after writer
   };
   const stop = () => Promise.reject(new Error("stopped"));
   const auth = replacing(store.auth, { userRevokeRole: stop, roleRevokePermission: stop });
-  const [tokens, prefixes] = [
-    ["a", "b", "c"],
-    ["", "shop/", "shop/secret/"],
-  ];
+  const tokens = ["a", "b", "c"];
+  const prefixes = ["", "shop/", "shop/secret/"];
   await apply(policy("p", keyRule("shop/", "write")));
   await apply(policy("q", hostRule));
   await apply(token("a", ["p"]));
@@ -106,7 +104,8 @@ test("the store lets each token do exactly what its rules say, also after writer
     await apply(change);
     for (const id of tokens) {
       const rules = await rows.read(() => rows.rulesOf(rows.get("tokens", id) ?? assert.fail()));
-      const [expected, rights] = [new Authorizer(rules, "deny"), await rightsOf(id)];
+      const expected = new Authorizer(rules, "deny");
+      const rights = await rightsOf(id);
       const isRoot = expected.can("write", "acl");
       assert.equal(rights.can("write", "acl"), isRoot, `step ${step}: ${id} as root`);
       for (const action of isRoot ? [] : (["read", "write"] as const))
@@ -171,7 +170,8 @@ test("a revocation overtakes a change that hangs", async () => {
   await apply(token("a", ["p"]));
   const agent = await startAgent();
   await agent.callerOf("secret-a");
-  const [reached, released] = [deferred<void>(), deferred<void>()];
+  const reached = deferred<void>();
+  const released = deferred<void>();
   const roleGrantPermission = () => (reached.resolve(), released.promise);
   const slow = replacing(store, { auth: replacing(store.auth, { roleGrantPermission }) });
   const hanging = apply(policy("p", keyRule("", "read")), slow);
@@ -241,7 +241,9 @@ test("an agent holds the tokens that it was sent, asks three times in 32 s, and 
   await apply(policy("q", keyRule("secret/", "deny")));
   for (const id of ["used", "other"]) await apply(token(id, ["p"]));
   // The agent's pauses of two seconds end when the test says so.
-  let [nowMillis, calls, isAway] = [0, 0, false];
+  let nowMillis = 0;
+  let calls = 0;
+  let isAway = false;
   let paused = deferred<() => void>();
   const { timers, clock } = store.runtime;
   const setTimer = (millis: number, wake: () => void) =>
@@ -251,7 +253,8 @@ test("an agent holds the tokens that it was sent, asks three times in 32 s, and 
   const pass = async (seconds: number) => {
     for (let left = seconds; left > 0; left -= 2) {
       const wake = await paused.promise;
-      [paused, nowMillis] = [deferred(), nowMillis + 2_000];
+      paused = deferred();
+      nowMillis = nowMillis + 2_000;
       wake();
       await paused.promise;
     }

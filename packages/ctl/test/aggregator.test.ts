@@ -28,7 +28,8 @@ test("a placement is created, shown, changed and deleted", async () => {
   const none = await placement("show");
   assert.deepEqual([none.code, none.stdout], [0, ""]);
   assert.match(none.stderr, /^There is no placement/);
-  const [a, b] = ["a=http://10.0.0.7:7203", "b=http://10.0.0.8:7203,group=rack-2"];
+  const a = "a=http://10.0.0.7:7203";
+  const b = "b=http://10.0.0.8:7203,group=rack-2";
   const made = await placement(`init ${a} ${b} --shards 8`);
   assert.deepEqual(
     [made.code, made.stdout, made.stderr],

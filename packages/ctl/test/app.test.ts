@@ -89,7 +89,8 @@ async function assertOwnRights(list: string, asRoot: readonly string[]): Promise
 
 test("on a cluster from init, an application gets a certificate, and rights that init keeps", async () => {
   const [client, peer] = await freePorts(2);
-  const [list, folder] = [join(scratch, "cluster.yaml"), join(scratch, "cluster")];
+  const list = join(scratch, "cluster.yaml");
+  const folder = join(scratch, "cluster");
   writeFileSync(
     list,
     `# Ours.

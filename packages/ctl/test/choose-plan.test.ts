@@ -15,7 +15,9 @@ function member(name: string, data: Partial<DataReport> = {}): Report {
   };
 }
 
-const [x, y, z] = [member("x"), member("y"), member("z")];
+const x = member("x");
+const y = member("y");
+const z = member("z");
 const serving = ["y", "z"].map((name) => member(name, { hasLeader: true }));
 const alone = member("x", { clusterId: "b", voters: 1, hasLeader: true });
 const ofFive = ["x", "y"].map((name) => member(name, { voters: 5 }));

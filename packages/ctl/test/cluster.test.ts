@@ -139,7 +139,8 @@ test("a new password is typed twice, and auth disable asks first", async () => {
     await ok("auth status --user root", { typed: ["se cret"] }),
     /^Authentication Status: true\n/,
   );
-  const [file, data] = [join(member.directory, "backup.db"), join(member.directory, "new")];
+  const file = join(member.directory, "backup.db");
+  const data = join(member.directory, "new");
   await ok(`snapshot save ${file} --user root`, { typed: ["se cret"] });
   const restored = await run(`snapshot restore ${file} --data-dir ${data}`);
   assert.deepEqual([restored.code, restored.stderr], [0, ""]);

@@ -85,7 +85,8 @@ test("a later run changes only what the list changes, and replaces damaged or ex
     "https://[fd00::1]:2379",
   ]);
   const secrets = ["authority/ca.key", "admin/root-password", "prometheus/token"];
-  const [before, all] = [secrets.map(read), ["admin", "prometheus", "hosts/one", "hosts/h1"]];
+  const before = secrets.map(read);
+  const all = ["admin", "prometheus", "hosts/one", "hosts/h1"];
   assert.deepEqual(await init(moved, ["--renew"]), all);
   assert.deepEqual(await init(moved, [], Date.now() + 400 * 86_400_000), all);
   assert.deepEqual(secrets.map(read), before);
@@ -139,7 +140,8 @@ test("a member on a loopback address may call itself from 127.0.0.1", async () =
 test("a new authority is trusted at once, and signs from the next renewal on", async () => {
   const { directory, init, read, certificate } = workplace();
   await init(one);
-  const [formerCa, former] = [read("admin/ca.crt"), read("hosts/one/member/tls.crt")];
+  const formerCa = read("admin/ca.crt");
+  const former = read("hosts/one/member/tls.crt");
   const root = issue("root-ca", { isCa: true });
   const own = issue("own", { isCa: true, issuer: root });
   save(directory, { ...own, cert: own.cert + root.cert });
@@ -190,7 +192,8 @@ test("an authority that has expired is replaced, by force since its members show
 });
 
 test("a lost folder's successor needs the former authority, and says that it has a new one", async () => {
-  const [lost, { run, read }] = [workplace(), workplace()];
+  const lost = workplace();
+  const { run, read } = workplace();
   assert.equal(JSON.parse((await lost.run(one)).stdout).isAuthorityNew, true);
   assert.equal(JSON.parse((await lost.run(one)).stdout).isAuthorityNew, false);
   const replace = (name: string) =>

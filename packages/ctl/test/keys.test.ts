@@ -118,7 +118,8 @@ test("export and import bring back every byte of an earlier revision", async () 
 
 test("restore brings back a prefix from a revision, a backup and old data, and spares later writes, leases and revoked tokens", async () => {
   const { id: lease } = await client.lease.grant(600);
-  const [file, folder] = [join(member.directory, "back.db"), join(member.directory, "old-1")];
+  const file = join(member.directory, "back.db");
+  const folder = join(member.directory, "old-1");
   for (const kind of ["rev", "backup", "old-data"] as const) {
     for (const key of ["back/gone", "back/a", "back/b", "back/acl/tokens/t", "backless"])
       await client.put(key, "old");

@@ -134,7 +134,8 @@ test("a user sees what the roles allow, and is told what is missing", async () =
   for (const name of ["root", "ann"]) await client.auth.userAdd({ name, password: "secret" });
   await client.auth.userGrantRole({ user: "root", role: "root" });
   await client.auth.roleAdd({ name: "reader" });
-  const [key, rangeEnd] = [Buffer.from("/quorate/catalog/"), Buffer.from("/quorate/catalog0")];
+  const key = Buffer.from("/quorate/catalog/");
+  const rangeEnd = Buffer.from("/quorate/catalog0");
   await client.auth.roleGrantPermission({ name: "reader", perm: { key, rangeEnd } });
   await client.auth.userGrantRole({ user: "ann", role: "reader" });
   await client.auth.authEnable({});

@@ -186,7 +186,8 @@ export class Zone {
     let begin = 0;
     while (!(yield* this.#exists(labels.slice(begin).join("."))) && begin < labels.length - 1)
       begin++;
-    const [name, before] = [labels.slice(begin).join("."), labels.slice(0, begin)];
+    const name = labels.slice(begin).join(".");
+    const before = labels.slice(0, begin);
     let found = this.#tagged(name, before.join("."), port);
     // `<port>.port` may also stand first, unless a tag has that form.
     if (found === "NXDOMAIN" && port === undefined && before[1] === "port")

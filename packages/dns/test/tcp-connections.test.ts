@@ -69,7 +69,8 @@ test("a client that does not read is not read either, until it does", async () =
 
 test("only a complete query extends the deadline", async () => {
   const { scheduler, connect } = setUp();
-  const [busy, slow] = [connect(), connect()];
+  const busy = connect();
+  const slow = connect();
   scheduler.advance(idleMillis - 1);
   await Promise.all([busy.send("\0\x01a"), slow.send("\0\x02a")]);
   scheduler.advance(2);

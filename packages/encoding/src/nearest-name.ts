@@ -35,7 +35,8 @@ function editDistance(from: string, to: string): number {
         ),
       );
     }
-    [before, row] = [row, next];
+    before = row;
+    row = next;
   }
   return row.at(-1) ?? 0;
 }

@@ -199,7 +199,8 @@ test("over a WebSocket, each request and each response is a message", async () =
   };
   await withGateway(serve, async (url) => {
     const create = '{"create_request":{"key":"YQ=="}}';
-    const [first, second] = [create.slice(0, 9), create.slice(9)];
+    const first = create.slice(0, 9);
+    const second = create.slice(9);
     const error = '{"error":{"code":14,"message":"etcdserver: no leader","grpc_code":14}}';
     const results = [1, 2, 3].map((id) => `{"result":{"watch_id":"${id}"}}`);
     assert.deepEqual(await converse(`${url}watch`, [create, Buffer.from(create), first, second]), [

@@ -54,7 +54,8 @@ export class HandshakeQueue {
 
   readonly #run = (): void => {
     const isAccepting = this.#hasAccepted && this.#acceptingTurns < maxAcceptingTurns;
-    [this.#hasAccepted, this.#acceptingTurns] = [false, isAccepting ? this.#acceptingTurns + 1 : 0];
+    this.#hasAccepted = false;
+    this.#acceptingTurns = isAccepting ? this.#acceptingTurns + 1 : 0;
     if (isAccepting) return void setImmediate(this.#run);
     const endMillis = this.#nowMillis() + turnBudgetMillis;
     let hasBegun = false;

@@ -4,7 +4,8 @@ import { test } from "node:test";
 import { HandshakeQueue } from "../src/handshake-queue.ts";
 
 test("handshakes leave the event loop room in between, hosts take turns, and those who left cost nothing", async () => {
-  let [now, longestMillis] = [0, 0];
+  let now = 0;
+  let longestMillis = 0;
   let begun: string[] = [];
   const queue = new HandshakeQueue(() => now);
   const handshakes = ["a1", "a2", "a3", "a4", "a5", "a6", "b1", "c1"].map((name) => ({
@@ -30,7 +31,8 @@ test("handshakes leave the event loop room in between, hosts take turns, and tho
 
 test("handshakes pause while connections are accepted, but not for ever", async () => {
   const queue = new HandshakeQueue();
-  let [turns, hasBegun] = [0, false];
+  let turns = 0;
+  let hasBegun = false;
   queue.add({ host: "a", begin: () => (hasBegun = true) });
   for (; !hasBegun; turns += 1) {
     queue.noteAccepted();

@@ -126,7 +126,8 @@ describe("HTTP/2 fuzzers", () => {
       const expected = new Map<number, number>();
       for (let count = 1 + random.below(6); count > 0; count -= 1) {
         const stream = client.newStream();
-        const [messages, size] = [random.below(30), random.below(4_000)];
+        const messages = random.below(30);
+        const size = random.below(4_000);
         expected.set(stream, messages * (size + 5));
         game.open(stream);
         client.send(call(stream, paths.flood, `${messages} ${size}`));

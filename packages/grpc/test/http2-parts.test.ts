@@ -401,7 +401,8 @@ describe("FrameSender", () => {
     const bench = new SenderBench();
     bench.sender.sendWindow = 100_000_000;
     bench.answer(1, 100_000_000, 10_000_000).stream.end([]);
-    let [turns, before] = [0, 0];
+    let turns = 0;
+    let before = 0;
     for (; bench.answered.length === 0; turns += 1) {
       for (let round = 0; round < 4; round += 1) bench.sender.flush();
       const bytes = bench.sent.reduce((sum, chunk) => sum + chunk.length, 0);
@@ -586,7 +587,8 @@ describe("Http2Connection in a busy turn", () => {
   it("handles deferred data later, in order for each connection", async () => {
     const scene = new Connections();
     const logOf = (name: string): string[] => scene.log.filter((entry) => entry.startsWith(name));
-    const [a, b] = [await scene.open("a"), await scene.open("b")];
+    const a = await scene.open("a");
+    const b = await scene.open("b");
     scene.spend();
     for (const number of [1, 2, 3]) {
       a.socket.push(request(number));
@@ -644,7 +646,8 @@ describe("Http2Connection in a busy turn", () => {
 });
 
 it("LoopBudget reports how long the next deferred work has waited, not the work before it", () => {
-  let [nowMillis, slice] = [0, (): void => undefined];
+  let nowMillis = 0;
+  let slice = (): void => undefined;
   const delays: number[] = [];
   const budget = new LoopBudget(
     { sliceMillis: 5, maxHeldBytes: 100, onDelay: (millis) => delays.push(millis) },

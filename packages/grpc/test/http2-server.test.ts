@@ -125,7 +125,8 @@ describe("Http2RpcServer: the connection", () => {
   it("closes without waiting for suspended clients whose streams have ended", async () => {
     await TestServer.run(
       async (server) => {
-        const [idle, watcher] = [await server.open(), await server.open({ settings: [[4, 0]] })];
+        const idle = await server.open();
+        const watcher = await server.open({ settings: [[4, 0]] });
         watcher.open(paths.sink);
         await until("the stream is open", () => server.sinks.length === 1);
         for (const { socket } of [idle, watcher]) socket.pause();

@@ -189,7 +189,10 @@ describe("RequestMemory", () => {
 
   it("admits messages while they fit, and the others in order of arrival", () => {
     const memory = new RequestMemory();
-    const [first, second, third, fourth] = [waiting(), waiting(), waiting(), waiting()];
+    const first = waiting();
+    const second = waiting();
+    const third = waiting();
+    const fourth = waiting();
     assert.equal(memory.admit(first, half), true);
     assert.equal(memory.admit(second, half), true);
     assert.equal(memory.admit(third, half + 1), false);

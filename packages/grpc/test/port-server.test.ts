@@ -49,7 +49,8 @@ async function withPort(
     path: "/test.Who/Echo",
     handle: (request, call) => call.respond([request]),
   });
-  const [refused, delays] = [[] as RefusedReason[], [] as number[]];
+  const refused = [] as RefusedReason[];
+  const delays = [] as number[];
   const portServer = new PortServer(
     { address: { kind: "tcp", host: "127.0.0.1", port: 0 }, ...options },
     {

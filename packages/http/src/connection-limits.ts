@@ -63,7 +63,8 @@ export class BoundedConnections {
       onDropped?.("refused", client);
       return false;
     }
-    const [name, groups] = [nameOf(socket), [own, this.#all] as const];
+    const name = nameOf(socket);
+    const groups = [own, this.#all] as const;
     const connection = { socket, name, client, groups, response: undefined, seenBytes: 0 };
     for (const group of groups) group.count += 1;
     this.#enqueue(connection);

@@ -38,7 +38,8 @@ for (const [limit, tls] of [
       socket.write(`GET / HTTP/1.1\r\nHost: a\r\n${rest}`);
       return (await once(requests, "one"))[0];
     };
-    const [first, slow] = [open(), open()];
+    const first = open();
+    const slow = open();
     const waiting = await ask(first);
     await ask(slow, "Content-Length: 9\r\n\r\n");
 

@@ -173,7 +173,8 @@ test("a listener with TLS serves only clients of its CA, and none once it is clo
 });
 
 test("guardOf accepts a program's own names, and others only where no page can use them", async () => {
-  const [local, open] = [{ listenHost: "127.0.0.1" }, { listenHost: "0.0.0.0" }];
+  const local = { listenHost: "127.0.0.1" };
+  const open = { listenHost: "0.0.0.0" };
   const cases: readonly (readonly [GuardSettings, host: string, origin: string, number])[] = [
     [local, "localhost:1", "http://localhost:1", 200],
     [local, "[::1]:1", "", 200],

@@ -24,7 +24,8 @@ const closed: Access<string> = {
 /** Sends chunks on one connection. A response to `/slow` waits for the last of them. */
 async function exchange(chunks: readonly Uint8Array[], hasShortcut: boolean, isReading = true) {
   const effects: string[] = [];
-  let [received, shortcutCount] = ["", 0];
+  let received = "";
+  let shortcutCount = 0;
   let release = (): void => undefined;
   const released = new Promise<void>((resolve) => (release = resolve));
   const beat = (path: string, query: URLSearchParams): void => {

@@ -8,7 +8,8 @@ import { withTimeLimit } from "../src/client/time-limit.ts";
 test("withTimeLimit aborts with its source, or in time even after a garbage collection", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   const source = new AbortController();
-  const [short, long] = [withTimeLimit(source.signal, 10), withTimeLimit(source.signal, 20)];
+  const short = withTimeLimit(source.signal, 10);
+  const long = withTimeLimit(source.signal, 20);
   // Weak references last until the end of the turn.
   await setImmediate();
   setFlagsFromString("--expose-gc");

@@ -53,7 +53,8 @@ export class RequestSpans implements MemberPart {
     const parent = this.#tracing.extract(caller);
     if (((trace.getSpanContext(parent)?.traceFlags ?? 0) & TraceFlags.SAMPLED) === 0) return;
     const span = this.#start("proposal", parent, { "quorate.request.size": proposal.bytes.length });
-    const [settle, fail] = [proposal.settle.bind(proposal), proposal.fail.bind(proposal)];
+    const settle = proposal.settle.bind(proposal);
+    const fail = proposal.fail.bind(proposal);
     proposal.settle = (outcome) => {
       endSpan(span);
       settle(outcome);

@@ -11,7 +11,8 @@ import {
 import type { Bootstrap } from "../src/index.ts";
 import { type AskPeer, Joiner, JoinRecord, type JoinResponse } from "../src/internal.ts";
 
-const [a, b] = ["http://a:2380", "http://b:2380"];
+const a = "http://a:2380";
+const b = "http://b:2380";
 
 /** Runs the joiner at `a`, whose peer at `b` is played by `askPeer`. */
 async function start(askPeer: (joiner: Joiner) => JoinResponse) {

@@ -178,7 +178,8 @@ test("leases wait for a saturated leader, as long as a renewal could be on its w
 
 test("a saturated follower delays only the leases that may be renewed through it", () => {
   const { lessor, expiries, grant, saturation, run } = createLessor();
-  const [slow, dead] = [toMemberId(2n), toMemberId(3n)];
+  const slow = toMemberId(2n);
+  const dead = toMemberId(3n);
   lessor.promote(1);
   for (const id of [1n, 2n, 3n]) grant(id, 10);
   lessor.tryRenew(0, 1, slow);
@@ -205,7 +206,8 @@ test("a follower's report holds until its next turn, which may be longer than th
 
 test("a lease that is handed over waits only for the member through which it was renewed", () => {
   const { lessor, leases, expiries, saturation, run } = createLessor();
-  const [slow, well] = [toMemberId(2n), toMemberId(3n)];
+  const slow = toMemberId(2n);
+  const well = toMemberId(3n);
   for (const id of [1n, 2n]) leases.set(id, record(id, 10));
   lessor.promote(2);
   lessor.inherit({ idHigh: 0, idLow: 1 }, 1_000, slow);
@@ -329,7 +331,8 @@ test("renewals beyond the bound are tried again", async () => {
 test("a renewal that a leader took and lost is repeated", async () => {
   const { cluster, leader, follower } = await startCluster(1);
   cluster.isolate(leader);
-  const [there, here] = [renewAll(leader, [1n]), renewAll(follower, [1n])];
+  const there = renewAll(leader, [1n]);
+  const here = renewAll(follower, [1n]);
   await cluster.advance(6_000);
   assert.deepEqual(here, [10], "the next leader answers");
   await cluster.advance(6_000);

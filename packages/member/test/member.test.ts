@@ -140,7 +140,8 @@ test("a follower that lacks entries which a heartbeat mentions stops and says wh
   const cluster = await SimCluster.started(4);
   const { leaderNode, follower, followerNode } = cluster.roles();
   const { term, log } = follower.status();
-  const [from, to] = [leaderNode.id, followerNode.id];
+  const from = leaderNode.id;
+  const to = followerNode.id;
   const commit = toLogIndex(log.lastIndex + 1);
   const heartbeat = { kind: "heartbeat", from, to, term, commit, readRound: 1 } as const;
   const body = Buffer.concat(encodeMessage(heartbeat));

@@ -14,7 +14,9 @@ import {
 import { RaftDriver } from "../src/consensus/raft-driver.ts";
 import { transportTo } from "./support/peer-transport.ts";
 
-const [one, two, three] = [toMemberId(1n), toMemberId(2n), toMemberId(3n)];
+const one = toMemberId(1n);
+const two = toMemberId(2n);
+const three = toMemberId(3n);
 
 /** A driver of member 1 whose disk and network are moved by hand. */
 class Bench {
@@ -165,7 +167,8 @@ test("RaftDriver sends a deferred commit soon although commits continue without 
   for (let index = 2; index <= 31; index += 1) assert.equal(bench.propose(), index);
   bench.sync();
   bench.takeCommits();
-  let [toTwo, toThree] = [1, 1];
+  let toTwo = 1;
+  let toThree = 1;
   for (let index = 2; index <= 31; index += 1) {
     bench.acknowledge(index);
     bench.scheduler.advance(0.4);

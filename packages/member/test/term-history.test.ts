@@ -11,7 +11,8 @@ import { SimCluster } from "./support/sim-cluster.ts";
 function historyOf(log: string, uncommitted = 0): TermHistory {
   const entries = log.split(" ").flatMap((word, at): Entry[] => {
     if (word === "-") return [];
-    const [term, data] = [toTerm(parseInt(word)), Buffer.from(word.replace(/^\d+/, ""))];
+    const term = toTerm(parseInt(word));
+    const data = Buffer.from(word.replace(/^\d+/, ""));
     return [{ index: toLogIndex(at + 1), term, kind: "normal", data }];
   });
   const history = new TermHistory();

@@ -78,7 +78,8 @@ export class SortedRuns {
       for (let child = 2 * at + 1; child <= 2 * at + 2; child++) {
         if (child < runs.length && this.#isBefore(runs[child], runs[first])) first = child;
       }
-      const [upper, lower] = [runs[at], runs[first]];
+      const upper = runs[at];
+      const lower = runs[first];
       if (first === at || upper === undefined || lower === undefined) return;
       runs[at] = lower;
       runs[first] = upper;

@@ -376,7 +376,8 @@ export class MvccStore implements TxnHost, RangeSource, LogSource, HashSource {
   async hashHistory(isWanted: () => boolean): Promise<HistoryHashes | undefined> {
     const epoch = this.#epoch;
     const isValid = (): boolean => this.#epoch === epoch && isWanted();
-    const [revision, compactRevision] = [this.#currentRevision, this.#compactRevision];
+    const revision = this.#currentRevision;
+    const compactRevision = this.#compactRevision;
     const bounds = { revision, compactRevision, isBeforeRemoval: false, isAllReadable: true };
     const hash = await this.#hash({ ...bounds, isValid }).finally(this.#compactor.hold());
     if (hash === undefined || !isValid()) return undefined;

@@ -47,7 +47,8 @@ test("C25 C37 kill -9 leaves whole units, at least up to the durable mark", asyn
 test("C37 no mark is told before a sync has come back", { skip: straceMissing }, async () => {
   const directory = await temporaryDirectory();
   const path = join(directory.path, "db");
-  const [trace, told] = [`${path}.trace`, `${path}.told`];
+  const trace = `${path}.trace`;
+  const told = `${path}.told`;
   // The file is there, so that nothing but commits is synced.
   await (await openLmdb(path)).close();
   const output = await open(told, "w");
@@ -58,7 +59,8 @@ test("C37 no mark is told before a sync has come back", { skip: straceMissing },
   await once(spawn("strace", command, { stdio: ["ignore", output.fd, "inherit"] }), "close");
   await output.close();
   const lines = (await readFile(trace, "utf8")).trim().split("\n");
-  let [synced, marks] = [0, 0];
+  let synced = 0;
+  let marks = 0;
   for (const line of lines) {
     // A call during which another one is seen ends in a line of its own, "resumed".
     if (/fdatasync.* = 0 \(DELAYED\)$/.test(line)) synced++;

@@ -74,7 +74,8 @@ test("B7 W3 a watcher that reads the log misses a revision that is gone", async 
   await using database = await Database.create();
   const backend = await database.open();
   const scheduler = new SimScheduler();
-  const [timers, clock] = [new SimTimers(scheduler), new SimClock(scheduler)];
+  const timers = new SimTimers(scheduler);
+  const clock = new SimClock(scheduler);
   const store = await MvccStore.open({}, { backend, timers, clock });
   store.openWatchStream(new WatchRecorder()).watch({
     key: "\0",

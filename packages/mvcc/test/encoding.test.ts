@@ -22,7 +22,8 @@ test("keys: strings and bytes convert exactly and order alike", () => {
     fc.property(key, key, (left, right) => {
       assert.deepEqual(new Uint8Array(keyToBytes(keyFromBytes(left))), left);
       const order = Buffer.compare(left, right);
-      const [a, b] = [keyFromBytes(left), keyFromBytes(right)];
+      const a = keyFromBytes(left);
+      const b = keyFromBytes(right);
       assert.equal(a < b ? -1 : a > b ? 1 : 0, order);
       assert.equal(isInRange(b, a, prefixRangeEnd(a)), b.startsWith(a), "prefix range");
     }),

@@ -48,7 +48,8 @@ test("KeyIndex agrees with a list of all versions, through compactions and a reb
     const slow = new SlowIndex();
     /** Create revision and version of each put. */
     const lives = new Map<number, string>();
-    let [revision, compacted] = [1, 1];
+    let revision = 1;
+    let compacted = 1;
     for (const { kind, key, behind } of all) {
       const main = revision + 1;
       if (kind === "put") {

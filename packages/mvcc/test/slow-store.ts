@@ -61,7 +61,8 @@ export class SlowStore {
     );
     const sign = order === "descend" ? -1 : 1;
     pairs = [...pairs].sort((a, b) => {
-      const [left, right] = [sortKey(a, target), sortKey(b, target)];
+      const left = sortKey(a, target);
+      const right = sortKey(b, target);
       return left < right ? -sign : left > right ? sign : 0;
     });
     const more = limit > 0 && pairs.length > limit;

@@ -74,10 +74,8 @@ class Damaged {
 
   /** Where the meta page in force begins. */
   get meta(): number {
-    const [first, second] = [
-      this.bytes.readBigUInt64LE(152),
-      this.bytes.readBigUInt64LE(4096 + 152),
-    ];
+    const first = this.bytes.readBigUInt64LE(152);
+    const second = this.bytes.readBigUInt64LE(4096 + 152);
     return second > first ? pageBytes : 0;
   }
 
@@ -326,7 +324,8 @@ test("no sound file is refused, and no page is lost, whatever happens to it", as
     const path = newPath();
     const options = { maxCommitRows: 100, maxFeedRows: 50, maxCacheBytes: 0 };
     let backend = await openLmdb(path, options);
-    let [first, last] = [1, 0];
+    let first = 1;
+    let last = 0;
     for (const { kind, count, keyBytes, size } of steps) {
       if (kind === "add") {
         for (let at = 0; at < count; at++) stageVersion(backend, ++last, 0, size % 9_001);

@@ -13,7 +13,9 @@ import { MetricsPage } from "../src/members/metrics-page.ts";
 import { shellWord } from "../src/text/index.ts";
 
 const now = Date.UTC(2027, 0, 1);
-const [minute, day, mb] = [60_000, 86_400_000, 1_000_000];
+const minute = 60_000;
+const day = 86_400_000;
+const mb = 1_000_000;
 
 /** A healthy member, whose metrics have these lines in place of their own. */
 function member(id: string, lines = "", facts: Partial<MemberFacts> = {}): MemberFacts {

@@ -61,7 +61,8 @@ describe("readSeries", () => {
   });
 
   test("reads UTF-16, and rejects Latin-1", async () => {
-    const [text, series] = ['x{city="Zürich"}', collector()];
+    const text = 'x{city="Zürich"}';
+    const series = collector();
     await readSeries(
       {
         name: "standard input",
@@ -78,7 +79,8 @@ describe("readSeries", () => {
   });
 
   test("says that series are missing only if there are more than the limit", async () => {
-    const [enough, few] = [collector(2), collector(2)];
+    const enough = collector(2);
+    const few = collector(2);
     await readText("a\nb\na", enough);
     assert.deepEqual(await readText("a\nb\nc", few), ["a", "b"]);
     assert.deepEqual([enough.gaps.size, few.gaps.size], [0, 1]);

@@ -15,7 +15,10 @@ import { lossy, SimulatedStore } from "../../rule-store/test/simulated-store.ts"
 const instance = (id: string): NewInstance => {
   return { id, url: `http://${id}:7203`, isolationGroup: id };
 };
-const [a, b, c, d] = [instance("a"), instance("b"), instance("c"), instance("d")];
+const a = instance("a");
+const b = instance("b");
+const c = instance("c");
+const d = instance("d");
 const options = { shards: 16, replicas: 1 };
 
 async function start() {

@@ -73,7 +73,8 @@ export function aggregationSpec(
       rule: uuid,
       sinceMillis: fromMillis,
     });
-    [kind, aggregations] = ["series-samples", []];
+    kind = "series-samples";
+    aggregations = [];
   }
   return {
     key: encodeLabels(resultLabels(snapshot, metric, output)),

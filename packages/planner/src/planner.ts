@@ -105,7 +105,8 @@ export function planFor(
 ): Planned {
   const { key, tenant } = series;
   const plans: Plan[] = [];
-  let [isOwn, hasMatch] = [false, false];
+  let isOwn = false;
+  let hasMatch = false;
   const add = (source: Source, specs: readonly OutputSpec[], stream = ""): void => {
     hasMatch = true;
     const { keepsTotal } = ("snapshot" in source ? source.snapshot.options : source) ?? {};

@@ -45,7 +45,8 @@ test("NodeFileSystem.makeDirectory gives up where none can be made", async () =>
 
 test("NodeFileSystem.remove shrinks a file only once it has no name left", async () => {
   const files = new NodeFileSystem();
-  const [segment, backup] = [join(root, "segment"), join(root, "backup")];
+  const segment = join(root, "segment");
+  const backup = join(root, "backup");
   writeFileSync(segment, "");
   truncateSync(segment, 20_000_000);
   linkSync(segment, backup);

@@ -222,7 +222,8 @@ describe("JsonLogger with a stuck reader (B23, C51)", () => {
 });
 
 test("JsonLogger: a sink whose reader is stuck does not hold up another", async () => {
-  const [stuck, other] = [new ManualSink(), new ManualSink()];
+  const stuck = new ManualSink();
+  const other = new ManualSink();
   stuck.isStuck = true;
   const logger = new JsonLogger({ queueBytesMax: 1_000 }, { sinks: [stuck, other], clock });
   for (let i = 0; i < 100; i += 1) {

@@ -135,7 +135,8 @@ export class Leadership {
     }
     if (this.#transferTarget === target) return { kind: "accepted" };
     this.#transferTarget = target;
-    [this.#transferTicks, this.#hasToldTarget] = [0, false];
+    this.#transferTicks = 0;
+    this.#hasToldTarget = false;
     this.replication.markDue();
     this.#sendTimeoutNowIfCaughtUp(target);
     return { kind: "accepted" };
@@ -276,7 +277,10 @@ export class Leadership {
     if (member !== this.#transferTarget) return;
     const { log, options, outbox, term } = this.#context;
     if (this.replication.followers.get(member)?.match !== log.lastIndex) return;
-    if (!this.#hasToldTarget) [this.#transferTicks, this.#hasToldTarget] = [0, true];
+    if (!this.#hasToldTarget) {
+      this.#transferTicks = 0;
+      this.#hasToldTarget = true;
+    }
     outbox.send({ kind: "timeout-now", from: options.id, to: member, term });
   }
 

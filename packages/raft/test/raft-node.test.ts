@@ -299,7 +299,8 @@ test("a follower does not accept an append of a later term among its compacted e
   cluster.stabilize();
   const node = cluster.node(2);
   node.compact(toLogIndex(3));
-  const [first, later] = [toTerm(1), toTerm(5)];
+  const first = toTerm(1);
+  const later = toTerm(5);
   const entry = { kind: "normal", index: toLogIndex(2), term: later, data: bytesOf("") } as const;
   for (const rest of [
     { previousTerm: later, entries: [] },

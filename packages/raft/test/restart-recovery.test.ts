@@ -36,7 +36,8 @@ function standing(term: number, lastTerm = 0, lastIndex = 0): Standing {
 
 /** The report of a member to which nothing was acknowledged. */
 function nothingAcknowledged(witness: Standing): AcknowledgedState {
-  const [term, index] = [toTerm(0), toLogIndex(0)];
+  const term = toTerm(0);
+  const index = toLogIndex(0);
   const terms = { term, votedTerm: term, acceptedTerm: term };
   return { ...terms, acceptedIndex: index, committedIndex: index, witness };
 }
@@ -116,7 +117,8 @@ test("a restarted member waits for one of each majority it may have voted with",
     }
     return Infinity;
   };
-  const [once, twice] = [electionTicks, 2 * electionTicks];
+  const once = electionTicks;
+  const twice = 2 * electionTicks;
   const expected = [
     { voters: 2, ticksByHeard: [twice, 0] },
     { voters: 3, ticksByHeard: [twice, once, 0] },
@@ -167,7 +169,8 @@ test("it does not vote in a term that others have reported", () => {
 });
 
 test("a leader that has lost a committed entry votes for no member that lacks it", () => {
-  const [short, long] = [standing(3, 3, 5), standing(3, 3, 7)];
+  const short = standing(3, 3, 5);
+  const long = standing(3, 3, 7);
   const node = restarted(3, 3);
   // One of them has entries that the other never got.
   node.handleAcknowledgedState(toMemberId(2n), nothingAcknowledged(short));
@@ -180,7 +183,8 @@ test("a leader that has lost a committed entry votes for no member that lacks it
 
 test("it does not wait for ever for the member with the longest log", () => {
   const node = restarted(3, 3);
-  const [short, long] = [standing(3, 3, 5), standing(3, 3, 7)];
+  const short = standing(3, 3, 5);
+  const long = standing(3, 3, 7);
   node.handleAcknowledgedState(toMemberId(2n), nothingAcknowledged(short));
   node.handleAcknowledgedState(toMemberId(3n), nothingAcknowledged(long));
   tick(node, cautiousTicks - 1);
@@ -192,7 +196,8 @@ test("it does not wait for ever for the member with the longest log", () => {
 
 test("the latest report of a member counts, even if its log has become shorter", () => {
   const node = restarted(3, 3);
-  const [short, long] = [standing(3, 3, 5), standing(3, 3, 7)];
+  const short = standing(3, 3, 5);
+  const long = standing(3, 3, 7);
   for (const report of [long, short]) {
     for (const other of [2n, 3n])
       node.handleAcknowledgedState(toMemberId(other), nothingAcknowledged(report));
@@ -202,7 +207,8 @@ test("the latest report of a member counts, even if its log has become shorter",
 
 test("a pre-vote request that came too early is answered as soon as possible", () => {
   const node = restarted(3, 3, true);
-  const [short, long] = [standing(3, 3, 5), standing(3, 3, 7)];
+  const short = standing(3, 3, 5);
+  const long = standing(3, 3, 7);
   assert.equal(answerTo(node, 4, short.last, true), undefined, "it is recovering");
   node.handleAcknowledgedState(toMemberId(2n), nothingAcknowledged(short));
   node.handleAcknowledgedState(toMemberId(3n), nothingAcknowledged(long));
@@ -215,7 +221,8 @@ test("a pre-vote request that came too early is answered as soon as possible", (
 
 test("it does not wait for the log of a learner, which cannot lead", () => {
   const node = restarted(3, 3);
-  const [short, long] = [standing(3, 3, 5), standing(3, 3, 7)];
+  const short = standing(3, 3, 5);
+  const long = standing(3, 3, 7);
   for (const other of [2n, 3n])
     node.handleAcknowledgedState(toMemberId(other), nothingAcknowledged(short));
   node.handleAcknowledgedState(toMemberId(4n), nothingAcknowledged(long));
@@ -323,7 +330,8 @@ test("a lost vote and a lost term are found by the report of the member that got
 test("a new member has acknowledged nothing, so nothing is missing", () => {
   const cluster = clusterOf(1, plain);
   const newcomer = cluster.add(toMemberId(2n), toConfiguration([]));
-  const [none, index] = [toTerm(0), toLogIndex(0)];
+  const none = toTerm(0);
+  const index = toLogIndex(0);
   const nothing = { term: none, votedTerm: none, acceptedTerm: none };
   const indexes = { acceptedIndex: index, committedIndex: index };
   const witness = { term: toTerm(7), last: { term: toTerm(7), index: toLogIndex(9) } };

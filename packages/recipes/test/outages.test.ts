@@ -147,7 +147,8 @@ test("holders, waiters, observers and registrations notice a restore that has pa
   const settle = settling(scheduler, 100);
   await using client = connectAnother();
   const open = () => settle(openSession(client, { ttlSeconds: 600 }));
-  const [first, second] = [await open(), await open()];
+  const first = await open();
+  const second = await open();
   const registration = await settle(new Registry(client).register(web, { ttlSeconds: 600 }));
   const election = new Election(client, "leader");
   const leadership = await settle(election.campaign(first, "old"));
@@ -268,9 +269,12 @@ test("after a restore, watches and elections follow the restored store", async (
 
 test("a session that is lost in an outage, or whose close fails, blocks nobody afterwards", async () => {
   const { store, scheduler, connectAnother } = start();
-  const [client, settle] = [connectAnother(), settling(scheduler, 100)];
+  const client = connectAnother();
+  const settle = settling(scheduler, 100);
   const open = (ttlSeconds: number) => settle(openSession(client, { ttlSeconds }));
-  const [lost, closed, handedOver] = [await open(20), await open(600), await open(20)];
+  const lost = await open(20);
+  const closed = await open(600);
+  const handedOver = await open(20);
   store.stop();
   const failure = assert.rejects(closed.close({ deadlineMillis: 1_000 }), { code: "unavailable" });
   await scheduler.advanceAndDrain(30_000);
@@ -285,7 +289,9 @@ test("a session that is lost in an outage, or whose close fails, blocks nobody a
 
 test("a displaced registration returns when its place is free", async () => {
   const { store, scheduler, connectAnother } = start();
-  const [one, other, settle] = [connectAnother(), connectAnother(), settling(scheduler, 1_000)];
+  const one = connectAnother();
+  const other = connectAnother();
+  const settle = settling(scheduler, 1_000);
   const first = await settle(new Registry(one).register(web));
   for (const outageMillis of [0, 30_000]) {
     const second = await settle(new Registry(other).register(web));
@@ -309,7 +315,8 @@ test("the first write of a registration ends with its deadline or its signal", a
   const client = connectAnother();
   await settling(scheduler, 100)(client.get("a"));
   store.stop();
-  const [registry, stop] = [new Registry(client), new AbortController()];
+  const registry = new Registry(client);
+  const stop = new AbortController();
   const codes: unknown[] = [];
   for (const options of [{ deadlineMillis: 500 }, { signal: stop.signal }])
     registry.register(web, options).catch(({ code }) => codes.push(code));
@@ -322,7 +329,8 @@ test("the first write of a registration ends with its deadline or its signal", a
 
 test("names that lie below one another are kept apart, and an observer learns that nobody leads", async () => {
   const { scheduler, connectAnother } = start();
-  const [client, settle] = [connectAnother(), settling(scheduler, 1_000)];
+  const client = connectAnother();
+  const settle = settling(scheduler, 1_000);
   const session = await settle(openSession(client));
   const seen: unknown[] = [];
   const election = new Election(client, "jobs");

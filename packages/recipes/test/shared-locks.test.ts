@@ -117,7 +117,8 @@ test("tasks that share a session queue like any others", async () => {
     [[acquire, acquire, acquire, acquire], "HHww -HHw --HH ---H"],
   ] as const) {
     using world = start();
-    const [shared, other] = [await world.open(), await world.open()];
+    const shared = await world.open();
+    const other = await world.open();
     for (const [index, how] of kinds.entries())
       await world.enter(how, index === 2 ? other : shared);
     const seen = [world.states()];
@@ -152,7 +153,9 @@ test("resume takes the oldest place of an earlier process, and gives up its othe
 test("attempts that would have to wait leave no key", async () => {
   using world = start();
   const { run, open, store } = world;
-  const [first, second, third] = [await open(), await open(), await open()];
+  const first = await open();
+  const second = await open();
+  const third = await open();
   assert.ok(await run(lock.tryRead(first)));
   assert.equal(await run(lock.tryWrite(second)), undefined);
   assert.ok(await run(lock.tryRead(second)));

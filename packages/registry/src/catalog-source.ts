@@ -81,19 +81,22 @@ export class CatalogSource {
   readonly #start: () => void;
 
   constructor(client: Client, options: SourceOptions) {
-    [this.#client, this.#options] = [client, options];
+    this.#client = client;
+    this.#options = options;
     const { own, registry } = options;
     const prefix = own.prefix.replace(/catalog\/$/, "");
     if (!options.isPartial || prefix === own.prefix || registry.prefix !== `${prefix}registry/`) {
       const { mirrors, start } = this.#mirror();
-      [this.#feeds, this.#start] = [mirrors, start];
+      this.#feeds = mirrors;
+      this.#start = start;
       return;
     }
     const tables = [
       new PartTable(own.prefix, own.parse, own.onUpdate),
       new PartTable(registry.prefix, registry.parse, registry.onUpdate),
     ] as const;
-    [this.rows, this.registryRows] = [tables[0].rows, tables[1].rows];
+    this.rows = tables[0].rows;
+    this.registryRows = tables[1].rows;
     const failures = new FailureLog((reason) => this.#warn(own.prefix, reason));
     const follower = new PartFollower(client, prefix, tables, {
       onComplete: (parts) => this.#complete(parts),
@@ -116,7 +119,8 @@ export class CatalogSource {
         if (!isTransient || (failures.reason === undefined && this.#isAway)) failures.failed(error);
       },
     });
-    [this.#follower, this.#feeds] = [follower, [follower]];
+    this.#follower = follower;
+    this.#feeds = [follower];
     this.#start = () => {
       follower.start();
       void this.#keepDropping();
@@ -176,7 +180,10 @@ export class CatalogSource {
       if (!part.startsWith("service:")) return undefined;
     }
     if (wanted === undefined && this.#makeRoom()) wanted = this.#want(part, 0);
-    if (wanted !== undefined) [wanted.idleMinutes, wanted.asked] = [0, ++this.#questions];
+    if (wanted !== undefined) {
+      wanted.idleMinutes = 0;
+      wanted.asked = ++this.#questions;
+    }
     return this.isWhole || wanted?.isLoaded === true ? undefined : this.#load(part, wanted);
   }
 
@@ -221,10 +228,13 @@ export class CatalogSource {
     const follow = <Each>(mirror: Mirror<Each>, { prefix, onUpdate }: SourceRange<Each>): void =>
       mirror.start({
         onUpdate: (update) => {
-          [this.rows, this.registryRows] = [mirrors[0].rows, mirrors[1].rows];
+          this.rows = mirrors[0].rows;
+          this.registryRows = mirrors[1].rows;
           onUpdate(update);
           if (this.isWhole || mirrors.some(({ changedRevision }) => changedRevision === 0)) return;
-          [this.#feeds, this.#follower, this.isWhole] = [mirrors, undefined, true];
+          this.#feeds = mirrors;
+          this.#follower = undefined;
+          this.isWhole = true;
           onLoaded([catalogParts.whole], Math.max(...mirrors.map(({ revision }) => revision)));
           this.#started.resolve();
           for (const { loading } of this.#wanted.values()) loading?.end();

@@ -390,7 +390,8 @@ export class CatalogWriter {
           "conflict",
           `Cannot register check "${checkId}": another service on node "${node}" has this id`,
         );
-      const [first, stateKey] = [states?.get(checkId), keys.state(node, checkId)];
+      const first = states?.get(checkId);
+      const stateKey = keys.state(node, checkId);
       operations.push(
         first
           ? op.put(stateKey, JSON.stringify(first.state), { lease: first.lease })

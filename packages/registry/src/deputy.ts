@@ -28,7 +28,8 @@ export class Deputy {
   /** Create it before the catalog is started. */
   constructor(catalog: Catalog, name: string) {
     const ownKey = catalog.keys.alive(name);
-    [this.#catalog, this.#ownKey] = [catalog, Buffer.from(ownKey)];
+    this.#catalog = catalog;
+    this.#ownKey = Buffer.from(ownKey);
     catalog.keep(catalogParts.deputies);
     catalog.listen({
       onRows: ({ changes }) => {

@@ -75,7 +75,8 @@ export class Grace {
       update.isReload &&
       this.#revision > 0 &&
       (clusterId !== this.#clusterId || hasGoneBack(update, this.#revision));
-    [this.#revision, this.#clusterId] = [update.revision, clusterId];
+    this.#revision = update.revision;
+    this.#clusterId = clusterId;
     const mayBeCutOff = (change: Change): boolean =>
       lateMillis > cutOffMillis &&
       (lateMillis <= 1_000 * defaultNodeTtlSeconds || hasLapsed(change));
@@ -148,7 +149,8 @@ export class Grace {
   #end(): void {
     const changes = [...this.#held.values()];
     this.#held.clear();
-    [this.#timer, this.#isRestoring] = [undefined, false];
+    this.#timer = undefined;
+    this.#isRestoring = false;
     this.#onEnd(changes);
   }
 }

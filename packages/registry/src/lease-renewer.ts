@@ -164,7 +164,8 @@ export class LeaseRenewer implements CarriedLeases {
 
   /** Renews the next batch on a store without probes. */
   async #call(options: CallOptions): Promise<void> {
-    const [leases, sentMillis] = [this.take(), this.#client.runtime.clock.monotonicMillis()];
+    const leases = this.take();
+    const sentMillis = this.#client.runtime.clock.monotonicMillis();
     const setDue = (lease: bigint, ttlSeconds = 0): void => {
       const seconds = Math.min(Math.floor(ttlSeconds / 4), maxKeptSeconds);
       // Half a second early, so that it is not missed by a millisecond.

@@ -97,7 +97,8 @@ export class NodeClaim {
    */
   async waitForRival(signal: AbortSignal): Promise<CatalogError | undefined> {
     const { lease, runtime } = this.#catalog.client;
-    let [renewals, before] = [0, Infinity];
+    let renewals = 0;
+    let before = Infinity;
     if (this.#rival !== undefined)
       runtime.logger?.info("waiting to see whether another agent of this node still runs", {
         node: this.#rival.node,
@@ -135,7 +136,8 @@ export class NodeClaim {
   /** Rewrites the `alive` row, which signals a restart to the second deputy. @throws Errors of the store. */
   async touch(): Promise<void> {
     const { client, keys } = this.#catalog;
-    const [key, { lease }] = [keys.alive(this.#own.name), this];
+    const key = keys.alive(this.#own.name);
+    const { lease } = this;
     if (!this.isHeld) return;
     await client
       .txn()

@@ -134,7 +134,8 @@ export class NodeRows {
     const ids = [...this.#outdated];
     this.#outdated.clear();
     return ids.map((id) => {
-      const [previous, next] = [this.instances.get(id), this.#toInstance(id, node)];
+      const previous = this.instances.get(id);
+      const next = this.#toInstance(id, node);
       for (const each of [previous, next])
         for (const check of each?.checks ?? []) this.#found.delete(check.id);
       if (next === undefined) this.instances.delete(id);

@@ -89,7 +89,8 @@ export class Picker {
 
   #update(view: Service): void {
     const nowMillis = this.#clock.monotonicMillis();
-    [this.#view, this.#reviewMillis] = [view, Infinity];
+    this.#view = view;
+    this.#reviewMillis = Infinity;
     const matching = view.available.filter((instance) => hasTags(instance, this.#tags));
     const well = matching.filter((instance) => {
       const untilMillis = this.#failures.get(instance)?.untilMillis ?? -Infinity;

@@ -132,7 +132,8 @@ export class Reaper {
   /** Removes an instance unless it has changed, or its node has come back to life. */
   async #remove(instance: Instance, further: readonly Comparison[]): Promise<void> {
     const { keys } = this.#catalog;
-    const [node, { id }] = [instance.node.name, instance.definition];
+    const node = instance.node.name;
+    const { id } = instance.definition;
     const stillDead = node === this.#name ? [] : [compare.missing(keys.alive(node))];
     const lease = await this.#leaseForNotes(noteSeconds[node === this.#name ? "own" : "dead"]);
     await this.#writer.commit(() => {

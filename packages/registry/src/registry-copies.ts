@@ -61,7 +61,8 @@ export class RegistryCopies {
 
   /** Keeps the copies in sync from now on. Call it before the catalog starts. */
   follow(): void {
-    const [catalog, { deputy }] = [this.#catalog, this.#own];
+    const catalog = this.#catalog;
+    const { deputy } = this.#own;
     const mark = (each: Instance | undefined): void =>
       each &&
       this.#markOutOfSync(this.#keyOf(each), { node: each.node.name, id: each.definition.id });

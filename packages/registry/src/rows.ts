@@ -137,7 +137,9 @@ export function parseRow(keys: CatalogKeys, kv: KeyValue): Row {
   const { createRevision, modRevision, lease, version } = kv;
   const key = kv.keyText();
   const parts = key.slice(keys.root.length).split("/");
-  const [kind, first, second] = [parts[0], unescape(parts[1]), unescape(parts[2])];
+  const kind = parts[0];
+  const first = unescape(parts[1]);
+  const second = unescape(parts[2]);
   const name = kind === "services" ? second : first;
   const stamp = { createRevision, modRevision, node: name };
   try {
@@ -282,7 +284,8 @@ function makeSchemas(): Schemas {
 }
 
 function makeCheckSchema(): z.ZodType<CheckDefinition> {
-  const [text, count] = [z.string(), z.number().min(0)];
+  const text = z.string();
+  const count = z.number().min(0);
   const tls = z.object({ serverName: text, skipVerify: z.boolean() });
   // The probe that an agent runs. A kind from a later release is ignored, so the row stays readable.
   const runs = z

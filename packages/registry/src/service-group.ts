@@ -72,7 +72,8 @@ export class ServiceGroup {
   }
 
   #isProtecting(): boolean {
-    const [healthy, failed] = [this.#healthyCount, this.#failedMillis.size];
+    const healthy = this.#healthyCount;
+    const failed = this.#failedMillis.size;
     return failed > 1 && healthy / (healthy + failed) < this.#threshold;
   }
 

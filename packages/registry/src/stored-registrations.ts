@@ -203,7 +203,8 @@ export class StoredRegistrations implements Registrations {
   }
 
   #beginToWait(): { readonly view: DesiredView; readonly reconciler: Reconciler } {
-    const [name, catalog] = [this.#name, this.#catalog];
+    const name = this.#name;
+    const catalog = this.#catalog;
     const desired = new DesiredState(
       { name, definition: this.#definition },
       undefined,

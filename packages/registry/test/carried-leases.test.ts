@@ -32,7 +32,8 @@ test("a probe renews only leases whose keys its user may write", async () => {
   const renewedBy = async (user: string): Promise<number[]> => {
     await using client = connect({ endpoints, auth: { user, password: user } });
     const { promise, resolve, reject } = deferred();
-    const [ttls, ignore] = [[] as number[], () => undefined];
+    const ttls = [] as number[];
+    const ignore = () => undefined;
     const listener = { onComplete: ignore, onUnsupported: ignore, onError: reject };
     const follower = new PartFollower(client, "/q/", [], { ...listener, onResumed: resolve });
     follower.carried = { take: () => [...leases, 7n], onRenewed: (_, ttl = -1) => ttls.push(ttl) };
@@ -47,7 +48,9 @@ test("a probe renews only leases whose keys its user may write", async () => {
 
 /** A renewer that keeps lease 1 and is asked to renew lease 2 in the fifth second. */
 async function renewing(hasProbes: boolean): Promise<readonly string[]> {
-  const [scheduler, closed, sent] = [new SimScheduler(), new AbortController(), [] as string[]];
+  const scheduler = new SimScheduler();
+  const closed = new AbortController();
+  const sent = [] as string[];
   const note = (how: string, leases: readonly bigint[]) =>
     sent.push(`${Math.floor(scheduler.nowMillis / 1_000)} s: ${how} ${leases.join()}`);
   const keepAliveAll = (leases: bigint[]) => {

@@ -283,7 +283,8 @@ testHost("the index of a service changes with that service only", async (host) =
   const late = new Catalog(host.world.connect());
   await host.node.register(serviceOf("b", { service: "api" }), { by: "test" });
   await late.start();
-  const [topic, indexes] = [serviceTopic("WEB"), [] as number[]];
+  const topic = serviceTopic("WEB");
+  const indexes = [] as number[];
   const before = late.indexOf(topic);
   late.subscribe(topic, () => indexes.push(late.indexOf(topic)));
   const absent = late.indexOf(serviceTopic("absent"));

@@ -14,7 +14,8 @@ test("a recovery is told by its cluster id, if neither revisions nor rows show i
     [1n, removal, []],
     [2n, [], removal],
   ] as const) {
-    const [scheduler, later] = [new SimScheduler(), [] as Change[]];
+    const scheduler = new SimScheduler();
+    const later = [] as Change[];
     const grace = new Grace(new SimTimers(scheduler), (changes) => later.push(...changes));
     grace.filter(
       { revision: 5, isReload: true, changes: [] },
@@ -38,7 +39,8 @@ test("what has only expired while the catalog was cut off stays in service for t
       checks: [{ status, by }],
     } as never;
   };
-  const [healthy, expired] = [instance("passing", "a"), instance("critical", "")];
+  const healthy = instance("passing", "a");
+  const expired = instance("critical", "");
   for (const [name, lateMillis, next, isHeld] of [
     ["expired in a short absence", 12_000, expired, true],
     ["expired with its agent in a long one", 25_000, instance("critical", "", 2n), true],
@@ -48,7 +50,8 @@ test("what has only expired while the catalog was cut off stays in service for t
     ["in maintenance", 12_000, instance("critical", "", 1n, {}), false],
     ["deregistered", 12_000, undefined, false],
   ] as const) {
-    const [scheduler, later] = [new SimScheduler(), [] as Change[]];
+    const scheduler = new SimScheduler();
+    const later = [] as Change[];
     const grace = new Grace(new SimTimers(scheduler), (changes) => later.push(...changes));
     const update = { revision: 5, isReload: false, changes: [] };
     const shown = grace.filter(update, { clusterId: 1n, lateMillis }, [[healthy, next]]);

@@ -102,7 +102,8 @@ test("other agents record the death of a node, and the removal of its instances"
 });
 
 test("an instance that a restore has lost is not recorded as removed by its agent", () => {
-  const [listeners, removed] = [[] as Parameters<Catalog["listen"]>[0][], [] as unknown[]];
+  const listeners = [] as Parameters<Catalog["listen"]>[0][];
+  const removed = [] as unknown[];
   const catalog = { client: start().client, listen: listeners.push.bind(listeners) };
   const recorder = { recordInstance: ({ definition }: Instance) => removed.push(definition.id) };
   const own = { name: "", deputy: {}, signal: AbortSignal.abort() };

@@ -88,7 +88,8 @@ test("Picker skips an instance that has failed, for longer each time, unless all
     clock: { monotonicMillis: () => nowMillis, wallMillis: () => 0 },
   });
   for (const id of ["a", "b"]) set(id, 1);
-  const [a, b] = [picker.pick(), picker.pick()];
+  const a = picker.pick();
+  const b = picker.pick();
   const pickedAt = (millis: number) => ((nowMillis = millis), sorted(picks(picker, 4)));
   for (const _ of [1, 2, 3]) picker.reportFailure(a);
   assert.deepEqual([pickedAt(999), pickedAt(1_000)], ["bbbb", "aabb"]);

@@ -41,6 +41,7 @@ export function encodeWithin(
 }
 
 function encode(ruleSet: RuleSet): EncodedRules {
-  const [bytes, options] = [encodeRuleSet(ruleSet), encodeRuleOptions(ruleSet)];
+  const bytes = encodeRuleSet(ruleSet);
+  const options = encodeRuleOptions(ruleSet);
   return { ruleSet, bytes, options, sizeBytes: bytes.length + (options?.length ?? 0) };
 }

@@ -80,7 +80,8 @@ export class LostRuleKeeper {
   #keep(before: RuleView, stored: RuleView, now: number): void {
     if (this.#kept.size === 0) this.#sinceMillis = now;
     for (const name of startsOf(before, now).keys()) {
-      const [ruleSet, found] = [before.ruleSets.get(name), stored.ruleSets.get(name)];
+      const ruleSet = before.ruleSets.get(name);
+      const found = stored.ruleSets.get(name);
       if (ruleSet === undefined || this.#kept.has(name)) continue;
       const isNewer =
         found?.rules.ruleSet.uuid === ruleSet.rules.ruleSet.uuid && found.version > ruleSet.version;

@@ -164,7 +164,8 @@ export class Matcher implements AsyncDisposable {
       prefixes,
       flag,
     });
-    [this.ready, this.whenRead] = [first.promise, promise];
+    this.ready = first.promise;
+    this.whenRead = promise;
     this.#listener = {
       onView: (view) => {
         this.#replace(view);

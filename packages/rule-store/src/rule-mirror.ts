@@ -112,7 +112,8 @@ export class RuleMirror {
     rows: ReadonlyMap<string, KeyValue>,
     ruleSets: Map<string, MirroredRuleSet>,
   ): void {
-    const [key, optionsKey] = [this.#keys.ruleSetPrefix + name, optionsPrefix(this.#keys) + name];
+    const key = this.#keys.ruleSetPrefix + name;
+    const optionsKey = optionsPrefix(this.#keys) + name;
     const kv = rows.get(key);
     let failure: unknown;
     try {

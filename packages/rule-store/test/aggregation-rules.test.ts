@@ -146,7 +146,8 @@ test("a matcher names the aggregation rules of a series, and predicts their resu
   const matcher = new Matcher(world.connect());
   const { ruleSet } = await apply("{ match: a, by: [job], interval: 20s, name: jobs }");
   await world.scheduler.advanceAndDrain(50);
-  const [series, atMillis] = ['a{job="j",pod="p"}', Number(ruleSet.cutoverNanos / 1_000_000n)];
+  const series = 'a{job="j",pod="p"}';
+  const atMillis = Number(ruleSet.cutoverNanos / 1_000_000n);
   const named = [atMillis - 1, atMillis].map((at) => matcher.match(series, at).aggregationRules);
   assert.deepEqual(named, [undefined, ["jobs"]]);
   assert.deepEqual(matcher.predict(series).results, []);

@@ -187,7 +187,8 @@ test("a changed rule keeps the options that the body leaves out", async () => {
 
 test("aggregation rules are neither shown nor changed", async () => {
   const world = new SimulatedStore();
-  const [ask, store] = [start({}, world), new RuleStore(world.connect())];
+  const ask = start({}, world);
+  const store = new RuleStore(world.connect());
   await ask("POST /r2/v1/namespaces", { id: "web" });
   const [document = {}] = parseRules("rules: [{ id: own, match: queued, by: [job] }]");
   const { ruleSet } = await world.settle(

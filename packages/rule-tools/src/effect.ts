@@ -155,7 +155,8 @@ export class EffectTally {
   }
 
   finish(): Effect {
-    const [before, after] = [this.#before, this.#after];
+    const before = this.#before;
+    const after = this.#after;
     before.finish();
     after.finish();
     const colliding: Listing = { count: 0, ids: [] };

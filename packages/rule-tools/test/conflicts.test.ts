@@ -59,7 +59,8 @@ test("ConflictCheck finds what a reader needs of a rule, and the mend ends the c
     ],
   ];
   for (const [text, expression, ...expected] of cases) {
-    const [rules, check] = [rulesOf(text), new ConflictCheck([placed(expression)])];
+    const rules = rulesOf(text);
+    const check = new ConflictCheck([placed(expression)]);
     const conflicts = check.find(new Map([["default", rules]]));
     assert.deepEqual(
       conflicts.map((c) => `${c.metric} ${c.loss} ${c.labels.join()}: ${c.mend.sentence}`),
@@ -106,7 +107,8 @@ test("ConflictCheck lists the expressions that it cannot check", () => {
 });
 
 test("ConflictCheck obeys the policy for who may prevent a rule", () => {
-  const [text, nameless] = ["sum by (pod) (a)", 'sum by (pod) ({job="mail"})'];
+  const text = "sum by (pod) (a)";
+  const nameless = 'sum by (pod) ({job="mail"})';
   const alert = { kind: "alert", name: "A" } as const;
   const record = placed(nameless, { kind: "record", name: "r:x" });
   const mendFor = (expressions: readonly PlacedExpression[], rules = pods): string | undefined =>

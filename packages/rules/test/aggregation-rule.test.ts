@@ -31,7 +31,8 @@ function read(...rules: readonly string[]) {
 
 /** Applies rules at a second, to hold from the next on. */
 function apply(ruleSet: RuleSet, second: bigint, ...rules: readonly string[]): RuleSet {
-  const [nowNanos, cutoverNanos] = [second * 10n ** 9n, (second + 1n) * 10n ** 9n];
+  const nowNanos = second * 10n ** 9n;
+  const cutoverNanos = (second + 1n) * 10n ** 9n;
   let count = 0;
   const options = { nowNanos, cutoverNanos, author: "ann", newId: () => `${second}.${count++}` };
   return applyChanges(ruleSet, planChanges(ruleSet, { aggregationRules: read(...rules) }), options);

@@ -87,7 +87,8 @@ const pair = (text: string): string =>
     .join()}]`;
 
 test("validateRules finds two rules that keep the name of one series", () => {
-  const [certain, possible] = ["error rules[1].match", "warning rules[1].match"];
+  const certain = "error rules[1].match";
+  const possible = "warning rules[1].match";
   const sets = (text: string): string =>
     pair(
       text
@@ -119,7 +120,8 @@ test("validateRules finds two rules that keep the name of one series", () => {
 });
 
 test("validateRules finds two rules that make the same series", () => {
-  const [certain, possible] = ["error rules[1].record", "warning rules[1].record"];
+  const certain = "error rules[1].record";
+  const possible = "warning rules[1].record";
   const x = "match: x, record: r, by: [a]";
   expect(pair, [
     [`${x} & ${x}, interval: 5m`, `${certain} aggregation rule "r0" makes the same series`],
@@ -154,10 +156,8 @@ test("validateRules lets no drop rule of M3 take what only an aggregation rule a
   const rollup = (filter: string): string =>
     `rollupRules: [{ name: u, filter: '${filter}', targets: [{ storagePolicies: 1m:2d, pipeline: [{ rollup: { newName: u, excludeBy: [pod] } }] }] }]`;
   const keep = "{ name: k, filter: 'name:app_x', storagePolicies: 1m:2d }";
-  const [certain, possible] = [
-    "error mappingRules[0].dropPolicy M3",
-    "warning mappingRules[0].dropPolicy M3",
-  ];
+  const certain = "error mappingRules[0].dropPolicy M3";
+  const possible = "warning mappingRules[0].dropPolicy M3";
   expect(
     (text) => `rules: [{ match: 'app_x{env="dev"}', by: [job] }]\n${text}`,
     [

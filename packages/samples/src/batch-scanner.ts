@@ -200,7 +200,8 @@ export class BatchScanner implements SampleConsumer {
     this.budget.spend("entries of metadata");
     const reader = this.#reader;
     const outerEnd = reader.enter();
-    let [type, name] = [0, ""];
+    let type = 0;
+    let name = "";
     while (reader.offset < reader.end) {
       const tag = reader.tag();
       if (tag === 0x08) type = reader.uint32();

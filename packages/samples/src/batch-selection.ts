@@ -165,7 +165,8 @@ export class BatchSelection {
     const { bytes, layout, seriesCount } = this.#batch;
     const notes = new NotesReader(this.#batch);
     // Adjacent series that are selected completely are copied as one run of bytes.
-    let [runBegin, runEnd] = [0, 0];
+    let runBegin = 0;
+    let runEnd = 0;
     for (let series = 0, sample = 0; series < seriesCount; series++) {
       const place = series * seriesLayout.stride;
       const begin = layout[place + seriesLayout.begin] ?? 0;

@@ -36,19 +36,24 @@ export function readHistogram(reader: Reader, view: DataView, consumer: SampleCo
   const { budget } = consumer;
   budget.spend("native histograms");
   const outerEnd = reader.enter();
-  const [positive, negative] = [
-    new SideReader(reader, view, budget),
-    new SideReader(reader, view, budget),
-  ];
-  let [count, sum, schema, zeroThreshold, zeroCount] = [0, 0, 0, 0, 0];
-  let [resetHint, timestampMillis] = [0, 0];
+  const positive = new SideReader(reader, view, budget);
+  const negative = new SideReader(reader, view, budget);
+  let count = 0;
+  let sum = 0;
+  let schema = 0;
+  let zeroThreshold = 0;
+  let zeroCount = 0;
+  let resetHint = 0;
+  let timestampMillis = 0;
   let isFloat = false;
   const customValues: number[] = [];
   while (reader.offset < reader.end) {
     const tag = reader.tag();
     if (tag === 0x08) count = reader.uint64();
-    else if (tag === 0x11) [count, isFloat] = [readDouble(reader, view), true];
-    else if (tag === 0x19) sum = readDouble(reader, view);
+    else if (tag === 0x11) {
+      count = readDouble(reader, view);
+      isFloat = true;
+    } else if (tag === 0x19) sum = readDouble(reader, view);
     else if (tag === 0x20) schema = fromZigzag(reader.uint32());
     else if (tag === 0x29) zeroThreshold = readDouble(reader, view);
     else if (tag === 0x30) zeroCount = reader.uint64();
@@ -101,7 +106,8 @@ function validate(
   isFloat: boolean,
 ): string | undefined {
   const { count, sum, schema, zeroCount, customValues = [] } = numbers;
-  const [above, below] = [positive.indexes(), negative.indexes()];
+  const above = positive.indexes();
+  const below = negative.indexes();
   if (above === undefined || below === undefined) return problemOfSpans;
   if (count < 0 || zeroCount < 0) return problemOfCounts(numbers);
   if (schema === customSchema) {
@@ -244,7 +250,8 @@ class SideReader {
    * invalid.
    */
   buckets(): Buckets | undefined {
-    const [indexes, buckets] = [this.indexes(), new BucketList()];
+    const indexes = this.indexes();
+    const buckets = new BucketList();
     indexes?.forEach((index, at) => buckets.add(index, this.counts[at] ?? 0));
     return indexes && buckets.finish();
   }
@@ -254,7 +261,8 @@ class SideReader {
     const { spans, counts } = this;
     if (counts.some((count) => count < 0)) return undefined;
     const indexes: number[] = [];
-    let [index, at] = [0, 0];
+    let index = 0;
+    let at = 0;
     for (let span = 0; span < spans.length; span += 2) {
       const [gap = 0, length = 0] = [spans[span], spans[span + 1]];
       if ((span > 0 && gap < 0) || at + length > counts.length) return undefined;
@@ -268,7 +276,8 @@ class SideReader {
     this.#budget.spend("spans of native histograms");
     const reader = this.#reader;
     const outerEnd = reader.enter();
-    let [gap, length] = [0, 0];
+    let gap = 0;
+    let length = 0;
     while (reader.offset < reader.end) {
       const tag = reader.tag();
       if (tag === 0x08) gap = fromZigzag(reader.uint32());

@@ -111,7 +111,8 @@ function formatOf(protocol: InputProtocol, contentType: string): InputFormat {
   };
   switch (protocol) {
     case "remote-write": {
-      const [version1, version2] = ["prometheus.writerequest", "io.prometheus.write.v2.request"];
+      const version1 = "prometheus.writerequest";
+      const version2 = "io.prometheus.write.v2.request";
       const message = parameters.find((one) => one.startsWith("proto="))?.slice(6) ?? version1;
       if (type === "" || type === "application/x-protobuf") {
         if (message === version1) return "prometheus-1";

@@ -119,8 +119,11 @@ export function sumOfHistograms(histograms: readonly NativeHistogram[]): NativeH
     before = zeroThreshold;
     for (const each of histograms) zeroThreshold = wholeThreshold(each, zeroThreshold);
   }
-  let [count, sum, zeroCount] = [0, 0, 0];
-  let [positive, negative] = [noBuckets, noBuckets];
+  let count = 0;
+  let sum = 0;
+  let zeroCount = 0;
+  let positive = noBuckets;
+  let negative = noBuckets;
   for (const each of histograms) {
     const part = bounds ? toBounds(each, bounds) : widen(each, schema, zeroThreshold);
     count += each.count;
@@ -265,7 +268,8 @@ function combine(a: Buckets, b: Buckets, sign: 1 | -1): Buckets {
   if (b.indexes.length === 0) return a;
   const indexes: number[] = [];
   const counts: number[] = [];
-  let [atA, atB] = [0, 0];
+  let atA = 0;
+  let atB = 0;
   while (atA < a.indexes.length || atB < b.indexes.length) {
     const indexA = a.indexes[atA] ?? Infinity;
     const indexB = b.indexes[atB] ?? Infinity;

@@ -95,7 +95,8 @@ function withoutInvalid(batch: SeriesBatch): SeriesBatch {
     const firstSample = sample;
     let begin = reader.offset;
     while (reader.offset < reader.end) {
-      const [at, tag] = [reader.offset, reader.tag()];
+      const at = reader.offset;
+      const tag = reader.tag();
       reader.skip(tag);
       const histogram = tag === 0x12 || tag === 0x22 ? histograms.get(sample++) : undefined;
       if (histogram === undefined || !("isInvalid" in histogram)) continue;

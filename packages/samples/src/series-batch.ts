@@ -122,7 +122,8 @@ export class NotesReader implements SeriesNotes {
     const length = end - begin;
     if (length !== this.#end - this.#begin) return false;
     if (length < 4) return length === 0;
-    const [view, last] = [this.#view, this.#begin];
+    const view = this.#view;
+    const last = this.#begin;
     for (let at = length - 4; at > 0; at -= 4)
       if (view.getInt32(begin + at, true) !== view.getInt32(last + at, true)) return false;
     return view.getInt32(begin, true) === view.getInt32(last, true);

@@ -22,7 +22,8 @@ test("a histogram with custom buckets is read as it was encoded", () => {
 });
 
 test("a sum of custom buckets keeps the bounds that all have", () => {
-  const [one, other] = [custom([1, 2, 9], [1, 2, 4]), custom([3, 5], [2, 3, 4, 8])];
+  const one = custom([1, 2, 9], [1, 2, 4]);
+  const other = custom([3, 5], [2, 3, 4, 8]);
   const sum = sumOfHistograms([one, other]);
   assert.deepEqual(sum, custom([1, 2, 9, 3, 5], [2, 4]));
   assert.deepEqual([isFinerHistogram(one, sum), isFinerHistogram(sum, one)], [true, false]);

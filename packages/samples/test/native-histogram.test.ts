@@ -21,7 +21,8 @@ function commonThreshold(sources: readonly (readonly [readonly number[], Options
     for (const [observed, { schema, zeroThreshold }] of sources) {
       for (const size of observed.map(Math.abs).filter((each) => each > zeroThreshold)) {
         const index = indexOf(size, schema);
-        const [begin, end] = [2 ** ((index - 1) / 2 ** schema), 2 ** (index / 2 ** schema)];
+        const begin = 2 ** ((index - 1) / 2 ** schema);
+        const end = 2 ** (index / 2 ** schema);
         if (zeroThreshold < threshold && begin < threshold * (1 - 1e-14) && end > threshold) {
           threshold = end;
         }

@@ -163,7 +163,8 @@ async function start(dependencies: ConsoleDependencies, onExit: () => void): Pro
   const folder = await mkdtemp(join(tmpdir(), "quorate-")).catch(() =>
     mkdtemp(join(dataDirectory, "console-")),
   );
-  const [path, socketPath] = [join(folder, "store"), join(folder, "console")];
+  const path = join(folder, "store");
+  const socketPath = join(folder, "console");
   const accept: RpcServer["accept"] = (socket) =>
     rpc.accept(Object.defineProperties(socket, consoleAddress));
   const port = new PortServer({ address: { kind: "unix", path } }, { rpc: { accept } });

@@ -157,7 +157,8 @@ async function runJoiner(
 ): Promise<Bootstrap> {
   const { name, dataDirectory } = member;
   const recovery = host?.recovery;
-  const [clock, random] = [new NodeClock(), new NodeRandom()];
+  const clock = new NodeClock();
+  const random = new NodeRandom();
   const record = new JoinRecord(new NodeFileSystem(), dataDirectory);
   const ask = createAsk(token, peerSockets, timers);
   const drawId = (): bigint => random.nextBigUint64() || 1n;

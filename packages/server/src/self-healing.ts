@@ -100,7 +100,10 @@ export class SelfHealingServer {
   #retryAtMillis = 0;
 
   constructor(options: Options, world: Surroundings, events: ServerEvents) {
-    [this.#options, this.#world, this.#events, this.#host] = [options, world, events, world.host];
+    this.#options = options;
+    this.#world = world;
+    this.#events = events;
+    this.#host = world.host;
   }
 
   /** Starts the first server, however long the process stands by before. @throws the errors of `startServer` */

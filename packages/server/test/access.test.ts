@@ -350,7 +350,8 @@ test("a token lasts while it is used, and ends with its user", () => {
   let now = 0;
   const clock = { monotonicMillis: () => now, wallMillis: () => now };
   const tokens = new SimpleTokens(clock, new SeededRandom(1n), 1_000);
-  const [used, left] = [tokens.create(), tokens.create()];
+  const used = tokens.create();
+  const left = tokens.create();
   tokens.add(hashOfToken(used), "alice");
   tokens.add(hashOfToken(left), "bob");
   assert.equal(tokens.userOf(left), "bob");
@@ -367,7 +368,8 @@ test("a token lasts while it is used, and ends with its user", () => {
 
 test("only the random password of a token's user has a hash of the least cost", async () => {
   const passwords = new Passwords(new SeededRandom(1n), 5);
-  const [random, user] = ["0a".repeat(32), "token:/quorate/acl/id"];
+  const random = "0a".repeat(32);
+  const user = "token:/quorate/acl/id";
   assert.match(await passwords.hash(random, user), /^\$2.\$04\$/);
   assert.match(await passwords.hash(random, "ann"), /^\$2.\$05\$/);
   assert.match(await passwords.hash("chosen", user), /^\$2.\$05\$/);

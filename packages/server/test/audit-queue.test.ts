@@ -33,7 +33,8 @@ test("AuditQueue keeps what fits while its file fails, and says and counts what 
   const folder = await mkdtemp(join(tmpdir(), "quorate-audit-"));
   t.after(() => rm(folder, { recursive: true }));
   const path = join(folder, "absent/audit");
-  const [logger, droppedLines] = [new RecordingLogger(), new RecordingCounter()];
+  const logger = new RecordingLogger();
+  const droppedLines = new RecordingCounter();
   const runtime = { clock: new NodeClock(), timers: new NodeTimers(), logger };
   const queue = new AuditQueue({ ...runtime, file: new AuditFile(path), droppedLines }, 500);
   const put = (revision: number): void => {

@@ -8,7 +8,8 @@ import { SliceScheduler } from "../src/services/slice-scheduler.ts";
 /** A member on which a read takes 5 ms, and a write lasts until it is released. */
 function createMember() {
   const scheduler = new SimScheduler();
-  const [begun, refused] = [[] as string[], [] as string[]];
+  const begun = [] as string[];
+  const refused = [] as string[];
   const order: number[] = [];
   let workMillis = 0;
   const clock = { monotonicMillis: () => scheduler.nowMillis + workMillis, wallMillis: () => 0 };

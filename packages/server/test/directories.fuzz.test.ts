@@ -74,7 +74,8 @@ test("a plain listing has all entries around large subdirectories", async () => 
     const [, body] = await send("GET", `/v2/keys/list${query}`);
     return (JSON.parse(body) as { node: Node }).node.nodes ?? [];
   };
-  const [plain, recursive] = [await list(""), await list("?recursive=true")];
+  const plain = await list("");
+  const recursive = await list("?recursive=true");
   assert.deepEqual(
     plain.map(({ key = "", dir }) => `${key.slice("/list/".length)}${dir ? "/" : ""}`),
     entries,

@@ -42,7 +42,8 @@ test("a call of the HTTP APIs ends with INTERNAL if its method or its receiver t
 test("an exception while a response is sent in a later turn ends only that call", async () => {
   const setting = await ServiceSetting.start();
   const key = Buffer.from("a");
-  const [broken, healthy] = [setting.open(watch.watch), setting.open(watch.watch)];
+  const broken = setting.open(watch.watch);
+  const healthy = setting.open(watch.watch);
   const requestUnion = { case: "createRequest", value: { key } } as const;
   for (const each of [broken, healthy]) each.receive(watch.watch.encodeRequest({ requestUnion }));
   broken.write = fail;

@@ -17,7 +17,8 @@ test("the wait for a handshake is a delay only if its connection renews leases, 
     { address: { kind: "tcp", host: "127.0.0.1", port: 0 }, tls },
     { rpc },
   );
-  const [watch, renew] = [services.watch.watch.path, services.lease.leaseKeepAlive.path];
+  const watch = services.watch.watch.path;
+  const renew = services.lease.leaseKeepAlive.path;
   let delays = 0;
   for (const path of [watch, renew]) {
     const method = {

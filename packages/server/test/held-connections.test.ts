@@ -9,7 +9,9 @@ test("HeldConnections serves no connection before it opens, and drops those that
   const served: Duplex[] = [];
   const accept = (socket: Duplex): void => void served.push(socket);
   const held = new HeldConnections({ accept }, new SimTimers(scheduler));
-  const [early, patient, late] = [new PassThrough(), new PassThrough(), new PassThrough()];
+  const early = new PassThrough();
+  const patient = new PassThrough();
+  const late = new PassThrough();
   held.accept(early);
   scheduler.advance(10_000);
   held.accept(patient);

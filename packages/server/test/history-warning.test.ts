@@ -5,7 +5,8 @@ import { RecordingLogger } from "@quorate/platform/testing";
 import { warnOfGrowingHistory } from "../src/node/history-warning.ts";
 
 test("a member warns of a growing history seldom, and not while a client compacts", async () => {
-  const [scheduler, logger] = [new SimScheduler(), new RecordingLogger()];
+  const scheduler = new SimScheduler();
+  const logger = new RecordingLogger();
   const runtime = { clock: new SimClock(scheduler), timers: new SimTimers(scheduler), logger };
   const store = { revision: 1_000, compactRevision: 0, keys: 10, sizeInUseBytes: 0 };
   const options = { autoCompaction: { mode: "off" }, quotaBytes: 100e6 } as const;

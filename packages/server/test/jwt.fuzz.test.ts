@@ -21,7 +21,9 @@ function signed(claims: string, head = '{"alg":"HS256"}'): string {
 }
 
 test("JwtTokens refuses keys that are empty, do not match or do not fit the method", () => {
-  const [one, two, large] = [curve("P-256"), curve("P-256"), curve("P-384")];
+  const one = curve("P-256");
+  const two = curve("P-256");
+  const large = curve("P-384");
   assert.throws(() => open("HS256", Buffer.alloc(0)), /priv-key is empty/);
   assert.throws(() => open("HS256", Buffer.from("\r\n")), /priv-key is empty/);
   assert.throws(() => open("ES256", pem(one.privateKey), pem(two.publicKey)), /does not belong/);

@@ -37,7 +37,8 @@ function heldBy(id: string, more: Partial<Holder> = {}): Uint8Array {
   return encodeEntry({ value: Buffer.from("v"), flags: "0", lockIndex: 1, holder });
 }
 
-const [kv, sessions] = ["/quorate/consul/kv/", "/quorate/consul/sessions/"];
+const kv = "/quorate/consul/kv/";
+const sessions = "/quorate/consul/sessions/";
 const hashOf = (number: number) => String(number).padStart(36, "a");
 
 test("keys that have ended with their session go after their lock delay, and no others", async () => {
@@ -103,7 +104,8 @@ test("a role stays while a writer is at work, also one whose change is not appli
   const { cluster, member, put, addRole, addUser, has } = await start();
   for (const race of ["pending", "version", "user", "user-without-row"]) {
     const root = `/${race}/acl/`;
-    const [role, row] = [`token:${root}${hashOf(0)}`, `${root}grants/${hashOf(0)}`];
+    const role = `token:${root}${hashOf(0)}`;
+    const row = `${root}grants/${hashOf(0)}`;
     addRole(role);
     if (race !== "user-without-row") put(row);
     if (race === "pending") put(`${root}pending/tokens/id`);

@@ -85,7 +85,8 @@ test("when unread responses have used up the reserve, only short lists are serve
 for (const kind of ["deletion", "transaction"])
   test(`a ${kind} whose previous values do not fit has the same effect on all members (P8)`, async () => {
     const { call, setting, states, watchFrom } = await start(mebibyte);
-    const [live, plain] = [watchFrom(0, true), watchFrom(0, false)];
+    const live = watchFrom(0, true);
+    const plain = watchFrom(0, false);
     const response =
       kind === "deletion"
         ? call(kv.deleteRange, { ...all, prevKv: true })

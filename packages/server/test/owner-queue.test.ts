@@ -66,12 +66,10 @@ function leaderOf({ messages }: RecordedStream): LeaderKey {
 
 test("locks are given in order, to who still waits and whose lease still lives", async () => {
   const owners = await Owners.start();
-  const [first, second, third, fourth] = [
-    await owners.grant(600),
-    await owners.grant(600),
-    await owners.grant(5),
-    await owners.grant(600),
-  ];
+  const first = await owners.grant(600);
+  const second = await owners.grant(600);
+  const third = await owners.grant(5);
+  const fourth = await owners.grant(600);
   const held = await owners.send(lock.lock, { name, lease: first });
   assert.equal(Buffer.from(keyOf(held)).toString(), `job/${first.toString(16)}`);
   const again = await owners.send(lock.lock, { name, lease: first });
@@ -109,7 +107,8 @@ test("observers see every leader and what it announces, until they leave", async
   const observer = await owners.send(election.observe, { name });
   const none = await owners.send(election.leader, { name });
   assert.deepEqual(none.status, wireErrors["election-no-leader"]);
-  const [a, b] = [await owners.grant(600), await owners.grant(600)];
+  const a = await owners.grant(600);
+  const b = await owners.grant(600);
   const first = leaderOf(
     await owners.send(election.campaign, { name, lease: a, value: Buffer.from("a1") }),
   );

@@ -8,12 +8,14 @@ import { PartIndex } from "../src/services/catalog/part-index.ts";
 const roots = { catalog: "/catalog/", registry: "/registry/" };
 
 function put(path: string, value: object) {
-  const [key, bytes] = [roots.catalog + path, Buffer.from(JSON.stringify(value))];
+  const key = roots.catalog + path;
+  const bytes = Buffer.from(JSON.stringify(value));
   return { key, row: indexRow(roots, encodeKeyValue({ key: Buffer.from(key), value: bytes })) };
 }
 
 test("a change of one check costs no work for the other services of its node", (t) => {
-  const [index, all] = [new PartIndex(roots), { has: () => true }];
+  const index = new PartIndex(roots);
+  const all = { has: () => true };
   const names = ["web", "db", "cache"];
   index.apply(
     names.map((id) => put(`services/${id}/host/${id}`, { checks: [{ id }] })),

@@ -12,7 +12,8 @@ test("a client that connects while a member restarts is served, unless the start
   const [served = 0, late = 0] = await freePorts(2);
   const urls = [served, late].map((port) => `http://127.0.0.1:${port}`);
   await reservePorts(urls);
-  const [first, second] = [connect(served, "127.0.0.1"), connect(late, "127.0.0.1")];
+  const first = connect(served, "127.0.0.1");
+  const second = connect(late, "127.0.0.1");
   await Promise.all([once(first, "connect"), once(second, "connect")]);
   first.write("GET / HTTP/1.0\r\n\r\n");
   context.mock.timers.tick(10_000);

@@ -155,7 +155,8 @@ test("streams of watches and renewals accept any requests, and the member contin
   const steps = fc.array(fc.tuple(requests, put, leaseId), { maxLength: 12 });
   await fc.assert(
     fc.asyncProperty(steps, async (all) => {
-      const [watcher, renewals] = [setting.open(watch.watch), setting.open(lease.leaseKeepAlive)];
+      const watcher = setting.open(watch.watch);
+      const renewals = setting.open(lease.leaseKeepAlive);
       for (const [requestUnion, write, renewed] of all) {
         watcher.receive(watch.watch.encodeRequest({ requestUnion }));
         setting.call(kv.put, kv.put.encodeRequest(write));

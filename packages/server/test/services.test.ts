@@ -54,7 +54,8 @@ test("a watch that requires a leader is accepted during an election, and ends if
   const setting = await ServiceSetting.start();
   const { cluster, member } = setting;
   const ask = (from = setting): RecordedStream => from.open(watch.watch, { hasleader: "true" });
-  const [asking, other] = [ask(), setting.open(watch.watch)];
+  const asking = ask();
+  const other = setting.open(watch.watch);
   for (const stream of [asking, other]) stream.receive(createWatch());
   assert.equal(member.state.store.stats().watcherTotal, 2);
   cluster.isolate(member);
@@ -279,7 +280,8 @@ test("keep-alive responses are sent in order; without a leader the stream fails"
   const { cluster, member } = setting;
   setting.call(lease.leaseGrant, encodeLeaseGrantRequest({ id: 7n, ttl: 60 }));
   await cluster.advance(1_000);
-  const [stream, other] = [setting.open(lease.leaseKeepAlive), setting.open(lease.leaseKeepAlive)];
+  const stream = setting.open(lease.leaseKeepAlive);
+  const other = setting.open(lease.leaseKeepAlive);
   const ids = [7n, -5n, 0n, 7n, 2n ** 63n - 1n];
   for (const id of ids) stream.receive(encodeLeaseKeepAliveRequest({ id }));
   other.receive(encodeLeaseKeepAliveRequest({ id: 7n }));

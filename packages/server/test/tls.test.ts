@@ -66,7 +66,8 @@ test("three members and their clients speak TLS, and refuse whom they do not kno
 });
 
 test("renewed certificates are used, and the old ones stay while the new are damaged", async () => {
-  const [cert, key] = [join(scratch, "cert.pem"), join(scratch, "key.pem")];
+  const cert = join(scratch, "cert.pem");
+  const key = join(scratch, "key.pem");
   const said: string[] = [];
   const note = (message: string): void => void said.push(message);
   const logged = async (message: string): Promise<void> => {

@@ -113,7 +113,9 @@ export class BoltWriter {
     const page = this.#addPage(leafPage, elements.length, this.#leafSize);
     if (page !== undefined) {
       const values = this.#values.take();
-      let [place, at, valueAt] = [headerSize, headerSize + elements.length * elementSize, 0];
+      let place = headerSize;
+      let at = headerSize + elements.length * elementSize;
+      let valueAt = 0;
       for (const { key, valueBytes } of elements) {
         // Outside of all buckets, the elements are the buckets.
         page.writeUInt32LE(this.#name === undefined ? bucketFlags : rowFlags, place);
@@ -146,7 +148,8 @@ export class BoltWriter {
     const branch = { key: children[0]?.key ?? "", page: this.#nextPage };
     const page = this.#addPage(branchPage, children.length, branchSize(children));
     if (page !== undefined) {
-      let [place, at] = [headerSize, headerSize + children.length * elementSize];
+      let place = headerSize;
+      let at = headerSize + children.length * elementSize;
       for (const child of children) {
         page.writeUInt32LE(at - place, place);
         page.writeUInt32LE(child.key.length, place + 4);

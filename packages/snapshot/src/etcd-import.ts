@@ -60,7 +60,8 @@ export async function importEtcdDatabase(
   copyAuth(source, backend);
   const leases = copyLeases(source, backend);
   const check = new VersionCheck(compacted, leases);
-  let [versions, bytes] = [0, 0];
+  let versions = 0;
+  let bytes = 0;
   for (const [key, row] of source.rows("key")) {
     const rowKey = key.toString("latin1");
     if (!check.take(rowKey, row)) continue;
@@ -188,7 +189,8 @@ function copyLeases(source: BoltReader, backend: Backend): LeaseTable {
 /** etcd's `leasepb.Lease`: 1 `ID`, 2 `TTL`. */
 function decodeLease(row: Uint8Array): { readonly id: bigint; readonly ttlSeconds: number } {
   const reader = new Reader(row);
-  let [id, ttlSeconds] = [0n, 0];
+  let id = 0n;
+  let ttlSeconds = 0;
   while (reader.offset < reader.end) {
     const tag = reader.tag();
     if (tag === 0x08) id = reader.int64Exact();

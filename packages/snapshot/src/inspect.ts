@@ -48,7 +48,10 @@ export async function inspectSnapshot(path: string): Promise<SnapshotSummary> {
 async function summarize(reader: BoltReader): Promise<Omit<SnapshotSummary, "hasChecksum">> {
   const timers = new NodeTimers();
   const keys = new Set<string>();
-  let [hash, revision, rows, storageVersion] = [0, 0, 0, ""];
+  let hash = 0;
+  let revision = 0;
+  let rows = 0;
+  let storageVersion = "";
   for (const bucket of reader.buckets) {
     hash = crc32c(Buffer.from(bucket, "latin1"), hash);
     for (const [key, row] of reader.rows(bucket)) {

@@ -40,11 +40,9 @@ export async function readPrefixOfBackup(
   path: string,
   { prefix, signal, onProgress }: PrefixQuery,
 ): Promise<PrefixPairs> {
-  const [fileSystem, timers, wanted] = [
-    new NodeFileSystem(),
-    new NodeTimers(),
-    keyFromBytes(prefix),
-  ];
+  const fileSystem = new NodeFileSystem();
+  const timers = new NodeTimers();
+  const wanted = keyFromBytes(prefix);
   const found = await fileSystem.stat(path);
   if (found === undefined) throw new BoltError("there is no such file");
   if (found.kind !== "file") throw new BoltError("expected a regular file");
@@ -52,7 +50,8 @@ export async function readPrefixOfBackup(
   const file = await fileSystem.open(path, "read");
   try {
     if (!lacksChecksum(found.sizeBytes)) await checkSum(file, found.sizeBytes, signal);
-    let [bytes, sliceEnd] = [0, sliceBytes];
+    let bytes = 0;
+    let sliceEnd = sliceBytes;
     let revision = 0;
     for (const [rowKey, row] of new BoltReader(file, found.sizeBytes).rows("key")) {
       const name = rowKey.toString("latin1");
@@ -88,7 +87,8 @@ export async function readPrefixOfOldData(
   walDirectory: string,
   query: PrefixQuery,
 ): Promise<PrefixPairs> {
-  const [fileSystem, timers] = [new NodeFileSystem(), new NodeTimers()];
+  const fileSystem = new NodeFileSystem();
+  const timers = new NodeTimers();
   if ((await fileSystem.stat(join(directory, "snap", "db"))) === undefined)
     throw new BoltError("it has no snap/db; expected a folder old-SECONDS in a data directory");
   if ((await fileSystem.stat(walDirectory)) === undefined)

@@ -88,10 +88,12 @@ export async function completeRecovery(
 ): Promise<void> {
   const { dataDirectory, walDirectory } = target;
   const has = async (path: string): Promise<boolean> => (await fileSystem.stat(path)) !== undefined;
-  const [staging, member] = [stagingOf(target), join(dataDirectory, "member")];
+  const staging = stagingOf(target);
+  const member = join(dataDirectory, "member");
   if (!(await has(staging))) return;
   if (await has(join(staging, "ready"))) {
-    const [built, log] = [join(staging, "new", "member"), join(member, "wal")];
+    const built = join(staging, "new", "member");
+    const log = join(member, "wal");
     if (await has(built)) {
       const hasData = (await has(join(member, "snap", "db"))) || (await has(walDirectory ?? log));
       if (hasData) await moveDataAside(fileSystem, target, clock.wallMillis());

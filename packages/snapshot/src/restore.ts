@@ -47,7 +47,8 @@ export async function restoreSnapshot(options: RestoreOptions): Promise<Restored
   const bootstrap = bootstrapOf(options.server);
   // A new log is renamed to its place, which must not be a link.
   const walDirectory = givenLog && (await realpath(givenLog).catch(() => givenLog));
-  const [timers, fileSystem] = [new NodeTimers(), new NodeFileSystem()];
+  const timers = new NodeTimers();
+  const fileSystem = new NodeFileSystem();
   const runtime = { clock: new NodeClock(), timers, random: new NodeRandom(), logger: noopLogger };
   const raise = (saved: number): number =>
     bumpedRevision(saved, options.revisionBump ?? 0, runtime.clock.wallMillis());

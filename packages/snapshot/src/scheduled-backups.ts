@@ -213,7 +213,8 @@ export class ScheduledBackups {
 
   /** Deletes what a failure has left, and resumes the command. @returns The backups, oldest first. */
   async #tidy(): Promise<readonly BackupFile[]> {
-    const [{ fileSystem }, { directory }] = [this.#runtime, this.#options];
+    const { fileSystem } = this.#runtime;
+    const { directory } = this.#options;
     const files = await listBackupFiles(fileSystem, directory, this.#name);
     const backups = files.filter(({ suffix }) => suffix === "");
     const markers = new Map(backups.map(({ path }) => [path + pendingSuffix, path]));
@@ -267,7 +268,8 @@ export class ScheduledBackups {
     const reserveBytes = (await isOnDiskOf(directory, memberDirectories)) ? maxReserveBytes : 0;
     const claim = { action: "write a snapshot", path: directory, reserveBytes };
     const options = { timers, signal: this.#closed.signal };
-    let [position, stepEnd] = [0, 0];
+    let position = 0;
+    let stepEnd = 0;
     return streamEtcdSnapshot(this.#member, options, async ({ bytes, remainingBytes }) => {
       if (position >= stepEnd) {
         if (position > 0) await file.datasync();

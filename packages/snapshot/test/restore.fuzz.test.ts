@@ -91,7 +91,8 @@ function branches(size: number, children: (id: number) => readonly number[]): Bu
     bytes.writeUInt16LE(1, 8);
     bytes.writeUInt16LE(ids.length, 10);
     for (const [index, child] of ids.entries()) {
-      const [at, keyAt] = [16 + index * 16, 16 + ids.length * 16 + index];
+      const at = 16 + index * 16;
+      const keyAt = 16 + ids.length * 16 + index;
       bytes.writeUInt32LE(keyAt - at, at);
       bytes.writeUInt32LE(1, at + 4);
       bytes.writeUInt32LE(child, at + 8);

@@ -164,7 +164,8 @@ test("a packed backup is refused with the name of its format", async (context) =
 
 test("a link to a new volume stays, with the volume's mode and owner", async (context) => {
   const scratch = await scratchOf(context);
-  const [volume, link] = [join(scratch, "volume"), join(scratch, "link")];
+  const volume = join(scratch, "volume");
+  const link = join(scratch, "link");
   await mkdir(join(volume, "lost+found"), { recursive: true, mode: 0o750 });
   if (process.geteuid?.() === 0) await chown(volume, 4_321, 4_321);
   await symlink(volume, link);
@@ -210,7 +211,8 @@ test("the flags of a restore describe the member that starts with them", async (
   ];
   for (const flags of cases) {
     const words = Object.entries(flags).map(([name, value]) => `--${name}=${value}`);
-    const [loaded, own] = [await loadOptions(words, {}), newMemberOf(flags)];
+    const loaded = await loadOptions(words, {});
+    const own = newMemberOf(flags);
     assert.equal(loaded.kind, typeof own === "string" ? "invalid" : "run", words.join(" "));
     if (typeof own === "string" || loaded.kind !== "run") continue;
     const { cluster, member } = loaded.options;

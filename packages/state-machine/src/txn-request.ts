@@ -9,7 +9,10 @@ const totalPerListed = 256;
 /** Hot: requests up to this size are too short to be nested deeper than the decoder allows. */
 const shortBytes = 192;
 
-const [compareTag, successTag, failureTag, nestedTxnTag] = [10, 18, 26, 34];
+const compareTag = 10;
+const successTag = 18;
+const failureTag = 26;
+const nestedTxnTag = 34;
 
 /**
  * Decodes the transaction of a client. It still needs `checkTxnRequest`.

@@ -220,7 +220,8 @@ test("P8: a damaged request is refused or carried out alike by everybody", async
         return { kind: proposal.kind, bytes: encoded };
       });
       const entry = new TestLog().appendRaw(...damaged);
-      const [one, other] = [await openMachine(), await openMachine()];
+      const one = await openMachine();
+      const other = await openMachine();
       const { outcomes } = one.apply(entry);
       assert.equal(outcomes.length, requests.length);
       assert.deepEqual(judge(other.apply(entry).outcomes), judge(outcomes));

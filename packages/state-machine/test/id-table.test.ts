@@ -20,7 +20,8 @@ test("IdTable does what a Map does", () => {
       const table = new IdTable<number>();
       const model = new Map<bigint, number>();
       for (const { kind, id, value } of steps) {
-        const [high, low] = [highOfId(id), lowOfId(id)];
+        const high = highOfId(id);
+        const low = lowOfId(id);
         assert.equal(idOfHalves(high, low), id);
         if (kind === "set" && id !== 0n) {
           table.set(high, low, value);

@@ -10,7 +10,10 @@ import type { StateMachine } from "@quorate/state-machine";
 import { openMachine, replay, TestMember } from "./support/machine.ts";
 
 const bytes = (text: string): Uint8Array => Buffer.from(text, "latin1");
-const [equal, greater, less, notEqual] = [0, 1, 2, 3];
+const equal = 0;
+const greater = 1;
+const less = 2;
+const notEqual = 3;
 const results = [equal, greater, less, notEqual] as const;
 
 type Union = NonNullable<CompareInit["targetUnion"]>;

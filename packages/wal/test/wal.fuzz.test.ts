@@ -49,7 +49,8 @@ async function checkWound(wound: {
   if (outcome instanceof WalError) return;
   if (path !== log.paths.at(-1)) assert.equal(outcome, log.state, "before the last segment");
   // Only the end of the last segment may be missing, if it looks torn; never anything before it.
-  const [found, wanted] = [entryLines(outcome), entryLines(log.state)];
+  const found = entryLines(outcome);
+  const wanted = entryLines(log.state);
   assert.deepEqual(found, wanted.slice(0, found.length));
   const isWhole = Buffer.compare(bytes.subarray(0, before.length), before) === 0;
   // A torn write does not flip a single bit, so that is found, unless nothing was written there.

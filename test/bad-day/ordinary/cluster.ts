@@ -55,7 +55,8 @@ export class Cluster {
     ];
     await day.credentials.create({ hosts: Object.fromEntries(hosts) });
     for (const host of members) {
-      const [command, started] = [() => this.#commandOf(host), () => this.#slowDown(host)];
+      const command = () => this.#commandOf(host);
+      const started = () => this.#slowDown(host);
       this.#members.set(host, day.run({ host, name: "member", command, environment: {}, started }));
     }
     if (this.#isProxied) this.#runProxy();
@@ -154,7 +155,8 @@ export class Cluster {
 
   /** Both helpers end with the member's process. */
   #slowDown(host: string): void {
-    const [pid, handicap] = [this.#members.get(host)?.pid, this.#handicaps.get(host)];
+    const pid = this.#members.get(host)?.pid;
+    const handicap = this.#handicaps.get(host);
     if (pid === undefined || handicap === undefined) return;
     const { syncMillis, cores = Infinity, stallMillis = 0, runMillis = 1 } = handicap;
     const fail = (error: unknown): void =>
@@ -179,7 +181,8 @@ export class Cluster {
     if (store.etcd === undefined)
       return [`${store.release}/quorate`, configFlagOf(day, host, "member")];
     const folder = day.credentials.file(`cluster/hosts/${host}/member`);
-    const [client, peer] = [clientUrlOf(host), peerUrlOf(host)];
+    const client = clientUrlOf(host);
+    const peer = peerUrlOf(host);
     return [
       ...[store.etcd, `--name=${host}`, `--data-dir=${dataOf(day, host)}`, initialCluster(day)],
       ...[`--listen-client-urls=${client}`, `--advertise-client-urls=${client}`],

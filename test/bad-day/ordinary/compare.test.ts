@@ -8,8 +8,10 @@ const felt = (fields: Partial<Felt> = {}): Felt => {
 const share = (percent: number): Felt => felt({ shares: { "proxy reads": percent } });
 const gone = (seconds: number, isGone = true): Felt =>
   felt({ gone: { lock: { seconds, isGone } } });
-const [lost, blamed] = [felt({ lost: ["lock"] }), felt({ blamed: ["c1"] })];
-const [blind, stuck] = [felt({ blind: ["the doctor saw nothing"] }), { stuck: "never ready" }];
+const lost = felt({ lost: ["lock"] });
+const blamed = felt({ blamed: ["c1"] });
+const blind = felt({ blind: ["the doctor saw nothing"] });
+const stuck = { stuck: "never ready" };
 
 for (const [what, subject, peer, fails] of [
   ["a share 11 points lower", share(79), share(90), true],

@@ -154,7 +154,8 @@ function writersPauseMillis(workers: number, valueBytes: number): number {
 }
 
 function drawJob(random: SeededRandom, knows: Members): Job {
-  const [workers, lists] = [random.between(30, 90), random.chance(0.75)];
+  const workers = random.between(30, 90);
+  const lists = random.chance(0.75);
   const valueBytes = lists ? random.between(100, 500) : 1_024 * random.between(16, 128);
   return {
     ...{ name: "job", host: "j1", knows, workers, sharesConnection: random.chance(0.3) },

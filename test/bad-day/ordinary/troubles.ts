@@ -31,12 +31,14 @@ export const troubles: Readonly<Record<string, (random: SeededRandom) => Trouble
   },
   "tenth-of-a-core": () => handicap("all members", "a limit of 0.1 of a core", { cores: 0.1 }),
   stalls: (random) => {
-    const [stallMillis, runMillis] = [random.between(300, 2_000), random.between(100, 600)];
+    const stallMillis = random.between(300, 2_000);
+    const runMillis = random.between(100, 600);
     const what = `stalls of ${stallMillis} ms with ${runMillis} ms between them`;
     return handicap(drawVictims(random), what, { stallMillis, runMillis });
   },
   "lossy-link": (random) => {
-    const [victims, percent] = [drawVictims(random), random.between(1, 15)];
+    const victims = drawVictims(random);
+    const percent = random.between(1, 15);
     return {
       says: `links lose ${percent} % of the packets, for ${victims}`,
       begin: (cluster) => {

@@ -23,8 +23,10 @@ export function offersOf(journal: Journal, { instances }: Plan): Offer[] {
 }
 
 export function measure(journal: Journal, plan: Plan, { begin, dusk, end }: Times): Felt {
-  const [shares, gone]: [Record<string, number>, Record<string, Gone>] = [{}, {}];
-  const [lost, blind]: [string[], string[]] = [[], []];
+  const shares: Record<string, number> = {};
+  const gone: Record<string, Gone> = {};
+  const lost: string[] = [];
+  const blind: string[] = [];
   const since = <T extends Entry>(witness: string, entries: readonly T[]): T[] => {
     const found = entries.filter(({ at }) => at > begin);
     if (found.length === 0) blind.push(`${witness} saw nothing`);

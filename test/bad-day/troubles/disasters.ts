@@ -21,7 +21,8 @@ type Kept = Pick<Restore, "backupRevision" | "tailCount" | "savedAt">;
 /** The survivor is cut off first, so that there are acknowledged writes which it lacks. */
 export const lostMajority: Trouble = (random, { members }) => {
   const [survivor = "", ...lost] = random.shuffle([...members]);
-  const [lag, away] = [random.between(5, 8), random.between(2, 6)];
+  const lag = random.between(5, 8);
+  const away = random.between(2, 6);
   return {
     says: `${survivor} is cut off, ${lag} s later ${lost.join(" ")} are lost, and ${away} s after the recovery they return with their disks`,
     play: async (day) => {
@@ -73,7 +74,8 @@ export const lostVolumes: Trouble = (random, { clients, aggregators }) => {
  */
 export const lostBackups: Trouble = (random, { clients, aggregators }) => {
   const others = [random.pick(clients.slice(0, -1)), random.pick(aggregators)];
-  const [empty, closed] = [random.between(8, 12), random.between(6, 10)];
+  const empty = random.between(8, 12);
+  const closed = random.between(6, 10);
   return {
     says: `all members lose data and backups, ${others.join(" ")} restart, ${empty} s later a copy without users is restored, and ${closed} s later come the users`,
     play: async (day) => {

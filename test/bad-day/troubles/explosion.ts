@@ -14,7 +14,8 @@ import { restart, type Trouble, wait } from "./trouble.ts";
 const answerMillis = 360_000;
 
 export const explosion: Trouble = (random) => {
-  const [after, seconds] = [random.between(5, 40), random.between(5, 25)];
+  const after = random.between(5, 40);
+  const seconds = random.between(5, 25);
   return {
     says: `user_id gets 12,000 values in 45 s, and after ${after} s all leaders are killed for ${seconds} s`,
     play: async (day) => {

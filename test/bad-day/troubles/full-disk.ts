@@ -6,7 +6,8 @@ import { drawMember, type Trouble, wait } from "./trouble.ts";
 
 /** There is room for a while of work, but not for a copy of the database. */
 export const tightDisk: Trouble = (random, hosts) => {
-  const [who, mebibytes] = [drawMember(random, hosts), ballastMebibytes / 2];
+  const who = drawMember(random, hosts);
+  const mebibytes = ballastMebibytes / 2;
   return {
     says: `${who} has ${mebibytes} MiB of room while a backup is saved from it`,
     play: async (day) => {
@@ -21,7 +22,8 @@ export const tightDisk: Trouble = (random, hosts) => {
 
 /** The member may end. Once there is room, it has to come back by itself. */
 export const fullDisk: Trouble = (random, hosts) => {
-  const [who, seconds] = [drawMember(random, hosts), random.between(5, 10)];
+  const who = drawMember(random, hosts);
+  const seconds = random.between(5, 10);
   return {
     says: `the disk of ${who} is full for ${seconds} s`,
     play: async (day) => {

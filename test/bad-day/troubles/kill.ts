@@ -3,7 +3,8 @@ import { drawSeconds, restart, type Trouble, wait } from "./trouble.ts";
 
 /** The second leader dies with its machine, so its connections stay half open. */
 export const kill: Trouble = (random, { all }) => {
-  const [first, second] = [random.between(0, 3), drawSeconds(random)];
+  const first = random.between(0, 3);
+  const second = drawSeconds(random);
   return {
     says: `the leader is killed for ${first} s, then the next one's machine is off for ${second} s`,
     play: async (day) => {
@@ -16,7 +17,8 @@ export const kill: Trouble = (random, { all }) => {
 };
 
 export const killClients: Trouble = (random, { clients, aggregators }) => {
-  const [agent, aggregator] = [random.pick(clients), random.pick(aggregators)];
+  const agent = random.pick(clients);
+  const aggregator = random.pick(aggregators);
   const seconds = random.between(0, 6);
   return {
     says: `${aggregator} and the agent of ${agent} are killed for ${seconds} s`,
@@ -27,7 +29,8 @@ export const killClients: Trouble = (random, { clients, aggregators }) => {
 /** First for less than the TTL of the witnesses' leases, then perhaps for longer. */
 export const outage: Trouble = (random, { members }) => {
   const majority = random.shuffle([...members]).slice(0, (members.length + 1) / 2);
-  const [first, second] = [random.between(0, 2), 3 + drawSeconds(random)];
+  const first = random.between(0, 2);
+  const second = 3 + drawSeconds(random);
   return {
     says: `all members are killed for ${first} s, then ${majority.join(" ")} for ${second} s`,
     play: async (day) => {

@@ -3,7 +3,8 @@ import { between, resetAll } from "../network.ts";
 import { drawMember, type Trouble, wait } from "./trouble.ts";
 
 export const slowLink: Trouble = (random, hosts) => {
-  const [who, seconds] = [drawMember(random, hosts), random.between(8, 14)];
+  const who = drawMember(random, hosts);
+  const seconds = random.between(8, 14);
   const kilobits = random.pick([256, 1_000]);
   return {
     says: `each link of ${who} carries ${kilobits} kbit/s for ${seconds} s`,
@@ -16,7 +17,8 @@ export const slowLink: Trouble = (random, hosts) => {
 };
 
 export const lossyLink: Trouble = (random, hosts) => {
-  const [who, seconds] = [drawMember(random, hosts), random.between(6, 12)];
+  const who = drawMember(random, hosts);
+  const seconds = random.between(6, 12);
   const percent = random.between(2, 25);
   return {
     says: `the links of ${who} lose ${percent} % of the packets for ${seconds} s`,
@@ -30,7 +32,8 @@ export const lossyLink: Trouble = (random, hosts) => {
 };
 
 export const resets: Trouble = (random, hosts) => {
-  const [who, count] = [drawMember(random, hosts), random.between(3, 20)];
+  const who = drawMember(random, hosts);
+  const count = random.between(3, 20);
   return {
     says: `all connections of ${who} are reset ${count} times`,
     play: async (day) => {

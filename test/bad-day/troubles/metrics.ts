@@ -66,7 +66,8 @@ const resigningLeader: Trouble = () => ({
 
 /** The steps of "Adding a replica" in deploy/manual/aggregator.md. */
 const addedReplica: Trouble = (random, { aggregators }) => {
-  const [unfed, fed] = [random.between(20, 45), random.between(5, 25)];
+  const unfed = random.between(20, 45);
+  const fed = random.between(5, 25);
   return {
     says: `${spareAggregator} starts, gets samples ${unfed} s later, and leads after ${fed} s more`,
     play: async (day) => {
@@ -85,7 +86,8 @@ const addedReplica: Trouble = (random, { aggregators }) => {
 
 function unreachable(isAll: boolean): Trouble {
   return (random) => {
-    const [count, seconds] = [random.between(2, podCount - 2), random.between(30, 50)];
+    const count = random.between(2, podCount - 2);
+    const seconds = random.between(30, 50);
     return {
       says: `${isAll ? "all" : count} of ${podCount} targets cannot be scraped for ${seconds} s`,
       play: async (day) => {

@@ -56,7 +56,8 @@ export async function awaitDiagnosis(day: Day, code: string, command: string): P
  * disaster does not cut short the time in which the checkers expect that.
  */
 export async function awaitComeback(day: Day): Promise<void> {
-  const [since, { all, clients }] = [now(), day.hosts];
+  const since = now();
+  const { all, clients } = day.hosts;
   await Promise.all(all.map((host) => day.probe(host, "/readyz")));
   const signs: Record<string, (entry: AnyEntry) => boolean> = {
     "ledger audit": () => true,

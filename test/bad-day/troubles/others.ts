@@ -16,8 +16,10 @@ const backlogMillis = 1_800_000;
 const edgePods = 20;
 
 export const lostStore: Trouble = (random, { members, aggregators, routers }) => {
-  const [replicaAt, routerAt] = [random.between(30, 450), random.between(30, 450)];
-  const [router, seconds] = [random.pick(routers), random.between(5, 25)];
+  const replicaAt = random.between(30, 450);
+  const routerAt = random.between(30, 450);
+  const router = random.pick(routers);
+  const seconds = random.between(5, 25);
   return {
     says: `the store is down for ${outageSeconds} s; the follower is killed and restarted after ${replicaAt} s, and ${router} is killed after ${routerAt} s for ${seconds} s`,
     play: async (day) => {
@@ -61,7 +63,8 @@ export const rollouts: Trouble = (random) => {
 };
 
 export const backlog: Trouble = (random) => {
-  const [after, speed] = [random.between(10, 240), random.between(8, 20)];
+  const after = random.between(10, 240);
+  const speed = random.between(8, 20);
   return {
     says: `after ${after} s, a second sender delivers half an hour of backlog, at ${speed} times the speed of its scrapes`,
     play: async (day) => {
@@ -104,7 +107,8 @@ async function sendFrom(day: Day, beginMillis: number, speed: number): Promise<n
  * @returns Whether the request need not be repeated.
  */
 async function post(day: Day, turn: number, samples: readonly Sample[]): Promise<boolean> {
-  const [{ routers }, file] = [day.hosts, `${tmpdir()}/backlog.snappy`];
+  const { routers } = day.hosts;
+  const file = `${tmpdir()}/backlog.snappy`;
   writeFileSync(file, compressSync(Buffer.from(encodeSamples(samples))));
   const curl = [
     ...["curl", "--silent", "--max-time", "30", "--write-out", "\n%{http_code}"],

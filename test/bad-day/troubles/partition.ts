@@ -5,7 +5,8 @@ import { drawMember, drawSeconds, type Trouble, wait } from "./trouble.ts";
 /** The largest minority loses the other members. Clients still reach both sides. */
 export const partition: Trouble = (random, { members }) => {
   const order = random.shuffle([...members]);
-  const [size, seconds] = [(members.length - 1) / 2, random.between(16, 20)];
+  const size = (members.length - 1) / 2;
+  const seconds = random.between(16, 20);
   return {
     says: `a minority of ${size}, with the leader, loses the other members for ${seconds} s`,
     play: async (day) => {
@@ -18,8 +19,10 @@ export const partition: Trouble = (random, { members }) => {
 };
 
 export const oneWayPartition: Trouble = (random, hosts) => {
-  const [who, seconds] = [drawMember(random, hosts), drawSeconds(random)];
-  const [isDeaf, group] = [random.chance(0.5), random.pick(["members", "clients"] as const)];
+  const who = drawMember(random, hosts);
+  const seconds = drawSeconds(random);
+  const isDeaf = random.chance(0.5);
+  const group = random.pick(["members", "clients"] as const);
   return {
     says: `for ${seconds} s nothing gets ${isDeaf ? `from the ${group} to ${who}` : `from ${who} to the ${group}`}`,
     play: async (day) => {
@@ -48,7 +51,8 @@ export const blackout: Trouble = (random, { members, clients }) => {
 
 /** A host with an agent and witnesses, and one with an aggregator, reach no other. */
 export const cutOffHost: Trouble = (random, { all, clients, aggregators }) => {
-  const [hosts, seconds] = [[random.pick(clients), random.pick(aggregators)], drawSeconds(random)];
+  const hosts = [random.pick(clients), random.pick(aggregators)];
+  const seconds = drawSeconds(random);
   return {
     says: `${hosts.join(" and ")} reach no other host for ${seconds} s`,
     play: async (day) => {

@@ -2,7 +2,8 @@ import { drawSeconds, type Trouble, wait } from "./trouble.ts";
 
 /** The leader wakes up to requests that were sent after the others had elected another. */
 export const pause: Trouble = (random, { clients, aggregators }) => {
-  const [agent, aggregator] = [random.pick(clients), random.pick(aggregators)];
+  const agent = random.pick(clients);
+  const aggregator = random.pick(aggregators);
   const seconds = 2 + drawSeconds(random);
   return {
     says: `the leader, ${aggregator} and the agent of ${agent} are suspended for ${seconds} s`,

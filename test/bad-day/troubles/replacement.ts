@@ -23,7 +23,8 @@ export function loseDisk(who: string, seconds: number): Episode {
 }
 
 export const damage: Trouble = (random, hosts) => {
-  const [who, noise] = [drawMember(random, hosts), random.nextBytes(65_536)];
+  const who = drawMember(random, hosts);
+  const noise = random.nextBytes(65_536);
   return {
     says: `${who} is killed, and finds the start of its database overwritten`,
     play: (day) => {
@@ -36,7 +37,8 @@ export const damage: Trouble = (random, hosts) => {
 };
 
 export const replace: Trouble = (random, hosts) => {
-  const [who, seconds] = [drawMember(random, hosts), random.between(0, 4)];
+  const who = drawMember(random, hosts);
+  const seconds = random.between(0, 4);
   return {
     says: `the operator replaces ${who}, and ${seconds} s later the leader is killed`,
     play: (day) => {

@@ -15,7 +15,8 @@ const ownedSeconds = 35;
 /** The second router dies with its machine, so its connections stay half open. */
 export const killedRouters: Trouble = (random, { routers, all }) => {
   const [first = "", second = ""] = random.shuffle([...routers]);
-  const [killed, off] = [random.between(5, 25), random.between(10, 30)];
+  const killed = random.between(5, 25);
+  const off = random.between(10, 30);
   return {
     says: `${first} is killed for ${killed} s, then the machine of ${second} is off for ${off} s`,
     play: async (day) => {
@@ -31,7 +32,8 @@ export const killedRouters: Trouble = (random, { routers, all }) => {
 
 /** The leader still reaches the store, so its lease does not end. */
 export const cutOffLeader: Trouble = (random, { aggregators, routers }) => {
-  const [replica, seconds] = [random.pick(aggregators.slice(2)), random.between(30, 50)];
+  const replica = random.pick(aggregators.slice(2));
+  const seconds = random.between(30, 50);
   const senders = random.chance(0.5) ? routers : [random.pick(routers)];
   return {
     says: `the leader of ${replica}'s shard set is cut off from ${senders.join(" and ")} for ${seconds} s`,
@@ -60,7 +62,8 @@ export const removedShardSet: Trouble = (_, { aggregators }) => ({
 /** Lets a trouble begin at some time between a change of the placement and its cut-over. */
 export function whileShardsMove(trouble: Trouble): Trouble {
   return (random, hosts) => {
-    const [seconds, episode] = [random.between(0, 130), trouble(random, hosts)];
+    const seconds = random.between(0, 130);
+    const episode = trouble(random, hosts);
     return {
       says: `after ${seconds} s, ${episode.says}`,
       play: (day) => wait(seconds).then(() => episode.play(day)),

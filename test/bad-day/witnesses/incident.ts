@@ -22,10 +22,8 @@ export const incident: Witness = {
       const times = await timesOf(side, `ALERTS{alertname="${name}",alertstate="firing"}`);
       return times.filter((at) => evaluated.includes(at));
     };
-    const [onRaw, onResults] = [
-      await firing(raw, "LoginsSurge"),
-      await firing(results, "LoginsSurge"),
-    ];
+    const onRaw = await firing(raw, "LoginsSurge");
+    const onResults = await firing(results, "LoginsSurge");
     const cutoverMillis = await findCutover();
     const owed = onRaw.filter((at) => at < cutoverMillis || at > cutoverMillis + rangeMillis);
     const faults = Object.entries({

@@ -6,7 +6,9 @@ import { now } from "../journal.ts";
 export function connectAsEtcdctl(): Client {
   const variable = (suffix: string): string => process.env[`ETCDCTL_${suffix}`] ?? "";
   const [user = "", password = ""] = variable("USER").split(":");
-  const [caFile, certFile, keyFile] = [variable("CACERT"), variable("CERT"), variable("KEY")];
+  const caFile = variable("CACERT");
+  const certFile = variable("CERT");
+  const keyFile = variable("KEY");
   return connectToStore(
     { endpoints: variable("ENDPOINTS").split(","), caFile, certFile, keyFile },
     user === "" ? {} : { auth: { user, password } },

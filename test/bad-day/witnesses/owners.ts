@@ -18,7 +18,8 @@ export const lock = owners("lock", 2);
 export const election = owners("elect", 8);
 
 function owners(verb: "lock" | "elect", turnSeconds: number): Witness {
-  const [key, turn] = [`day/${verb}`, `${turnSeconds}s`];
+  const key = `day/${verb}`;
+  const turn = `${turnSeconds}s`;
   const words = verb === "lock" ? [verb, key] : [verb, key, "quoratectl"];
   return {
     start(day, name) {

@@ -19,6 +19,7 @@ export function passThrough(sender: Sender): Witness {
 
 export async function compareSamples(sender: Sender, selector: string, lastMillis: number) {
   const { raw, results } = sender.servers();
-  const [scraped, received] = [await raw.samples(selector), await results.samples(selector)];
+  const scraped = await raw.samples(selector);
+  const received = await results.samples(selector);
   return judgeSamples(scraped, received, (atMillis) => atMillis <= lastMillis);
 }

@@ -97,7 +97,8 @@ export function findMisfits(
 /** Across all keys, an operation has at least the revision of those that ended before it began. */
 function checkRevisions(operations: readonly Operation[]): Finding[] {
   const done = operations.filter(({ error }) => error === undefined);
-  let [newest, ended] = [done[0], 0];
+  let newest = done[0];
+  let ended = 0;
   return done
     .toSorted((one, other) => one.call - other.call)
     .flatMap((operation) => {
@@ -120,10 +121,8 @@ function checkService(history: History, operations: readonly Operation[]): Findi
   return clients.flatMap((host) => {
     return members.flatMap((member) => {
       return (["read", "write"] as const).flatMap((kind) => {
-        const [own, spans] = [
-          done.get(`${host} ${member} ${kind}`),
-          history.served([host, member], kind),
-        ];
+        const own = done.get(`${host} ${member} ${kind}`);
+        const spans = history.served([host, member], kind);
         return silences(
           own ?? [],
           spans,

@@ -3,7 +3,8 @@ import { setTimeout as pause } from "node:timers/promises";
 import { Registry } from "@quorate/recipes";
 import { connectAsEtcdctl, record } from "./own-client.ts";
 
-const [owner, reader] = [new Registry(connectAsEtcdctl()), new Registry(connectAsEtcdctl())];
+const owner = new Registry(connectAsEtcdctl());
+const reader = new Registry(connectAsEtcdctl());
 await Promise.all(process.argv.slice(2).map(register));
 
 const watch = reader.watch("api");

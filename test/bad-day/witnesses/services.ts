@@ -69,7 +69,8 @@ function judgeNode(history: History, name: string, reader: Reader, node: string)
       return { begin, end: own[index + 1]?.at ?? Infinity, isAlive };
     });
   const always = { begin: history.watched.begin + returnMaxMillis, end: Infinity };
-  const [stale, away] = [absencesOf(history, host), absencesOf(history, node)];
+  const stale = absencesOf(history, host);
+  const away = absencesOf(history, node);
   return (["web", "batch"] as const).flatMap((service) => {
     const living = service === "web" ? [always] : phases.filter(({ isAlive }) => isAlive);
     const dead = service === "web" ? [] : phases.filter(({ isAlive }) => !isAlive);

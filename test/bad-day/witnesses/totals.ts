@@ -15,7 +15,8 @@ import { defaultSeconds } from "./freshness.ts";
 import { report, type Sender, setupOf } from "./sender.ts";
 import type { Witness } from "./witness.ts";
 
-const [podCount, routeCount] = [100, 250];
+const podCount = 100;
+const routeCount = 250;
 const pods = { host: addressOf(operator), port: 9100 };
 const totalsSelector = 'requests_total{instance=""}';
 
@@ -46,7 +47,8 @@ export const totals: Witness = {
       { directory: tmpdir(), quoratectl: (words) => day.quoratectl(words) },
       [{ match: "requests_total", without: ["instance"], interval: `${windowSeconds}s` }],
     );
-    const [setup, binary] = [setupOf(day), prometheusBinaries.at(-1) ?? ""];
+    const setup = setupOf(day);
+    const binary = prometheusBinaries.at(-1) ?? "";
     const results = await Prometheus.start({}, { binary, ...setup.results });
     await pause(Math.max(0, cutoverMillis - Date.now()));
     const raw = await Prometheus.start(configurationOf(setup), { binary, ...setup.raw });
@@ -91,7 +93,8 @@ function configurationOf({ replicaUrls, remoteWrite }: ReturnType<typeof setupOf
 
 /** Each counter has its own rate, and has run for a day, so that one that is counted again stands out. */
 function pageOf(path = "/0"): string {
-  const [pod, seconds] = [Number(path.slice(1)), 86_400 + process.uptime()];
+  const pod = Number(path.slice(1));
+  const seconds = 86_400 + process.uptime();
   const lines = Array.from({ length: routeCount }, (_, route) => {
     const count = Math.floor(seconds * (1 + pod / 7 + route / 11));
     return `requests_total{route="/${route}"} ${count}\nrequests_waiting{route="/${route}"} ${count % 97}\n`;

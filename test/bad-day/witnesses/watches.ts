@@ -63,7 +63,8 @@ function checkStream(history: History, stream: readonly Told[], known: readonly 
   let next = 1;
   return stream.flatMap((told, index) => {
     const { at, kind, revision } = told;
-    const [from, evidence] = [next, stream.slice(Math.max(0, index - 1), index + 1)];
+    const from = next;
+    const evidence = stream.slice(Math.max(0, index - 1), index + 1);
     next = kind === "event" ? revision + 1 : revision;
     if (revision < from) {
       return { at, says: `revision ${revision} came again or out of order (W1, W2)`, evidence };

@@ -162,7 +162,8 @@ async function measureRouting(load: SeriesLoad): Promise<readonly Row[]> {
   // V8 compiles the code that runs once for each part only after thousands of parts.
   await run.scrape(24, remoteWrite(load));
   // A shard set makes one checkpoint in this many scrapes.
-  const [before, scrapes] = [await secondsOfSets(), 16];
+  const before = await secondsOfSets();
+  const scrapes = 16;
   const [aloneMicros = 0, ...routers] = await run.scrape(scrapes, remoteWrite(load));
   const seconds = Math.max(...(await secondsOfSets()).map((all, at) => all - (before[at] ?? 0)));
   const kept = await Promise.all(router.shardSets.map(({ url }) => keptSeries(url)));

@@ -72,7 +72,8 @@ async function measure({ series, rules, requestSamples, isPair, windows }: Case)
   const seconds = () => Promise.all(layouts.map(({ pids }) => cpuSeconds(pids)));
   const [warm, measured] = windows;
   await sender.scrape(warm * windowScrapes);
-  const [before, samplesBefore] = [await seconds(), sender.samples];
+  const before = await seconds();
+  const samplesBefore = sender.samples;
   sender.slowestMillis.fill(0);
   await sender.scrape(measured * windowScrapes);
   // vmagent sends nothing for its first window, which is incomplete, and the next result has none before it.
@@ -162,7 +163,9 @@ class Sender {
     await this.#queues.get(queue);
     this.samples += samples;
     this.passed += passed;
-    const [turn, sentMillis, slowest] = [this.#requests++, performance.now(), this.slowestMillis];
+    const turn = this.#requests++;
+    const sentMillis = performance.now();
+    const slowest = this.slowestMillis;
     const sent = Promise.all(
       this.#layouts.map(async ({ urls }, at) => {
         await post(`${urls[turn % urls.length]}/api/v1/write`, body, {

@@ -43,11 +43,14 @@ export class Receiver {
     const prefix = Buffer.from(summedPrefix);
     while (reader.pos < reader.len) {
       const isSeries = reader.uint32() === 0x0a;
-      const [end, begin] = [reader.uint32() + reader.pos, reader.pos];
+      const end = reader.uint32() + reader.pos;
+      const begin = reader.pos;
       const isSum = prefix.every((byte, at) => request[begin + nameOffset + at] === byte);
       let labelsEnd = begin;
       while (isSeries && reader.pos < end) {
-        const [tag, length, at] = [reader.uint32(), reader.uint32(), reader.pos];
+        const tag = reader.uint32();
+        const length = reader.uint32();
+        const at = reader.pos;
         reader.skip(length);
         if (tag === 0x0a) labelsEnd = reader.pos;
         if (tag !== 0x12) continue;

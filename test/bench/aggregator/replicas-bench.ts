@@ -70,7 +70,8 @@ async function measure(load: SeriesLoad, layouts: readonly (readonly [Replicas, 
     await pause(settleMillis);
     return await Promise.all(layouts.map(([{ pids }]) => cpuSeconds(pids)));
   };
-  const [before, after] = [await run(scrapes.warm), await run(scrapes.measured)];
+  const before = await run(scrapes.warm);
+  const after = await run(scrapes.measured);
   const series = load.requests * requestSeries;
   const micros = new Map<Replicas, number>();
   for (const [at, [layout]] of layouts.entries()) {

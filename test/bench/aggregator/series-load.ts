@@ -83,7 +83,8 @@ export class SeriesLoad {
         begin(2).uint32(0x0a).string(value).ldelim().ldelim();
       }
     };
-    const [startNanos, nowNanos] = [performance.timeOrigin * 1e6, Date.now() * 1e6];
+    const startNanos = performance.timeOrigin * 1e6;
+    const nowNanos = Date.now() * 1e6;
     for (const { service = "", instance = "", job: _, ...rest } of this.#podsOf(request)) {
       begin(1); // ResourceMetrics
       begin(1); // Resource

@@ -101,7 +101,8 @@ export class Workload implements Disposable {
   /** Every instance sends one heartbeat in ten seconds. @returns The share of a core that the API's process takes. */
   async steadyShare(): Promise<number> {
     const pids = this.#server.pids.slice(0, 1);
-    const [begin, before] = [performance.now(), await cpuSeconds(pids)];
+    const begin = performance.now();
+    const before = await cpuSeconds(pids);
     await this.#cost(this.#instances, Infinity, async (at) => {
       await sleep(Math.max(0, begin + (10_000 * at) / this.#instances - performance.now()));
       await this.#beat(at);
@@ -150,7 +151,8 @@ export class Workload implements Disposable {
     millis: number,
     operation: (at: number, caller: number) => Promise<unknown>,
   ): Promise<number> {
-    const [end, before] = [performance.now() + millis, await this.#micros()];
+    const end = performance.now() + millis;
+    const before = await this.#micros();
     let done = 0;
     await Promise.all(
       Array.from({ length: callers }, async (_, caller) => {

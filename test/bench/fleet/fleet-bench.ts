@@ -133,15 +133,19 @@ class Fleet {
   #restingCores = 0;
 
   constructor(cluster: SecuredCluster, standIns: StandIns, options: FleetOptions) {
-    [this.#cluster, this.#standIns, this.#options] = [cluster, standIns, options];
+    this.#cluster = cluster;
+    this.#standIns = standIns;
+    this.#options = options;
   }
 
   async usageOf(work: () => Promise<unknown>): Promise<Usage> {
     const { pids } = this.#cluster;
     const before = await this.#cluster.metrics();
-    const [cpuBefore, beginMillis] = [await cpuSeconds(pids), performance.now()];
+    const cpuBefore = await cpuSeconds(pids);
+    const beginMillis = performance.now();
     await work();
-    const [cpuAfter, seconds] = [await cpuSeconds(pids), (performance.now() - beginMillis) / 1e3];
+    const cpuAfter = await cpuSeconds(pids);
+    const seconds = (performance.now() - beginMillis) / 1e3;
     const after = await this.#cluster.metrics();
     const total = (members: typeof after, metric: string, label: string): number =>
       members
@@ -170,7 +174,8 @@ class Fleet {
     const subscribers = Math.min(hosts, maxSubscribers);
     const delays: number[] = [];
     yield await this.#costOf("the same in the popular service", 20, async (change) => {
-      const [{ changes }, beginMillis] = [await this.#heard(), Date.now()];
+      const { changes } = await this.#heard();
+      const beginMillis = Date.now();
       await standIns.call("report", 0, 0, change % 2 ? "passing" : "critical");
       const atMillis = await untilExactly(waitMillis, "the subscribers", async () => {
         const heard = await this.#heard();
@@ -212,7 +217,8 @@ class Fleet {
     };
     for (const [name, trouble] of Object.entries(troubles)) {
       await this.#standIns.call("takeWronged");
-      const [before, beginMillis] = [await this.sent(), performance.now()];
+      const before = await this.sent();
+      const beginMillis = performance.now();
       await trouble();
       const seconds = (performance.now() - beginMillis) / 1e3;
       const rate = ((await this.sent()) - before) / seconds;
@@ -225,7 +231,8 @@ class Fleet {
 
   async *troubles(): AsyncGenerator<string> {
     const { hosts, restMillis } = this.#options;
-    const [cluster, standIns] = [this.#cluster, this.#standIns];
+    const cluster = this.#cluster;
+    const standIns = this.#standIns;
     await standIns.call("takeWronged");
     await cluster.killLeader();
     yield `an election: ${await this.#recovery()}`;
@@ -275,7 +282,8 @@ class Fleet {
 
   async #recovery(): Promise<string> {
     const { pids } = this.#cluster;
-    const [cpuBefore, beginMillis] = [await cpuSeconds(pids), performance.now()];
+    const cpuBefore = await cpuSeconds(pids);
+    const beginMillis = performance.now();
     await this.untilCurrent();
     const seconds = (performance.now() - beginMillis) / 1e3;
     const cpu = (await cpuSeconds(pids)) - cpuBefore;

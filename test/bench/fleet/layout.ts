@@ -31,7 +31,8 @@ export function instanceOf(
   { hosts, release = 1 }: { readonly hosts: number; readonly release?: number },
 ): ServiceDefinition {
   const service = serviceAt(host * instancesPerHost + slot, hosts);
-  const [id, port] = [`${service}-${host}-${release}`, 20_000 + 100 * release + slot];
+  const id = `${service}-${host}-${release}`;
+  const port = 20_000 + 100 * release + slot;
   const check = checkOf(`service:${id}`, {
     timeoutMillis: 2_000,
     probe: {

@@ -40,7 +40,9 @@ export class StandIn {
   #running: { readonly node: LocalNode; end(isOrderly: boolean): Promise<void> } | undefined;
 
   constructor(host: number, hosts: number, connection: Connection) {
-    [this.#host, this.#hosts, this.#connection] = [host, hosts, connection];
+    this.#host = host;
+    this.#hosts = hosts;
+    this.#connection = connection;
     this.#random = new SeededRandom(BigInt(host));
     this.#files = new SimFileSystem({ random: this.#random });
   }
@@ -55,7 +57,9 @@ export class StandIn {
 
   /** Starts as `Agent` does, and asks for its services. */
   async start(): Promise<void> {
-    const [name, address, prefix] = [nameOf(this.#host), addressOf(this.#host), "/quorate/"];
+    const name = nameOf(this.#host);
+    const address = addressOf(this.#host);
+    const prefix = "/quorate/";
     const client = connectToStore(this.#connection, {
       runtime: {
         createChannel: (...given) => this.#withoutRows(this.#counted(createHttp2Channel(...given))),
@@ -153,7 +157,8 @@ export class StandIn {
   }
 
   #counted(channel: Channel): Channel {
-    const [unary, open] = [channel.unary.bind(channel), channel.bidiStream.bind(channel)];
+    const unary = channel.unary.bind(channel);
+    const open = channel.bidiStream.bind(channel);
     channel.unary = (...given) => ((this.sent += 1), unary(...given));
     channel.bidiStream = (...given) => {
       const call = open(...given);

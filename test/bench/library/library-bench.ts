@@ -50,7 +50,8 @@ async function inTurns<Each>(
   pair: readonly [Each, Each],
   measure: (each: Each) => Promise<number>,
 ): Promise<[number, number]> {
-  const [ours, theirs]: [number[], number[]] = [[], []];
+  const ours: number[] = [];
+  const theirs: number[] = [];
   for (let round = 0; round < rounds; round += 1) {
     ours.push(await measure(pair[0]));
     theirs.push(await measure(pair[1]));

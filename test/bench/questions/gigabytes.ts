@@ -108,7 +108,8 @@ async function besideCaller(
 async function addMember({ scale }: Workbench, peer: Peer, client: Client): Promise<Sample> {
   const command = peer.kind === "etcd" ? ([etcdBinary] as const) : quorateCommand;
   await using other = await ClusterProcesses.create(1, { command, flags: commonFlags });
-  const [leader, learner] = [peer.cluster.member(0), other.member(0)];
+  const leader = peer.cluster.member(0);
+  const learner = other.member(0);
   const urlOf = ({ host, peerPort }: typeof leader): string => `http://${host}:${peerPort}`;
   const peerUrls = [urlOf(learner)];
   const { member } = await client.cluster.memberAdd({ peerUrls, isLearner: true }, call);

@@ -27,7 +27,8 @@ export async function* measureSuggest(count: number): AsyncGenerator<string> {
   const podCount = Math.ceil(count / seriesPerPod);
   const total = podCount * seriesPerPod;
   const directory = await mkdtemp(join(tmpdir(), "quorate-suggest-"));
-  const [series, alerts] = [join(directory, "series.txt"), join(directory, "alerts.yaml")];
+  const series = join(directory, "series.txt");
+  const alerts = join(directory, "alerts.yaml");
   const suggest = ["suggest", "--ignore-stored", `--expressions=${alerts}`];
   try {
     const rules = expressions().map((expr, index) => ({ alert: `Alert${index}`, expr }));
@@ -98,7 +99,9 @@ async function row(title: string, total: number, words: readonly string[]): Prom
   const begin = performance.now();
   const all = [`--import=${reportPeak}`, quoratectl, "rules", ...words];
   await using program = new ChildProgram(process.execPath, all, { timeoutMillis: 600_000 });
-  let [heardMillis, silenceMillis, heard] = [begin, 0, ""];
+  let heardMillis = begin;
+  let silenceMillis = 0;
+  let heard = "";
   while (!heard.includes("\npeak ")) {
     heard = await program.errorOutput(new RegExp(`^[^]{${heard.length + 1}}`));
     silenceMillis = Math.max(silenceMillis, performance.now() - heardMillis);

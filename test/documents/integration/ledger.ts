@@ -13,7 +13,8 @@ export class Ledger {
   #lastError: unknown;
 
   constructor(client: Client, waitMillis: number) {
-    [this.#client, this.#waitMillis] = [client, waitMillis];
+    this.#client = client;
+    this.#waitMillis = waitMillis;
     this.#running = this.#run();
   }
 

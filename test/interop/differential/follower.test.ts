@@ -65,7 +65,8 @@ scenario("Without a majority: old reads alone; with it, watches go on", async (s
   const others = cluster.members.filter((each) => each !== member);
   const headers = { hasleader: "true" };
   await s.put("a", "1");
-  const [watching, patient] = [s.watch({ headers }), s.watch()];
+  const watching = s.watch({ headers });
+  const patient = s.watch();
   for (const watch of [watching, patient]) await watch.created("a");
   await Promise.all(others.map((each) => each.kill()));
   const read = range(s.key("a"));

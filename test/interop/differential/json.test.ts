@@ -38,7 +38,8 @@ async function post(s: Scenario, path: string, body: string): Promise<void> {
 }
 
 scenario("keys, transactions, leases and locks", async (s) => {
-  const [a, b] = [base64(s.key("a")), base64(s.key("b"))];
+  const a = base64(s.key("a"));
+  const b = base64(s.key("b"));
   const end = base64(s.endOf(""));
   for (const [path, body] of [
     ["kv/put", `{"key":"${a}","value":"MQ=="}`],

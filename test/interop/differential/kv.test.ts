@@ -196,7 +196,9 @@ scenario("Txn is refused for an operation in either branch, or at any depth", as
 /** Lists of operations that may touch one key twice, and transactions around them. */
 function overlaps(s: Scenario): readonly TxnRequestInit[] {
   const [a, b, c] = ["a", "b", "c"].map((name) => s.key(name)) as [string, string, string];
-  const [putA, deleteA, deleteRange] = [op.put(a), op.delete(a), op.delete(a, { end: c })];
+  const putA = op.put(a);
+  const deleteA = op.delete(a);
+  const deleteRange = op.delete(a, { end: c });
   const lists = [
     [putA, putA],
     [putA, deleteA],

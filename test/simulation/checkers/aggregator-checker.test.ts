@@ -19,7 +19,8 @@ const timing = {
   ...{ windowMillis: 2_000, latenessMillis: 1_000 },
   ...{ beganMillis: 100, lastEndMillis: 30_000 },
 };
-const [middleMillis, seconds] = [16_000, Array.from({ length: 30 }, (_, second) => second)];
+const middleMillis = 16_000;
+const seconds = Array.from({ length: 30 }, (_, second) => second);
 const ends = seconds.slice(2, 16).map((window) => window * timing.windowMillis);
 const labels = { __name__: "m:all", service: "cart" };
 
@@ -80,7 +81,8 @@ function judge(
     timing,
     false,
   );
-  const [inputs, coverage] = [inputSeriesOf(sendersWith(isStalling), timing), new Coverage()];
+  const inputs = inputSeriesOf(sendersWith(isStalling), timing);
+  const coverage = new Coverage();
   const { arrivals, ...rest } = receiverOf([samples, repeated]);
   const senders = arrivals.map((each, at) => (at === 0 ? each : { ...each, sender: "a2" }));
   checkResults({ inputs, results, timing, receiver: { ...rest, arrivals: senders } }, coverage);
@@ -222,10 +224,8 @@ test("checkResults rejects a window that counts a sample which was sent after it
       return { sender: "a1", atMillis: each.atMillis + 1_000, samples: [each] };
     });
     const receiver = { ...receiverOf([right[is]]), arrivals };
-    const [inputs, results] = [
-      inputSeriesOf(senders, timing),
-      resultsOf(changes, ["cart"], timing, false),
-    ];
+    const inputs = inputSeriesOf(senders, timing);
+    const results = resultsOf(changes, ["cart"], timing, false);
     assert.throws(
       () => checkResults({ inputs, results, timing, receiver }, new Coverage()),
       /6000, expected/,
@@ -235,7 +235,8 @@ test("checkResults rejects a window that counts a sample which was sent after it
 
 test("checkResults rejects a successor that repeats a window with a 0 which its predecessor left out", () => {
   const fallen = changed((value, at) => (at < middleMillis ? value : value - 240))(right.Total);
-  const [cutovers, zero] = [[0, 14_000], { labels, atMillis: 14_001, value: 0 }];
+  const cutovers = [0, 14_000];
+  const zero = { labels, atMillis: 14_001, value: 0 };
   judge("Total", fallen, { cutovers, repeated: fallen });
   assert.throws(() => judge("Total", fallen, { cutovers, repeated: [zero] }), { promise: "R6" });
   assert.throws(() => judge("Total", right.Total.slice(1)), { promise: "R7" });
@@ -282,10 +283,8 @@ test("checkResults demands the marker of an ended rule from a new owner that kno
         windows: [first, { ...first, ...moved }],
       },
     ];
-    const [inputs, receiver] = [
-      inputSeriesOf(sendersWith(false), timing),
-      receiverOf([right.Sum.slice(0, 1)]),
-    ];
+    const inputs = inputSeriesOf(sendersWith(false), timing);
+    const receiver = receiverOf([right.Sum.slice(0, 1)]);
     checkResults({ inputs, results, timing, receiver }, new Coverage());
   };
   judgeMove(4_000);
@@ -299,8 +298,10 @@ function judgeOriginals(requests: readonly (readonly Sample[])[], budget?: Budge
 }
 
 test("checkOriginals rejects samples that are missing, invented, out of order or held up by old ones", () => {
-  const [a, b] = [inputsOf("a"), inputsOf("b")];
-  const [old, fresh] = [b.slice(0, 10), b.slice(10)];
+  const a = inputsOf("a");
+  const b = inputsOf("b");
+  const old = b.slice(0, 10);
+  const fresh = b.slice(10);
   judgeOriginals([a, old, old, fresh]);
   const wrong = [
     [a, b.toSpliced(5, 1)],
@@ -313,7 +314,9 @@ test("checkOriginals rejects samples that are missing, invented, out of order or
 });
 
 test("checkOriginals rejects a budget that admits too many series, too few, or one with a hole", () => {
-  const [a, b, budget] = [inputsOf("a"), inputsOf("b"), { job: "pods", share: 1, shardSets: 1 }];
+  const a = inputsOf("a");
+  const b = inputsOf("b");
+  const budget = { job: "pods", share: 1, shardSets: 1 };
   judgeOriginals([b], budget);
   for (const requests of [[a, b], [], [a.toSpliced(5, 1)]])
     assert.throws(() => judgeOriginals(requests, budget), { promise: "R11" });

@@ -56,7 +56,8 @@ export function checkResults(history: AggregatorHistory, coverage: Coverage): vo
   const names = new Map(results.map((result) => [`${result.name} ${result.service}`, result]));
   const arrivals = new Map<string, number>();
   /** When the last sample of each window of each result first arrived. */
-  const [wholeMillis, seen] = [new Map<string, number>(), new Set<string>()];
+  const wholeMillis = new Map<string, number>();
+  const seen = new Set<string>();
   for (const { sender, samples, atMillis: arrivedMillis } of receiver.arrivals) {
     for (const sample of samples) {
       const { atMillis, value } = sample;

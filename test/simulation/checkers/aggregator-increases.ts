@@ -54,7 +54,8 @@ export function increasesOf(
 
 /** A fall is a reset, also across staleness markers. */
 function growthOf(from: Point, to: Point): number {
-  const [before, after] = [Number(from.value), Number(to.value)];
+  const before = Number(from.value);
+  const after = Number(to.value);
   return after < before ? after : after - before;
 }
 

@@ -34,7 +34,8 @@ export function checkOriginals(history: OriginalsHistory, coverage: Coverage): v
   const { inputs, receiver, timing, passesOriginals, budget } = history;
   const arrived = checkArrivals(passesOriginals ? inputs : new Map(), receiver);
   if (!passesOriginals) return;
-  let [offered, admitted] = [0, 0];
+  let offered = 0;
+  let admitted = 0;
   for (const [name, series] of inputs) {
     const times = arrived.get(name) ?? new Set();
     const owed = series.filter(
@@ -43,11 +44,10 @@ export function checkOriginals(history: OriginalsHistory, coverage: Coverage): v
     const isLimited = budget !== undefined && series[0]?.labels["job"] === budget.job;
     const isRolling =
       budget?.rollingJob !== undefined && series[0]?.labels["job"] === budget.rollingJob;
-    if (isLimited)
-      [offered, admitted] = [
-        offered + Math.min(1, owed.length),
-        admitted + Math.min(1, times.size),
-      ];
+    if (isLimited) {
+      offered = offered + Math.min(1, owed.length);
+      admitted = admitted + Math.min(1, times.size);
+    }
     // A series that a budget has admitted goes on.
     const fromMillis = isLimited ? Math.min(...times) : -Infinity;
     const admittedMillis = series.find((each) => each.atMillis === fromMillis)?.ackedMillis ?? 0;
@@ -77,7 +77,8 @@ export function checkOriginals(history: OriginalsHistory, coverage: Coverage): v
   const { share, shardSets } = budget;
   // The manual's "How far receivers can exceed a budget".
   const excess = shardSets > 1 ? 5 * Math.sqrt((shardSets - 1) * share) + 30 * shardSets : 0;
-  const [lower, upper] = [Math.min(offered, share), Math.floor(share + excess)];
+  const lower = Math.min(offered, share);
+  const upper = Math.floor(share + excess);
   check(lower <= admitted && admitted <= upper, "R11", () => {
     return `a budget of ${share} admits ${admitted} of ${offered} series, expected ${lower} to ${upper}`;
   });
@@ -97,7 +98,8 @@ function checkArrivals(
     const originals = samples.filter(isOriginal);
     let hasNews = false;
     for (const sample of originals) {
-      const [name, { atMillis, value }] = [seriesOf(sample), sample];
+      const name = seriesOf(sample);
+      const { atMillis, value } = sample;
       const given = inputs.get(name)?.find((each) => each.atMillis === atMillis);
       check(Object.is(given?.value, value), "R10", () => {
         return `${sender} passes on ${value} for "${name}" at ${atMillis}, expected ${given?.value ?? "nothing"}`;

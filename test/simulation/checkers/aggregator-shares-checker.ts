@@ -27,7 +27,8 @@ export function checkShares(
   });
   for (const [name, count] of kept) {
     // An instance takes its series along into another shard set, where its replicas copy them.
-    const [ids, sets] = [new Set([name]), new Set<number>()];
+    const ids = new Set([name]);
+    const sets = new Set<number>();
     for (const { id, shardSet } of [...instances, ...instances, ...instances]) {
       if (!ids.has(id) && !sets.has(shardSet)) continue;
       ids.add(id);

@@ -50,7 +50,8 @@ export class StateChecker {
   watch(name: string, replica: { log: Log | undefined }, machine: Machine): void {
     let opened: Log | undefined;
     const set = (log: Log): void => {
-      const [append, accept] = [log.append.bind(log), log.accept.bind(log)];
+      const append = log.append.bind(log);
+      const accept = log.accept.bind(log);
       const look = (entry: Entry): Entry => {
         this.#compare(name, log, entry);
         this.#compareTwin(name, log, entry, machine);
@@ -64,7 +65,8 @@ export class StateChecker {
   }
 
   #compareTwin(name: string, log: Log, entry: Entry, machine: Machine): void {
-    const [{ state, term, index }, twin] = [log, this.#twins.get(log)];
+    const { state, term, index } = log;
+    const twin = this.#twins.get(log);
     const isSettled = log.isIdle && !state.isBusy && ["request", "done"].includes(entry.kind);
     if (twin?.origin !== state) {
       if (!isSettled || !machine.random.chance(0.005)) return;
@@ -86,7 +88,8 @@ export class StateChecker {
     this.#world.coverage.checked("R12 restored");
     const restored = new Map(Object.entries(knowledgeOf(twin.log)));
     for (const [what, own] of Object.entries(knowledgeOf(log))) {
-      const [kept, other] = [JSON.stringify(own), JSON.stringify(restored.get(what))];
+      const kept = JSON.stringify(own);
+      const other = JSON.stringify(restored.get(what));
       const text = `${name} has the ${what} ${kept}, and after a restart ${other}`;
       if (kept !== other) this.#world.fail(new CheckFailure("R12", text));
     }
@@ -96,7 +99,8 @@ export class StateChecker {
     // A checkpoint defers entries, and a leader has ingested a request before it appends its admissions.
     if (!isIdle || entry.kind === "admissions" || state.shardSet === undefined) return;
     if (entry.kind === "request" && entry.batch === undefined) return;
-    const [position, own] = [`${state.shardSet}/${term}/${index}`, describe(state)];
+    const position = `${state.shardSet}/${term}/${index}`;
+    const own = describe(state);
     const [other, known] = this.#seen.get(position) ?? [name, own];
     this.#seen.set(position, [other, known]);
     if (other !== name) this.#world.coverage.checked("R12");

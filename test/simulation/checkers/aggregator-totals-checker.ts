@@ -166,7 +166,8 @@ export class TotalChecker {
   #read(readings: readonly Reading[], startMillis: number, mayRestart: boolean): number {
     let increase = 0;
     for (const [index, reading] of readings.entries()) {
-      const [[atMillis, value], before] = [reading, this.#last?.[1]];
+      const [atMillis, value] = reading;
+      const before = this.#last?.[1];
       const isStart = atMillis === startMillis + 1;
       const expect = (isRight: boolean, wanted: string): void =>
         check(isRight, "R7", () => {
@@ -182,7 +183,8 @@ export class TotalChecker {
       this.#coverage.sometimes("aggregator: a total moved without a 0", falls && !isStart);
       if (falls && !this.#hasCause) this.#mayDivide = false;
       increase += falls ? value : value - (before ?? 0);
-      [this.#last, this.#hasCause] = [reading, false];
+      this.#last = reading;
+      this.#hasCause = false;
       this.#coverage.checked("R7");
     }
     return increase;

@@ -128,7 +128,8 @@ function checkLines(
   found: readonly string[],
   wanted: readonly string[],
 ): void {
-  const [inFound, inWanted] = [new Set(found), new Set(wanted)];
+  const inFound = new Set(found);
+  const inWanted = new Set(wanted);
   const missing = wanted.find((line) => !inFound.has(line));
   check(missing === undefined, promise, () => `${name} lacks ${missing?.slice(0, 200)}`);
   const extra = found.find((line) => !inWanted.has(line));

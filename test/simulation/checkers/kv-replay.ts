@@ -243,7 +243,8 @@ function sortedBy(pairs: readonly KvPair[], { by, order }: KvSort): readonly KvP
     }
   };
   return [...pairs].sort((one, other) => {
-    const [left, right] = [fieldOf(one), fieldOf(other)];
+    const left = fieldOf(one);
+    const right = fieldOf(other);
     return left === right ? 0 : left < right ? -sign : sign;
   });
 }

@@ -51,7 +51,8 @@ export function startCallers(site: Site): void {
   };
   let writes = 0;
   const write = async (host: Host): Promise<void> => {
-    const [server, calledAtMillis] = [host.process?.server, site.nowMillis];
+    const server = host.process?.server;
+    const calledAtMillis = site.nowMillis;
     if (server === undefined) return;
     const key = `w/${(writes += 1)};`;
     const put = api.encodePutRequest({ key: Buffer.from(key) });
@@ -64,7 +65,8 @@ export function startCallers(site: Site): void {
     });
   };
   const intrude = async (): Promise<void> => {
-    const [host, user] = [random.pick(site.hosts), random.pick(["guest", undefined])];
+    const host = random.pick(site.hosts);
+    const user = random.pick(["guest", undefined]);
     const request = random.pick([...forbidden, ...ofUsers]);
     const response = await call(host, user, request);
     const isServed = response instanceof Uint8Array;

@@ -29,7 +29,9 @@ export class Copy {
   readonly #oldPaths: readonly string[];
 
   constructor(data: SimFileSystem, backups: SimFileSystem, site: Site) {
-    [this.#data, this.#backups, this.#site] = [data, backups, site];
+    this.#data = data;
+    this.#backups = backups;
+    this.#site = site;
     this.#oldPaths = [dataDirectory, archiveDirectory].flatMap((directory) =>
       oldNamesIn(data, directory).map((name) => `${directory}/${name}`),
     );

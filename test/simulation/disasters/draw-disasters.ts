@@ -49,7 +49,8 @@ export function drawDisasters(seed: bigint): Plan {
   for (let left = random.between(1, 6); left > 0; left -= 1) {
     atMillis += random.nextInt(random.pick([1_000, 5_000, 12_000]));
     const kind = random.pick(kinds.length > 0 ? kinds : troubleKinds);
-    const [lastMillis, places] = [random.nextInt(random.pick([1_000, 10_000, 25_000])), some()];
+    const lastMillis = random.nextInt(random.pick([1_000, 10_000, 25_000]));
+    const places = some();
     troubles.push({ kind, atMillis, lastMillis, places });
     // The operator responds, at one host or at two.
     const hosts = random.shuffle([...all]).slice(0, random.pick([0, 1, 1, 2]));

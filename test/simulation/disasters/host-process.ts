@@ -82,7 +82,8 @@ export class HostProcess {
   constructor(host: Host, site: Site, random: SeededRandom) {
     const { scheduler, clock, hosts } = site;
     const { name, peerUrl } = host;
-    [this.host, this.#site] = [host, site];
+    this.host = host;
+    this.#site = site;
     this.timers = new ProcessTimers(scheduler, clock, { onUncaught: (error) => this.#fail(error) });
     const files = host.filesOf(() => this.isAlive);
     this.files = files;

@@ -97,7 +97,8 @@ export class Host {
 
   /** What its disks hold now. @param isSyncedOnly - Leaves out what a power cut could lose. */
   copy(isSyncedOnly: boolean = false): Copy {
-    const [data, backups] = [this.data.clone(this.#random), this.backups.clone(this.#random)];
+    const data = this.data.clone(this.#random);
+    const backups = this.backups.clone(this.#random);
     if (isSyncedOnly && this.#movesUnderWay === 0)
       for (const each of [data, backups]) each.crash("drop-all");
     return new Copy(data, backups, this.#site);

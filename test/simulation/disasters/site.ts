@@ -42,7 +42,9 @@ export class Site {
   #uncut = (): void => undefined;
 
   constructor(plan: Plan, disasters: Disasters, coverage: Coverage, options: WorldOptions) {
-    [this.plan, this.disasters, this.coverage] = [plan, disasters, coverage];
+    this.plan = plan;
+    this.disasters = disasters;
+    this.coverage = coverage;
     const { scheduler } = this;
     this.random = new SeededRandom(BigInt(plan.seed)).split("site");
     this.#delays = this.random.split("delays");
@@ -151,7 +153,8 @@ export class Site {
   #cut(): void {
     const uncut = this.#uncut;
     const paths = allPaths([...this.#hostsOfMembers.keys()]).filter(({ from, to }) => {
-      const [one, other] = [this.hostOf(from), this.hostOf(to)];
+      const one = this.hostOf(from);
+      const other = this.hostOf(to);
       return one && other && this.connectedSince(one, other) === undefined;
     });
     this.#uncut = this.peers.cut(paths);

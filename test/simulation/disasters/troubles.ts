@@ -40,7 +40,8 @@ export function playTroubles(site: Site, operator: Operator): Promise<unknown> {
 
 const strikes: Record<Exclude<Trouble["kind"], "old-images">, (strike: Strike) => Promise<void>> = {
   "lost-disks": async ({ site, hosts, random, over }) => {
-    const [starts, hasBackups] = [hosts.map((host) => host.stop("power")), random.chance(0.3)];
+    const starts = hosts.map((host) => host.stop("power"));
+    const hasBackups = random.chance(0.3);
     site.judge.destroy(hosts, () => {
       for (const { data, backups } of hosts)
         for (const each of hasBackups ? [data, backups] : [data]) each.wipe();

@@ -123,10 +123,13 @@ function termsOf(
   const { metric, name, shard, isRouted } = result;
   const versions = rules.at(-1)?.value.filter((each) => each.metric === metric) ?? [];
   const windows: Terms[] = [];
-  let [knownMillis, ownerBeganMillis, sweptMillis] = [-Infinity, beganMillis, -Infinity];
+  let knownMillis = -Infinity;
+  let ownerBeganMillis = beganMillis;
+  let sweptMillis = -Infinity;
   let start = Math.ceil(beganMillis / windowMillis) * windowMillis;
   for (; start < lastEndMillis; start += windowMillis) {
-    const [startMillis, endMillis] = [start, start + windowMillis];
+    const startMillis = start;
+    const endMillis = start + windowMillis;
     const version = versions.findLast(({ cutoverMillis }) => cutoverMillis <= startMillis);
     const rule = version?.name === name ? version : undefined;
     const isChanged = windows.length > 0 && rule !== windows.at(-1)?.rule;

@@ -223,6 +223,7 @@ function toRangeAnswer({ revision, kvs, count, more }: RangeResult): KvAnswer {
 
 function toPair(kv: KeyValue): KvPair {
   const { createRevision, modRevision, version, lease } = kv;
-  const [key, value] = [latin1(kv.key), latin1(kv.value)];
+  const key = latin1(kv.key);
+  const value = latin1(kv.value);
   return { key, value, createRevision, modRevision, version, lease };
 }

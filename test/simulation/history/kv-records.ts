@@ -190,7 +190,8 @@ export function describeOperation(operation: KvOperation): string {
       );
       const steps = (list: readonly KvOperation[]): string =>
         list.map(describeOperation).join("; ");
-      const [success, failure] = [steps(operation.success), steps(operation.failure)];
+      const success = steps(operation.success);
+      const failure = steps(operation.failure);
       return `txn if ${compares.join(" and ")} {${success}} else {${failure}}`;
     }
   }

@@ -70,7 +70,8 @@ export function pairOf({ status, text }: Reply): { value: string; session: strin
 }
 
 function responseTo(req: IncomingMessage, onEnd: (reply: Reply) => void): ServerResponse {
-  let [status, index] = [0, 0];
+  let status = 0;
+  let index = 0;
   const response = {
     req,
     hasHeader: () => false,

@@ -146,7 +146,8 @@ export const consulSchedules: readonly Schedule[] = [
     plan,
     script: async (stage) => {
       const agent = await startConsulAgent(stage, { name: "host" }, stage.world.present);
-      const [first, next] = [await createSession(agent, {}), await createSession(agent, {})];
+      const first = await createSession(agent, {});
+      const next = await createSession(agent, {});
       await hold(stage, agent, "lock", first);
       await agent.call("PUT", `session/destroy/${first}`);
       await stage.wait(10_000);

@@ -15,7 +15,8 @@ const schedulesOf = (isPartial: boolean): readonly Schedule[] => [
     plan,
     script: async (stage) => {
       const { fleet, first, second } = await startFleet(stage, isPartial);
-      let [agent, owner] = [first, second];
+      let agent = first;
+      let owner = second;
       await fleet.steadily(async () => {
         for (const how of ["kill", "close"] as const) {
           await Promise.all([fleet.stop(agent, how), fleet.stop(owner, how)]);
@@ -203,7 +204,8 @@ async function startFleet(
 ): Promise<{ fleet: Fleet; first: Agent; second: Agent }> {
   const fleet = new Fleet(stage, isPartial);
   for (const deputy of isPartial ? ["0", "1"] : []) await fleet.startAgent(deputy);
-  const [first, second] = [await fleet.addHost("a", false), await fleet.addHost("b", true)];
+  const first = await fleet.addHost("a", false);
+  const second = await fleet.addHost("b", true);
   await fleet.expectTruth("H1");
   return { fleet, first, second };
 }

@@ -40,7 +40,8 @@ export const partSchedules: readonly Schedule[] = [
       for (const each of partials) each.keep(catalogParts.deputies);
       await Promise.all([whole, ...partials].map((each) => each.start()));
       for (let round = 0; round < 30; round += 1) {
-        const [victim, cut] = [random.pick(world.present), random.pick(machines)];
+        const victim = random.pick(world.present);
+        const cut = random.pick(machines);
         const only = { clientName: cut.name };
         const ends = random.chance(0.3)
           ? world.present.map(({ address }) => world.clients.cut(address, only))
@@ -303,8 +304,11 @@ export const partSchedules: readonly Schedule[] = [
 async function change(stage: Stage, { keys, registryRoot }: Catalog): Promise<void> {
   const { random } = stage;
   const rows = Array.from({ length: random.between(1, 4) }, (): [string, unknown] => {
-    const [node, service, id] = [random.pick(nodes), random.pick(services), random.pick(ids)];
-    const [address, status] = [`10.0.0.${random.nextInt(3)}`, random.pick(["passing", "warning"])];
+    const node = random.pick(nodes);
+    const service = random.pick(services);
+    const id = random.pick(ids);
+    const address = `10.0.0.${random.nextInt(3)}`;
+    const status = random.pick(["passing", "warning"]);
     const checksOf = (owner: string) => (random.chance(0.7) ? [checkOf(`${owner}/c`)] : []);
     const instance = serviceOf(id, { service, address, checks: checksOf(id) });
     const host = { address, taggedAddresses: {}, meta: {}, isExternal: random.chance(0.3) };

@@ -121,7 +121,8 @@ async function rollBack(
 ): Promise<Rollback> {
   const { world } = stage;
   const machines = stage.random.shuffle([...world.machines]);
-  const [keepers, majority] = [machines.slice(0, count), machines.slice(count)];
+  const keepers = machines.slice(0, count);
+  const majority = machines.slice(count);
   await stage.wait(1_000);
   const images = new Map(majority.map((machine) => [machine, machine.files.image()]));
   for (let round = 0; round < elections; round += 1) {

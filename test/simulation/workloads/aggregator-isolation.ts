@@ -44,7 +44,9 @@ export class Isolation {
     replicas: readonly AggregatorReplica[],
     routers: readonly AggregatorRouter[],
   ) {
-    [this.#world, this.#replicas, this.#routers] = [world, replicas, routers];
+    this.#world = world;
+    this.#replicas = replicas;
+    this.#routers = routers;
     this.#look();
   }
 

@@ -108,8 +108,10 @@ async function connect<Out, In>(
       });
     };
   };
-  const [there, back] = [laneOf("parts", life.machine), laneOf("receipts", machine)];
-  const [outbound, inbound] = [new Inbox<Out>(), new Inbox<In>()];
+  const there = laneOf("parts", life.machine);
+  const back = laneOf("receipts", machine);
+  const outbound = new Inbox<Out>();
+  const inbound = new Inbox<In>();
   const lose = (): void => back(() => inbound.end(new Error("the connection is lost")));
   const close = (): void => {
     isOpen = false;

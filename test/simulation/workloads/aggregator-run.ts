@@ -112,7 +112,8 @@ async function disturbSenders(
   for (;;) {
     await pause(world.outsideTimers, random.between(5_000, 40_000), signal);
     if (signal.aborted) return;
-    const [sender, millis] = [random.pick(senders), random.nextInt(random.pick([3_000, 15_000]))];
+    const sender = random.pick(senders);
+    const millis = random.nextInt(random.pick([3_000, 15_000]));
     sender.stall(millis);
     await pause(world.outsideTimers, millis);
     if (random.chance(0.4)) sender.dropQueues();
@@ -133,7 +134,8 @@ async function slowSendersDown(
     ...{ fromMillis, untilMillis: fromMillis + random.between(15_000, 60_000) },
     ...{ speed: random.pick([0.25, 0.5]), trailMillis: aggregator.latenessMillis / 3 },
   };
-  const [end, slow] = [troubles.begin(), random.chance(0.8) ? senders : [random.pick(senders)]];
+  const end = troubles.begin();
+  const slow = random.chance(0.8) ? senders : [random.pick(senders)];
   const untilMillis = Math.max(...slow.map((sender) => sender.slowDown(slowness)));
   if (slow !== senders) slow[0]?.stalls.push({ fromMillis, untilMillis });
   await pause(world.outsideTimers, untilMillis - fromMillis);

@@ -128,7 +128,8 @@ export class AggregatorSender {
   /** Scrapes and delivers until it is stopped. @param explodes - Whether a job makes ever more series, and another rolls out. */
   async run(beganMillis: number, explodes: boolean): Promise<void> {
     const { world } = this.#surroundings;
-    const [cluster, random] = [this.#name, this.#random];
+    const cluster = this.#name;
+    const random = this.#random;
     const scraper = new Scraper(
       {
         ...{ cluster, beginMillis: beganMillis, metrics: scrapedMetrics },
@@ -221,7 +222,8 @@ export class AggregatorSender {
     for (const queue of this.#queues) {
       const passing = samples.filter((sample) => {
         if (!queue.missing.has(sample)) return false;
-        const [pending, passes] = [this.#pending.get(sample), queue.losses?.passes(sample) ?? true];
+        const pending = this.#pending.get(sample);
+        const passes = queue.losses?.passes(sample) ?? true;
         if (passes) pending?.queues.add(queue);
         else if (pending !== undefined) pending.input.isLeftOut = true;
         return passes;
@@ -262,7 +264,8 @@ export class AggregatorSender {
 
   /** Retries a request with growing pauses. @returns False if the sender has stalled, crashed or stopped meanwhile. */
   async #insist(queue: Queue, samples: readonly Sample[]): Promise<boolean> {
-    const [{ world }, { outbox, random }] = [this.#surroundings, queue];
+    const { world } = this.#surroundings;
+    const { outbox, random } = queue;
     for (let failures = 1; !(await this.#post(queue, samples)); failures++) {
       const millis = Math.round(pauseAfter(this.program, failures, random.nextFloat()));
       if (millis >= slowMillis)
@@ -315,7 +318,8 @@ export class AggregatorSender {
   }
 
   #noteSent({ missing }: Queue, samples: readonly Sample[]): void {
-    const [own, newestMillis] = [new Set(samples), samples.at(-1)?.atMillis ?? -Infinity];
+    const own = new Set(samples);
+    const newestMillis = samples.at(-1)?.atMillis ?? -Infinity;
     for (const sample of missing) {
       const pending = this.#pending.get(sample);
       if (pending === undefined) missing.delete(sample);

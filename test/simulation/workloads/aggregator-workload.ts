@@ -13,7 +13,8 @@ import type { Surroundings, Workload } from "./workload.ts";
 
 const healthCheckMillis = 1_000;
 /** By default, HAProxy checks a server every two seconds, and takes it out after three failures. */
-const [readyCheckMillis, readyFailures] = [2_000, 3];
+const readyCheckMillis = 2_000;
+const readyFailures = 3;
 
 export const aggregatorWorkload: Workload = async (surroundings) => {
   const { world, random, connect } = surroundings;

@@ -17,7 +17,8 @@ export const appWorkload: Workload = async (surroundings) => {
   const { world, connect, count, random, signal, nowMillis } = surroundings;
   const history: TryLockHistory = { name: triedName, tokens: new Set(), refusals: [] };
   const serve = async (place: number): Promise<App | undefined> => {
-    const [machine, own] = [connect(`app ${place}`), random.split(`app ${place}`)];
+    const machine = connect(`app ${place}`);
+    const own = random.split(`app ${place}`);
     const open = () => join({ client: machine.client, ttlSeconds, logger: { warn() {} } });
     const app = await untilDone(machine.timers, open, nowMillis() + 10_000, nowMillis);
     const tasks: Promise<void>[] = [];

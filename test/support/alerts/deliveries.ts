@@ -30,10 +30,12 @@ export function judgeSamples(
   const seconds = new Map<number, Fault & { more: number }>();
   let count = 0;
   for (const labels of new Set([...expected.keys(), ...received.keys()])) {
-    const [wanted, found] = [expected.get(labels), received.get(labels)];
+    const wanted = expected.get(labels);
+    const found = received.get(labels);
     for (const atMillis of new Set([...(wanted?.keys() ?? []), ...(found?.keys() ?? [])])) {
       if (!isJudged(atMillis)) continue;
-      const [right, value] = [wanted?.get(atMillis), found?.get(atMillis)];
+      const right = wanted?.get(atMillis);
+      const value = found?.get(atMillis);
       if (right !== undefined) count += 1;
       if (Object.is(value, right)) continue;
       const says = `{${labels}} is ${value ?? "missing"}, expected ${right ?? "no sample"}`;

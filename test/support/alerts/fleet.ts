@@ -96,7 +96,8 @@ export class Fleet implements Disposable {
     const all = (now - this.#startSeconds) * perSecond;
     // rate() does not extrapolate below 0, so a young total that leaps from a very low rate would read low.
     const exactlyBad = all * 0.04 + badSeconds * perSecond * 0.25;
-    const [good, bad] = [Math.floor(all - exactlyBad), Math.floor(exactlyBad)];
+    const good = Math.floor(all - exactlyBad);
+    const bad = Math.floor(exactlyBad);
     const one = (name: string, type: Family["type"], value: number | Durations): Family => {
       return { name, type, series: [[{}, value]] };
     };

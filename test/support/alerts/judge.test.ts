@@ -327,10 +327,8 @@ describe("the rules", () => {
       },
     );
     // The raw data have no rate from 130 s to 150 s. The alerts have a `for` of 20 s.
-    const [whole, broken] = [
-      firing(100, 270),
-      (to: number) => except(firing(100, 270), 130, to, none),
-    ];
+    const whole = firing(100, 270);
+    const broken = (to: number) => except(firing(100, 270), 130, to, none);
     const blindMillis = [130_000, 140_000, 150_000];
     check<readonly [raw: Series, results: Series, name?: string]>(
       ([raw, results, name = "RequestsFailForLong"]) => {

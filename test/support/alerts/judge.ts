@@ -270,7 +270,8 @@ export class Judge implements AsyncDisposable {
     const received = await this.#results.samples(selector('=~"|quorate-late-."'));
     const scraped = await this.#raw.samples(selector('!=""'));
     const withoutRule = metric === changedMetric ? this.#withoutRule : [];
-    const [firstMillis, marginMillis] = [this.#firstMillis, this.#options.marginSeconds * 1_000];
+    const firstMillis = this.#firstMillis;
+    const marginMillis = this.#options.marginSeconds * 1_000;
     const totals = judgeTotals(scraped, received, {
       ...{ firstMillis, lastMillis, marginMillis, withoutRule, movesMillis: this.#movesMillis },
       windowMillis: Number.parseInt(interval, 10) * 1_000,
@@ -340,7 +341,8 @@ export class Judge implements AsyncDisposable {
 
 async function suggest(options: JudgeOptions, fleet: Fleet): Promise<Advice> {
   const { directory, scrapeSeconds, rangeSeconds, marginSeconds } = options;
-  const [series, expressions] = [join(directory, "series.txt"), join(directory, "alerts.json")];
+  const series = join(directory, "series.txt");
+  const expressions = join(directory, "alerts.json");
   await writeFile(series, fleet.listSeries());
   await writeFile(expressions, ruleFileOf(rulesOf(rangeSeconds)));
   const intervalSeconds = rangeSeconds / 4;

@@ -76,7 +76,8 @@ function* faultsOf(
   let before = 0;
   let resultMillis: number | undefined;
   // The bounds of the total after each window since it was last known to be right.
-  let [lows, high] = [[0], 0];
+  let lows = [0];
+  let high = 0;
   let lent = 0;
   const firstEnd = Math.ceil(firstMillis / windowMillis) * windowMillis;
   for (let end = firstEnd; end <= options.lastMillis; end += windowMillis) {

@@ -64,7 +64,8 @@ export async function compare(trial: Trial): Promise<{ faults: Fault[]; notes: s
   });
   const length = Math.floor((lastMillis - firstMillis) / stepMillis);
   const steps = Array.from({ length }, (_, step) => firstMillis + step * stepMillis);
-  const [faults, notes]: [Fault[], string[]] = [[], []];
+  const faults: Fault[] = [];
+  const notes: string[] = [];
   const add = (name: string, found: { faults: Fault[]; note: string }): void => {
     faults.push(...found.faults.map((each) => ({ ...each, says: `${name}: ${each.says}` })));
     notes.push(`${name}: ${found.note}`);

@@ -25,7 +25,8 @@ export function imported(file: object): { readonly rules: readonly object[] } {
 /** Every point that one of the two has. */
 export function pointsOf(found: Matrix, expected: Matrix): readonly Point[] {
   return [...new Set([...expected.keys(), ...found.keys()])].flatMap((labels) => {
-    const [ours, theirs] = [found.get(labels), expected.get(labels)];
+    const ours = found.get(labels);
+    const theirs = expected.get(labels);
     return [...new Set([...(theirs?.keys() ?? []), ...(ours?.keys() ?? [])])].map((atMillis) => {
       return { labels, atMillis, found: ours?.get(atMillis), expected: theirs?.get(atMillis) };
     });

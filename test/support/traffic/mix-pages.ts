@@ -54,7 +54,8 @@ export function applicationPage(application: number): Page {
 /** 160 metrics with about 700 series. As on real pages, most names have a single series. */
 export function exporterPage(exporter: string): Page {
   return times(160, (at) => {
-    const [name, label] = [nameOf(exporter, at), pick(labelNames, at)];
+    const name = nameOf(exporter, at);
+    const label = pick(labelNames, at);
     if (at % 16 === 5) return histogram(`${name}_latency`, {}, at % 5);
     if (at % 4 !== 0) return [plain(name, {}, at)];
     return times(at === 80 ? 240 : 2 + (at % 9), (each) => {
@@ -67,7 +68,8 @@ export function exporterPage(exporter: string): Page {
 /** cAdvisor's 25 metrics for each container of a node. The label `id` has 191 bytes. */
 export function containerPage(node: number, containers: number): Page {
   const all = times(containers, (at) => {
-    const [name, pod] = [digitsOf(`${node} ${at}`, 64), digitsOf(`pod ${node} ${at}`, 36)];
+    const name = digitsOf(`${node} ${at}`, 64);
+    const pod = digitsOf(`pod ${node} ${at}`, 36);
     const slice = "/kubepods.slice/kubepods-burstable.slice/kubepods-burstable";
     return {
       ...{ container: "application", name, namespace: `team-${at % 20}` },

@@ -205,7 +205,8 @@ export class PromqlJudge {
 
   #compare(what: string, found: Matrix, expected: Matrix, isRight: Verdict): void {
     for (const labels of new Set([...expected.keys(), ...found.keys()])) {
-      const [values, wanted] = [found.get(labels), expected.get(labels)];
+      const values = found.get(labels);
+      const wanted = expected.get(labels);
       const times = new Set([...(wanted?.keys() ?? []), ...(values?.keys() ?? [])]);
       this.#values += times.size;
       const wrong = [...times].filter((at) => !isRight(values?.get(at), wanted?.get(at)));

@@ -84,7 +84,8 @@ test("with a default policy, tokens count on a store without users, at every age
   await using store = connect({ endpoints: cluster.endpoints });
   await using agent = await startAgent(cluster.endpoints, "--acl-default-policy=deny");
   const secret = randomUUID();
-  const [nobody, admin] = [clientOf(agent), clientOf(agent, secret)];
+  const nobody = clientOf(agent);
+  const admin = clientOf(agent, secret);
   assert.equal(await nobody.status("PUT kv/a"), 403);
   assert.equal(
     (await admin.json("PUT acl/bootstrap", { BootstrapSecret: secret })).SecretID,
@@ -174,7 +175,8 @@ test("an agent with the least rights serves keys with those of the token, also o
     cluster.endpoints,
     ...(await enableUsers(root, join(directory, "least"))),
   );
-  const [admin, shop] = [clientOf(agent, management.SecretID), clientOf(agent, token.SecretID)];
+  const admin = clientOf(agent, management.SecretID);
+  const shop = clientOf(agent, token.SecretID);
   await admin.json("PUT kv/shop/secret/a", 1);
   const storedKeys = { prefix: "/quorate/consul/kv/" };
   await using host = root.withUser({ user: "agent", password: "pw" });
@@ -222,7 +224,8 @@ test("an agent whose login fails refuses everybody, until its password file is r
     cluster.endpoints,
     ...(await enableUsers(root, passwordFile)),
   );
-  const [admin, reader] = [clientOf(agent, "root:pw"), clientOf(agent, "reader:pw")];
+  const admin = clientOf(agent, "root:pw");
+  const reader = clientOf(agent, "reader:pw");
   assert.equal(await clientOf(agent).status("PUT acl/bootstrap"), 403, "only root may bootstrap");
   await admin.json("PUT agent/service/register", { Name: "web" });
   await admin.json("PUT agent/check/register", { Name: "private", Notes: "private", TTL: "1h" });

@@ -73,7 +73,8 @@ test("a member serves parts of 16 catalogs; a further one is mirrored, or takes 
   await using cluster = await startMemberInProcess();
   await using client = connect({ endpoints: cluster.endpoints });
   const open = async (prefix: string): Promise<Catalog> => {
-    const [root, registryRoot] = [`/${prefix}/catalog/`, `/${prefix}/registry/`];
+    const root = `/${prefix}/catalog/`;
+    const registryRoot = `/${prefix}/registry/`;
     const catalog = new Catalog(client, { root, registryRoot, isPartial: true });
     t.after(() => catalog.close());
     catalog.keep(catalogParts.deputies);

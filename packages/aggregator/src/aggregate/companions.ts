@@ -171,7 +171,8 @@ function partsOf(
 ): readonly Gap[] | undefined {
   const table = new GapTable();
   const rows: number[] = [];
-  let [owed, known] = [0, 0];
+  let owed = 0;
+  let known = 0;
   gaps?.forEach((row, increase, { isLate }) => (isLate ? (owed += increase) : rows.push(row)));
   late?.forEach((_id, increase) => (known += increase));
   if (Math.abs(owed - known) > 1e-9 * owed) return undefined;

@@ -124,7 +124,8 @@ function mapCounts(histogram: NativeHistogram, map: (count: number) => number): 
     };
   };
   const zeroCount = scale(histogram.zeroCount);
-  const [positive, negative] = [scaleAll(histogram.positive), scaleAll(histogram.negative)];
+  const positive = scaleAll(histogram.positive);
+  const negative = scaleAll(histogram.negative);
   const sum = count === 0 ? 0 : (histogram.sum * count) / histogram.count;
   return { ...histogram, count, sum, zeroCount, positive, negative };
 }

@@ -105,7 +105,9 @@ export class Ingester {
     this.#share = { use, fromMillis, untilMillis };
     const { table, binder, options } = this.#aggregation;
     const { layout, numbers } = batch;
-    const [series, sample, notes] = [this.#series, this.#sample, new NotesReader(batch)];
+    const series = this.#series;
+    const sample = this.#sample;
+    const notes = new NotesReader(batch);
     const passesUntimed =
       options.passesOriginals && (use === "originals" || this.#passes(receivedMillis));
     const passThrough = new BatchSelection(batch, passesUntimed);

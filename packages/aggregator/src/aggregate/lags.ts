@@ -60,7 +60,8 @@ export function* findLags(
   const slow = yield* findSlow(aggregation, lacking, endMillis, slowReachedMillis);
   const found = new Map<Output, CatchUp>();
   for (const output of group.levels[0] ?? []) {
-    const [{ lag }, count] = [output, silent.get(output) ?? 0];
+    const { lag } = output;
+    const count = silent.get(output) ?? 0;
     const slowMillis = slow.get(output);
     const isSilent = count > 0 && count === output.liveSeries;
     if (lag === undefined && !((isSilent || slowMillis !== undefined) && output.canLag)) continue;
@@ -108,8 +109,10 @@ function* countSilent(
   group: WindowGroup,
   endMillis: number,
 ): Generator<undefined, Silence> {
-  const [silent, lacking] = [new Map<Output, number>(), new Set<Output>()];
-  const [idle, notDue] = [new Set<Output>(), new Map<Output, number>()];
+  const silent = new Map<Output, number>();
+  const lacking = new Set<Output>();
+  const idle = new Set<Output>();
+  const notDue = new Map<Output, number>();
   if (options.ownership.routedSince(endMillis + 1) === endMillis) return { silent, lacking, idle };
   const routedMillis = options.ownership.routedSince(endMillis);
   // The margin lets the last results be sent before their series are forgotten or receivers reject them as

@@ -138,7 +138,8 @@ export class PendingSums {
     const at = width * id;
     this.#bindings[id] = undefined;
     slots[at + stamp] = 0;
-    const [samples, newestMillis] = [slots[at + count] ?? 0, slots[at + newest] ?? 0];
+    const samples = slots[at + count] ?? 0;
+    const newestMillis = slots[at + newest] ?? 0;
     if (samples <= 0) return;
     for (const output of binding.outputs) {
       if (output.consumes !== "increase") continue;

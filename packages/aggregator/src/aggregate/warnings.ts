@@ -25,7 +25,8 @@ const backlogMillis = 120_000;
 /** Warns of rules that sum counters which are not scraped in every window. */
 export function findFastRules(aggregation: Aggregation, atMillis: number): readonly string[] {
   const { index, states } = aggregation.table;
-  const [state, warnings] = [new SeriesState(), new Map<string, string>()];
+  const state = new SeriesState();
+  const warnings = new Map<string, string>();
   const stride = Math.ceil(index.end / maxRows);
   for (let row = 0; row < index.end && warnings.size < maxWarnings; row += stride) {
     if (!index.has(row)) continue;
@@ -37,10 +38,8 @@ export function findFastRules(aggregation: Aggregation, atMillis: number): reado
       if (!isGap(intervalMillis, plan.windowMillis) || !hasTotals || plan.keepsTotal) continue;
       if (warnings.has(name) || !aggregation.binder.isCurrent(binding, atMillis)) continue;
       const [rule] = sourcesOf(aggregation, binding, row, atMillis)[at]?.names ?? [];
-      const [own, scrape] = [
-        plan.windowMillis / 1_000,
-        Number(intervalMillis.toPrecision(2)) / 1_000,
-      ];
+      const own = plan.windowMillis / 1_000;
+      const scrape = Number(intervalMillis.toPrecision(2)) / 1_000;
       warnings.set(
         name,
         `${rule === undefined ? "A rule" : `The rule ${JSON.stringify(rule)}`} has an interval of ${own}s, but ${JSON.stringify(binding.name)} is ` +
@@ -54,7 +53,8 @@ export function findFastRules(aggregation: Aggregation, atMillis: number): reado
 /** Finds the largest number of outputs that have stopped together, if that looks like a sender's outage. */
 export function findBacklog({ outputs }: Aggregation): Backlog | undefined {
   const counts = new Map<number, number>();
-  let [all, most] = [0, 0];
+  let all = 0;
+  let most = 0;
   let example: Output | undefined;
   for (const { levels, closedMillis } of outputs.groups)
     for (const output of levels[0] ?? []) {
@@ -63,7 +63,10 @@ export function findBacklog({ outputs }: Aggregation): Backlog | undefined {
       if (!lag || lag.mayBeIdle || closedMillis - lag.closedMillis < backlogMillis) continue;
       const count = (counts.get(lag.closedMillis) ?? 0) + 1;
       counts.set(lag.closedMillis, count);
-      if (count > most) [most, example] = [count, output];
+      if (count > most) {
+        most = count;
+        example = output;
+      }
     }
   if (example === undefined || most < backlogShare * all) return undefined;
   const { id } = prometheusMetric(decodeLabels(example.plan.key));

@@ -180,7 +180,8 @@ export class Budgets {
 
   /** Counts samples that a pool had no place for. */
   noteRejection(pool: Pool, series: SeriesRef, samples: number): void {
-    const [metrics, metric] = [pool.rejectedMetrics, metricOf(series)];
+    const metrics = pool.rejectedMetrics;
+    const metric = metricOf(series);
     if (this.#isCalm(pool)) metrics.clear();
     if (metrics.size < maxRejectedMetrics || metrics.has(metric))
       metrics.set(metric, (metrics.get(metric) ?? 0) + samples);

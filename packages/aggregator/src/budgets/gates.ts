@@ -68,7 +68,8 @@ export function gatePassThrough(
     rejected.samples += samples;
     if (histograms.has(first)) rejected.histograms += samples;
   }
-  [candidate.hasValue, candidate.hasEnded] = [false, true];
+  candidate.hasValue = false;
+  candidate.hasEnded = true;
   candidate.atMillis = budgets.nowMillis;
   passThrough.filterMarkers((key) => budgets.admit(candidate.setKey(key)) === undefined);
   if (rejected === undefined) return { ...ingested, rejectedExemplars };

@@ -210,8 +210,10 @@ export class Ledger {
   }
 
   #take(source: Int32Array, from: number): void {
-    const [low, high] = [source[from] ?? 0, source[from + place.high] ?? 0];
-    const [state, spread] = [source[from + place.state] ?? 0, source[from + place.spread] ?? 0];
+    const low = source[from] ?? 0;
+    const high = source[from + place.high] ?? 0;
+    const state = source[from + place.state] ?? 0;
+    const spread = source[from + place.spread] ?? 0;
     const known = this.places.find(low, high);
     const at = known < 0 ? this.add(low, high, this.#withCounted(state, spread), spread) : known;
     const { slots } = this.places;

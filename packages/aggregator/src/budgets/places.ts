@@ -75,7 +75,8 @@ export class Places {
 
   /** Removes a place. Another one may move to its offset. */
   remove(at: number): void {
-    const [slots, mask] = [this.slots, this.#mask];
+    const slots = this.slots;
+    const mask = this.#mask;
     let hole = at / stride;
     for (let slot = (hole + 1) & mask; slots[slot * stride + place.state] !== 0;) {
       const home = (slots[slot * stride] ?? 0) & mask;

@@ -18,7 +18,8 @@ const names = new Set([
   "scrape_timeout_seconds",
 ]);
 /** The first two bytes of `up` and of `scrape_`. */
-const [up, sc] = [0x7570, 0x7363];
+const up = 0x7570;
+const sc = 0x7363;
 
 /** Whether a series is a scraper's report on a target, without which the target would look absent. */
 // Hot: once for each sample of a series without a place.

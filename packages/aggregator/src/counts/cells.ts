@@ -73,7 +73,8 @@ const readMin = 8;
 function estimateValues(seen: number, read: number, series: number): number {
   const expected = (values: number): number =>
     values * (1 - Math.max(0, 1 - read / series) ** (series / values));
-  let [low, high] = [seen, Math.max(seen, series)];
+  let low = seen;
+  let high = Math.max(seen, series);
   while (high - low > 0.25 + low / 200) {
     const middle = Math.sqrt(low * high);
     if (expected(middle) < seen) low = middle;

@@ -11,7 +11,9 @@ import { scrapeMillisOf } from "./scrape-times.ts";
 export type CollectorDependencies = ResponderDependencies &
   Pick<Findings, "isMisnamed" | "objectionTo">;
 
-const [metricsMax, groupsMax, pointKeysMax] = [200, 200, 10];
+const metricsMax = 200;
+const groupsMax = 200;
+const pointKeysMax = 10;
 
 /** Merges the sketches of all processes into the counts of the cluster, and answers explosions. */
 export class Collector {

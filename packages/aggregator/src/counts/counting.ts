@@ -123,7 +123,8 @@ export class Counting {
       path: exchangePath,
       access,
       handle: async ({ request, response, query }) => {
-        const [collector, body] = [this.#collector, await readBody(request, censusBytesMax)];
+        const collector = this.#collector;
+        const body = await readBody(request, censusBytesMax);
         if (collector === undefined) throw new HttpError(404, offMessage);
         try {
           await collector.add(body);
@@ -152,7 +153,8 @@ export class Counting {
     const { client, logger } = this.#dependencies;
     const epochMillis = this.#options.countWindowMillis / epochsInWindow;
     const beginMillis = this.#nowMillis();
-    let [epochs, rotatedMillis] = [0, beginMillis];
+    let epochs = 0;
+    let rotatedMillis = beginMillis;
     // The first rounds are short, so that a new cluster soon has counts.
     const pauseMillis = (): number =>
       Math.min(this.#roundMillis, Math.max(1_000, (this.#nowMillis() - beginMillis) / 3));

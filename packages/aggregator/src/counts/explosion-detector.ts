@@ -93,7 +93,8 @@ export function detectExplosions(
   };
   const metrics = sight(before.metrics, now.metrics);
   const jobs = sight(before.jobs, now.jobs);
-  const [formerMetrics, formerJobs] = [new Map(before.metrics), new Map(before.jobs)];
+  const formerMetrics = new Map(before.metrics);
+  const formerJobs = new Map(before.jobs);
   const isSettled = (sighting: Sighting | undefined): boolean =>
     sighting !== undefined && before.atMillis - sighting[0] >= settlingWindows * windowMillis;
   const usuals = new Map(before.cells.filter(([, { seenMillis }]) => isRecent(seenMillis)));

@@ -29,7 +29,8 @@ export class ScrapeTimes {
     if (hash < this.#hash) {
       const { times } = this.#census.tables;
       if (times.get(this.#key)?.count === 1) times.delete(this.#key);
-      [this.#hash, this.#key] = [hash, joinKey(String(hash), this.#cell)];
+      this.#hash = hash;
+      this.#key = joinKey(String(hash), this.#cell);
     }
     const sketch = this.#census.sketchOf("times", this.#key);
     if (sketch === undefined) return false;

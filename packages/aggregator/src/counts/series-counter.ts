@@ -46,7 +46,8 @@ export class SeriesCounter {
    */
   // Hot: test/bench/aggregator.
   add(tenant: string, batch: SeriesBatch): SeriesBatch {
-    const [layout, bytes] = [hashedLayoutOf(batch), viewOf(batch.bytes)];
+    const layout = hashedLayoutOf(batch);
+    const bytes = viewOf(batch.bytes);
     let seed = 0;
     for (let at = 0; at < tenant.length; at++) seed = mix(seed + tenant.charCodeAt(at));
     // Clearing the table only now spares its memory in an instance behind routers, which counts nothing.

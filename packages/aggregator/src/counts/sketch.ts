@@ -27,7 +27,8 @@ export class Sketch {
   /** The number of distinct hashes. @remarks O(2^precision) once it is an estimate. */
   get count(): number {
     if (this.#registers === undefined) return this.#size;
-    const [size, rankMax] = [this.#registers.length, 33 - this.#precision];
+    const size = this.#registers.length;
+    const rankMax = 33 - this.#precision;
     ranks.fill(0);
     for (const rank of this.#registers) ranks[rank] = (ranks[rank] ?? 0) + 1;
     let sum = 0;
@@ -88,7 +89,8 @@ export class Sketch {
   }
 
   #grow(slots: number): void {
-    const [hashes, slotsMax] = [this.#hashes, 1 << (this.#precision - 2)];
+    const hashes = this.#hashes;
+    const slotsMax = 1 << (this.#precision - 2);
     const isExact = hashes.length < slotsMax && slots < Infinity;
     this.#hashes = isExact ? Array<number>(Math.min(slots, slotsMax)).fill(0) : noHashes;
     if (!isExact) this.#registers = new Uint8Array(1 << this.#precision);

@@ -33,7 +33,8 @@ export class Admission {
   #running = 0;
 
   constructor(clock: Clock, timers: Timers) {
-    [this.#clock, this.#timers] = [clock, timers];
+    this.#clock = clock;
+    this.#timers = timers;
   }
 
   /** Runs a request's work now or after queueing. @throws NotReadyError if it would wait too long. */
@@ -51,7 +52,8 @@ export class Admission {
   }
 
   #hasRoom(cost: number): boolean {
-    const [costs, sinceMillis] = [this.#costs, this.#clock.monotonicMillis() - horizonMillis];
+    const costs = this.#costs;
+    const sinceMillis = this.#clock.monotonicMillis() - horizonMillis;
     while ((this.#finished.first?.atMillis ?? Infinity) < sinceMillis)
       costs.finished -= this.#finished.shift()?.cost ?? 0;
     return this.#running < minRequests || costs.running + cost <= costs.finished;

@@ -163,7 +163,8 @@ export class Entrance {
   #passOn(input: PackedInput, held: Held, inspect?: Inspect): Promise<InputCounts> {
     const { clock, counter, passOn } = this.#dependencies;
     const { source, tenant = "" } = input;
-    const [beganMillis, canRepeat] = [clock.monotonicMillis(), input.format !== "statsd"];
+    const beganMillis = clock.monotonicMillis();
+    const canRepeat = input.format !== "statsd";
     const receivedMillis = input.receivedMillis - clock.stepMillis();
     const read = readBatch({ ...input, receivedMillis }, { scratch: this.#scratch });
     inspect?.(read);
@@ -186,7 +187,8 @@ function timesOf({ numbers, sampleCount }: SeriesBatch): {
   readonly oldestMillis: number;
   readonly newestMillis: number;
 } {
-  let [oldestMillis, newestMillis] = [sampleCount === 0 ? 0 : Infinity, -Infinity];
+  let oldestMillis = sampleCount === 0 ? 0 : Infinity;
+  let newestMillis = -Infinity;
   for (let at = 0; at < sampleCount; at++) {
     const atMillis = numbers[2 * at] ?? 0;
     if (atMillis < oldestMillis) oldestMillis = atMillis;

@@ -51,7 +51,8 @@ export class MixedResources {
     if (nowMillis - this.#warnedMillis < quietMillis) return;
     const { bytes, layout, numbers, seriesCount } = batch;
     const { stride, labelsBegin, labelsEnd, notesBegin, end, samplesEnd } = seriesLayout;
-    const [view, notes] = [viewOf(bytes), new NotesReader(batch)];
+    const view = viewOf(bytes);
+    const notes = new NotesReader(batch);
     for (let at = 0, stream = 0, isCounter = false; at < seriesCount * stride; at += stride) {
       const before = stream;
       stream = view.getInt32((layout[at + end] ?? 0) - 4, true);
@@ -59,7 +60,8 @@ export class MixedResources {
       notes.read(layout[at + notesBegin] ?? 0, layout[at + end] ?? 0);
       isCounter = notes.kind === "counter";
       if (!isCounter && (stream === before || notes.hasInstance)) continue;
-      const [from, to] = [layout[at + labelsBegin] ?? 0, layout[at + labelsEnd] ?? 0];
+      const from = layout[at + labelsBegin] ?? 0;
+      const to = layout[at + labelsEnd] ?? 0;
       const last = 2 * (layout[at + samplesEnd] ?? 0) - 2;
       const startMillis = isCounter ? notes.startMillis : 0;
       const seen = {

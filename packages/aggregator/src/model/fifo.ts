@@ -17,12 +17,16 @@ export class Fifo<Item> implements Iterable<Item> {
   }
 
   shift(): Item | undefined {
-    if (this.#older.length === 0) [this.#older, this.#newer] = [this.#newer.reverse(), []];
+    if (this.#older.length === 0) {
+      this.#older = this.#newer.reverse();
+      this.#newer = [];
+    }
     return this.#older.pop();
   }
 
   clear(): void {
-    [this.#older, this.#newer] = [[], []];
+    this.#older = [];
+    this.#newer = [];
   }
 
   [Symbol.iterator](): Iterator<Item> {

@@ -63,7 +63,8 @@ export async function withoutZeros(
   needless: Uint8Array,
   nextTurn: () => Promise<unknown>,
 ): Promise<Flush> {
-  let [{ samples }, series] = [flush, 0];
+  let { samples } = flush;
+  let series = 0;
   const requests: Uint8Array[] = [];
   for (const bytes of flush.requests) {
     const { body, destination, cursor } = open(bytes);
@@ -106,7 +107,8 @@ function open(bytes: Uint8Array): {
   readonly place: string;
 } {
   const request = decodeQueued(bytes);
-  const [body, { destination }] = [plainBody(request), request];
+  const body = plainBody(request);
+  const { destination } = request;
   const place = JSON.stringify([
     destination.tenant,
     destination.isFinest,

@@ -392,7 +392,8 @@ export function countSamples(request: Uint8Array): number {
 /** Looks for start times and custom buckets in a request. */
 export function findExtras(request: Uint8Array): Extras {
   const cursor = new SeriesCursor(request);
-  let [hasStartTimes, hasCustomBuckets] = [false, false];
+  let hasStartTimes = false;
+  let hasCustomBuckets = false;
   while (cursor.next()) {
     while (cursor.nextField()) {
       hasStartTimes ||= cursor.isSample && cursor.startBegin !== -1;

@@ -114,7 +114,8 @@ export class Closer {
   /** The time up to which all windows may be closed, and the time up to which complete windows may. */
   #decide(): readonly [closableMillis: number, earlyMillis: number] {
     const { log, senders, watermark } = this.#dependencies;
-    const [{ now, watermarks }, { deliveries, closedMillis }] = [senders, log.state];
+    const { now, watermarks } = senders;
+    const { deliveries, closedMillis } = log.state;
     const { latenessMillis } = this.#options;
     const own = watermark();
     if (own !== undefined) watermarks.hear(own);

@@ -83,7 +83,8 @@ export class Deliveries {
    * Slightly more than the longest time that a recent sample took to arrive; Infinity until that is known.
    */
   delayMillis(now: Moment): number {
-    const [[millis, firstMillis], { latenessMillis }] = [this.known.delays, this.#settings];
+    const [millis, firstMillis] = this.known.delays;
+    const { latenessMillis } = this.#settings;
     if (now.logMillis - firstMillis < 4 * latenessMillis) return Infinity;
     return 1.2 * Math.max(0, millis) + latenessMillis / 20;
   }
@@ -101,8 +102,10 @@ export class Deliveries {
     const { at, source, newestMillis, oldestMillis, heardMillis, watermarks } = request;
     const { logMillis } = (known.at = at ?? this.momentAt(request.receivedMillis));
     // A leader of an earlier release logs neither times nor watermarks, so its entries outdate the last ones.
-    if (watermarks !== undefined || at === undefined)
-      [known.watermarks, known.watermarksMillis] = [watermarks, logMillis];
+    if (watermarks !== undefined || at === undefined) {
+      known.watermarks = watermarks;
+      known.watermarksMillis = logMillis;
+    }
     if (request.expectsDisorder === true) known.disorderMillis = logMillis;
     if (request.lines?.isSingle === false) known.linesMillis = logMillis;
     if (heardMillis !== undefined) this.#note(heardMillis);
@@ -149,7 +152,8 @@ export class Deliveries {
    * @param oldestMillis - The oldest timestamp of the samples that rules aggregate, if there are any.
    */
   #note(newestMillis: number, source?: string, oldestMillis: number = Infinity): void {
-    const [{ known }, { latenessMillis }] = [this, this.#settings];
+    const { known } = this;
+    const { latenessMillis } = this.#settings;
     const { logMillis, wallMillis } = known.at;
     const periodMillis = patientLatenesses * latenessMillis;
     const lagMillis = Math.max(0, wallMillis - newestMillis);
@@ -165,7 +169,8 @@ export class Deliveries {
     if (reachedMillis > known.newestMillis) {
       const driftMillis = maxDrift * (logMillis - known.arrivedMillis);
       known.bestLagMillis = Math.min(lagMillis, known.bestLagMillis + driftMillis);
-      [known.newestMillis, known.arrivedMillis] = [reachedMillis, logMillis];
+      known.newestMillis = reachedMillis;
+      known.arrivedMillis = logMillis;
     }
     if (lagMillis > latenessMillis / 2) {
       known.slowMillis = logMillis;
@@ -177,8 +182,10 @@ export class Deliveries {
   }
 
   #noteSender(source: string, newestMillis: number, oldestMillis: number): void {
-    const [{ late, at }, { latenessMillis }] = [this.known, this.#settings];
-    const [nowMillis, lagMillis] = [at.logMillis, at.wallMillis - newestMillis];
+    const { late, at } = this.known;
+    const { latenessMillis } = this.#settings;
+    const nowMillis = at.logMillis;
+    const lagMillis = at.wallMillis - newestMillis;
     for (const [each, { seenMillis }] of late) {
       if (nowMillis - seenMillis <= patienceMillis && late.size < maxSenders) break;
       late.delete(each);

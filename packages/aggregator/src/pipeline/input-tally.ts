@@ -45,7 +45,8 @@ export class InputTally {
     counts.samples += batch.sampleCount;
     counts.newSeries += newSeries;
     const skipped: InputCounts["skipped"][number][] = [];
-    let [all, histograms] = [batch.sampleCount, batch.histograms.size];
+    let all = batch.sampleCount;
+    let histograms = batch.histograms.size;
     this.samples += all;
     for (const [cause, each] of rejected) {
       this.rejected[cause] += each.samples;

@@ -106,7 +106,9 @@ export class Log implements LogHead {
     journal: Journal | undefined,
     queue: FlushQueue,
   ) {
-    [this.#options, this.#dependencies, this.#journal] = [options, dependencies, journal];
+    this.#options = options;
+    this.#dependencies = dependencies;
+    this.#journal = journal;
     this.queue = queue;
     this.#disk = new DiskWatch(
       options.dataDirectory ?? "",
@@ -221,7 +223,8 @@ export class Log implements LogHead {
     onPosition: (position: Position) => void,
   ): Promise<AsyncGenerator<Uint8Array> | undefined> {
     if (!this.isIdle || this.#journal === undefined) return undefined;
-    const [journal, queue] = [this.#journal, this.queue];
+    const journal = this.#journal;
+    const queue = this.queue;
     return await this.#exclusively(async () => {
       const isMade = await this.#checkpoint(() =>
         onPosition({ term: this.term, index: this.index }),
@@ -285,7 +288,10 @@ export class Log implements LogHead {
   }
 
   #setPosition({ term, index }: Position): void {
-    [this.term, this.index, this.written, this.#unsynced] = [term, index, index, []];
+    this.term = term;
+    this.index = index;
+    this.written = index;
+    this.#unsynced = [];
     this.tail.reset({ term, index });
   }
 
@@ -373,7 +379,8 @@ export class Log implements LogHead {
     const { timers } = this.#dependencies;
     this.#isSyncing = true;
     while (this.#unsynced.length > 0 && this.#journalState !== "broken") {
-      const [unsynced, count] = [this.#unsynced, this.#unsynced.length];
+      const unsynced = this.#unsynced;
+      const count = this.#unsynced.length;
       const paused = sleep(timers, syncMillis);
       try {
         await journal.sync();
@@ -409,7 +416,10 @@ export class Log implements LogHead {
       this.#deferred = undefined;
       for (const entry of deferred.splice(0)) state.apply(entry, false);
     };
-    if (this.#journalState === "broken") [this.#journalState, this.#unsynced] = ["mending", []];
+    if (this.#journalState === "broken") {
+      this.#journalState = "mending";
+      this.#unsynced = [];
+    }
     onSnapshot?.();
     try {
       const parts = state.snapshot({ replica, term, index });
@@ -421,7 +431,8 @@ export class Log implements LogHead {
       resume();
     }
     if (this.#journalState !== "mending") return true;
-    [this.#journalState, this.written] = ["whole", this.index];
+    this.#journalState = "whole";
+    this.written = this.index;
     this.#disk.mend();
     this.onProgress?.();
     return true;

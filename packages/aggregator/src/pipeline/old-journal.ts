@@ -73,7 +73,8 @@ export function redoInput(
   const arrival = { tenant: "", receivedMillis, canRepeat: format !== "statsd" };
   state.ingest(readBatch(input, { isConfirmed: true }), arrival);
   for (const [key, atMillis, value] of unknown) {
-    const [row, last] = [rowOf(key), lastValues.get(key)];
+    const row = rowOf(key);
+    const last = lastValues.get(key);
     const binding = row === absent ? undefined : bindings.get(table.states.ownerAt(row));
     if (binding === undefined || atMillis < binding.fromMillis) lastValues.set(key, value);
     else if (lastValues.delete(key) && last !== undefined && binding.type === "counter")

@@ -15,7 +15,8 @@ export class Senders {
   #offsetMillis: number | undefined;
 
   constructor(latenessMillis: number, clock: SteadyClock) {
-    [this.#latenessMillis, this.clock] = [latenessMillis, clock];
+    this.#latenessMillis = latenessMillis;
+    this.clock = clock;
     this.watermarks = new Watermarks(latenessMillis, clock);
   }
 
@@ -36,7 +37,8 @@ export class Senders {
     receivedMillis,
     closedMillis,
   }: Pick<StateMachine, "deliveries" | "receivedMillis" | "closedMillis">): void {
-    const [{ now }, { at, watermarks, watermarksMillis }] = [this, deliveries.known];
+    const { now } = this;
+    const { at, watermarks, watermarksMillis } = deliveries.known;
     const own = this.#offsetMillis === undefined ? deliveries.momentAt(now.wallMillis) : now;
     const logMillis = Math.max(own.logMillis, at.logMillis);
     this.#offsetMillis = logMillis - this.clock.monotonicMillis();

@@ -174,7 +174,8 @@ export class Sequencer {
     this.#makeRoom(batch.seriesCount);
     const { state } = log;
     const { types } = state.aggregation.binder;
-    const [entry, typesVersion] = [this.#entryOf(part), types.version];
+    const entry = this.#entryOf(part);
+    const typesVersion = types.version;
     const { receivedMillis } = entry;
     state.ownership.isDivided ||= entry.isDivided;
     const path = part.isSingle === true ? undefined : this.#pathOf(source);

@@ -254,7 +254,8 @@ export class StateMachine {
     this.#rules = rulesOf(config, this.config, this.#rules);
     for (const { ruleSet, options } of config.rules)
       this.work += (ruleSet.length + (options?.length ?? 0)) / ruleBytesPerSample;
-    [this.config, this.shardSet] = [config, config.shardSet];
+    this.config = config;
+    this.shardSet = config.shardSet;
     Object.assign(this.#options, config.settings);
     const placement =
       config.placement === undefined ? undefined : decodePlacement(config.placement);
@@ -330,12 +331,15 @@ export class StateMachine {
     this.#aggregation = restorer.finish();
     this.#ingester = new Ingester(this.#aggregation);
     const { log, shardSet, receivedMillis } = restorer.head ?? {};
-    [this.shardSet, this.receivedMillis] = [shardSet, receivedMillis];
+    this.shardSet = shardSet;
+    this.receivedMillis = receivedMillis;
     this.order.restore(order, log?.deliveries?.at.wallMillis ?? receivedMillis ?? 0);
     this.budgets.ledger.adopt(places, () => true);
     if (log === undefined) return undefined;
-    [this.ownership.isDivided, this.inheritedMillis] = [log.isDivided, log.inheritedMillis];
-    [this.entrance, this.ahead] = [log.entrance, log.ahead];
+    this.ownership.isDivided = log.isDivided;
+    this.inheritedMillis = log.inheritedMillis;
+    this.entrance = log.entrance;
+    this.ahead = log.ahead;
     this.deliveries.known = log.deliveries ?? this.deliveries.known;
     for (const [entrance, serial] of log.serials) this.serials.set(entrance, serial);
     for (const sending of log.sending) this.sending.set(sending.receiver, sending);

@@ -18,7 +18,9 @@ export class Tail {
   }
 
   reset(base: Position): void {
-    [this.#base, this.#entries, this.sizeBytes] = [base, [], 0];
+    this.#base = base;
+    this.#entries = [];
+    this.sizeBytes = 0;
   }
 
   push(entry: EncodedEntry): void {

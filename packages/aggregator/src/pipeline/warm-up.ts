@@ -34,7 +34,10 @@ const names = ["requests_total", "requests_total", "connections", "other"];
 const receivedMillis = Date.UTC(2026, 0);
 /** V8 recompiles code when it meets new objects, so several logs are filled. */
 const logs = 3;
-const [scrapes, requestCount, pods, podSeries] = [2, 12, 10, 40];
+const scrapes = 2;
+const requestCount = 12;
+const pods = 10;
+const podSeries = 40;
 
 export async function warmUp(
   options: LogOptions,
@@ -47,7 +50,8 @@ export async function warmUp(
   const bodies = Array.from({ length: scrapes }, (_, scrape) =>
     keys.map((each) => bodyOf(each, receivedMillis - 40_000 * (scrapes - scrape))),
   ).flat();
-  const [counter, scratch] = [dependencies.counter?.createEmpty(), new Scratch()];
+  const counter = dependencies.counter?.createEmpty();
+  const scratch = new Scratch();
   for (let left = logs; left > 0; left--) {
     const log = await Log.open(
       { ...options, dataDirectory: undefined },

@@ -36,7 +36,8 @@ export class Watermarks implements HoldUps {
   #silentLooks = 0;
 
   constructor(latenessMillis: number, clock: Clock) {
-    [this.#latenessMillis, this.#clock] = [latenessMillis, clock];
+    this.#latenessMillis = latenessMillis;
+    this.#clock = clock;
   }
 
   get blockedAgoMillis(): number {
@@ -176,7 +177,8 @@ export class Watermarks implements HoldUps {
    * @param silentMillis - How long all entrances were silent.
    */
   #noteOutage(endMillis: number, silentMillis = 0): void {
-    const [before, backoff] = [this.#outage, this.#backoff];
+    const before = this.#outage;
+    const backoff = this.#backoff;
     const fromMillis = Math.min(before?.fromMillis ?? Infinity, this.#oldestMillis());
     const pauseMillis = pauseOf(backoff ?? backoffs.prometheus, endMillis - fromMillis);
     const soonMillis = Math.max(before?.soonMillis ?? -Infinity, endMillis + pauseMillis);

@@ -249,7 +249,8 @@ function toFlagSettings(settings: Settings<Shared>): Settings<FlagValues> {
 
 /** Separates the values of those flags, under their keys in {@link Shared}, from the values that are not about receivers. */
 function toFlagsAndRest<Values extends object>(values: Values): [Shared, Rest<Values>] {
-  const [flags, rest]: [object, object] = [{}, {}];
+  const flags: object = {};
+  const rest: object = {};
   for (const [key, value] of Object.entries(values)) {
     if (key.startsWith(flagPrefix)) Reflect.set(flags, key.slice(flagPrefix.length), value);
     else if (!(key in receiverSettings)) Reflect.set(rest, key, value);

@@ -47,7 +47,8 @@ export async function searchRejected(
   const isOrdered = hasSeriesTwice(all);
   const postponed: (readonly [readonly Group[], Rejected])[] = [];
   const tried = new Set<readonly Group[]>();
-  let [failures, saved] = [0, 0];
+  let failures = 0;
+  let saved = 0;
 
   const sendPart = async (part: readonly Group[]): Promise<Rejected | undefined> => {
     const outcome = await send(part.flat());

@@ -222,8 +222,10 @@ export class RemoteWriter {
   }
 
   async #deliver(outgoing: Outgoing, sending: Sending): Promise<void> {
-    const [{ request, tenant }, { clock }] = [outgoing, this.#dependencies];
-    const [sizeBytes, own] = [plainSizeOf(request), this.#tenantLimits.get(tenant)];
+    const { request, tenant } = outgoing;
+    const { clock } = this.#dependencies;
+    const sizeBytes = plainSizeOf(request);
+    const own = this.#tenantLimits.get(tenant);
     const parts = Math.max(this.#sizeLimit.partsFor(sizeBytes), own?.partsFor(sizeBytes) ?? 1);
     if (parts > 1 && (await this.#deliverInParts(outgoing, parts, sending))) return;
     const beganMillis = clock.monotonicMillis();

@@ -114,7 +114,8 @@ class FieldWriter {
 
   copy(begin: number, end: number): void {
     this.#reserve(end - begin);
-    const [source, bytes] = [this.#source, this.#bytes];
+    const source = this.#source;
+    const bytes = this.#bytes;
     let at = this.#at;
     // A loop is faster for a few bytes, because it allocates no view.
     if (end - begin > 48) bytes.set(source.subarray(begin, end), at);
@@ -226,7 +227,8 @@ class Symbols {
     const text = bytes.toString("latin1", begin, end);
     label = this.#labels.get(text);
     if (label === undefined) {
-      let [name, value] = [0, 0];
+      let name = 0;
+      let value = 0;
       for (const reader = new Reader(bytes, begin, end); reader.offset < end;) {
         const tag = reader.tag();
         if (tag === nameTag) name = this.read(reader);
@@ -300,7 +302,10 @@ class Families {
 
   #read(reader: Reader, begin: number): void {
     const outerEnd = reader.enter();
-    let [name, type, help, unit] = ["", 0, 0, 0];
+    let name = "";
+    let type = 0;
+    let help = 0;
+    let unit = 0;
     while (reader.offset < reader.end) {
       const tag = reader.tag();
       if (tag === 0x08) type = reader.uint32();

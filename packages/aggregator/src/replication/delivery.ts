@@ -148,7 +148,8 @@ export class Delivery {
   /** Starts the lanes that have work, and records how far all lanes of each receiver have got. */
   #dispatch(): false {
     const { log, term, receivers, senders } = this.#dependencies;
-    const [{ state, queue }, nowMillis] = [log, senders.clock.monotonicMillis()];
+    const { state, queue } = log;
+    const nowMillis = senders.clock.monotonicMillis();
     for (const receiver of receivers) {
       for (const windowMillis of [passThroughWindow, ...new Map(state.finished).keys()]) {
         const lanes = lanesOf(state, receiver.name, windowMillis);
@@ -254,7 +255,8 @@ export class Delivery {
 
   #passThroughStep(receiver: ResultReceiver, lane: Lane): Step {
     const { client, log, senders, waitGateMillis } = this.#dependencies;
-    const [{ state }, { name }] = [log, lane];
+    const { state } = log;
+    const { name } = lane;
     const id = progressId(passThroughWindow, receiver.name);
     const gateMillis = (): number =>
       Math.min(this.#gateMillis(passThroughWindow, id), waitGateMillis());
@@ -266,7 +268,8 @@ export class Delivery {
     let queue: GatedQueue;
     let feed: PassThroughFeed | undefined;
     return async () => {
-      const [left, { sentMillis }] = [state.sending.get(name), lane];
+      const left = state.sending.get(name);
+      const { sentMillis } = lane;
       if (left !== undefined) {
         const then = new GatedQueue(lane, () => left.gateMillis ?? Infinity);
         const rounds = left.sorted ?? (await roundsBetween(then, sentMillis, left.untilMillis));
@@ -278,7 +281,8 @@ export class Delivery {
       }
       const next = await feed.next(this.#running.size);
       if (next === undefined) return false;
-      const [{ untilMillis, rounds, isSorted }, { withheld }] = [next, queue];
+      const { untilMillis, rounds, isSorted } = next;
+      const { withheld } = queue;
       const sending = {
         receiver: name,
         untilMillis,

@@ -57,7 +57,9 @@ export class Follower {
   ) {
     const { senders, peers } = dependencies;
     const { clock } = senders;
-    [this.term, this.#leader, this.#dependencies] = [term, { url, shardSet }, dependencies];
+    this.term = term;
+    this.#leader = { url, shardSet };
+    this.#dependencies = dependencies;
     this.heardMillis = clock.monotonicMillis();
     this.link = new Link({ id: idOf(leader), url, shardSet }, { clock, connect: peers.connect });
     this.#done = Promise.all([this.#run(), this.#tick()]);
@@ -101,7 +103,8 @@ export class Follower {
           logger.warn("Cannot follow the leader", { problem });
         // A connection that has worked is opened again at once, which shows whether the leader has died.
         if (this.problem === undefined) pauseMillis = 0;
-        [this.problem, this.#matchedMillis] = [problem, -Infinity];
+        this.problem = problem;
+        this.#matchedMillis = -Infinity;
         this.isGone = codeOf(error) === "ECONNREFUSED";
       } finally {
         log.onProgress = this.#report = undefined;
@@ -128,7 +131,8 @@ export class Follower {
     const connection = await wait(peers.follow(this.#leader, signal));
     const incoming = connection.messages[Symbol.asyncIterator]();
     const openedMillis = clock.monotonicMillis();
-    let [isMatched, arrived]: [boolean, LeaderMessage[]] = [false, []];
+    let isMatched: boolean = false;
+    let arrived: LeaderMessage[] = [];
     const report = (): void =>
       connection.write(isMatched ? { kind: "confirm", ...reportOf(log) } : { kind: "waiting" });
     const next = async (): Promise<LeaderMessage> => {
@@ -136,7 +140,8 @@ export class Follower {
         const message = arrived.pop();
         if (message?.kind === "refused") throw new Error(message.reason);
         if (message !== undefined) {
-          [this.heardMillis, this.isGone] = [clock.monotonicMillis(), false];
+          this.heardMillis = clock.monotonicMillis();
+          this.isGone = false;
           if (message.kind === "waiting") continue;
           return message;
         }
@@ -179,7 +184,8 @@ export class Follower {
       senders.note(entry);
       senders.tally.addReplayed(entry.source, entry.samples);
     } else if (message.kind === "heartbeat") {
-      [this.problem, this.#matchedMillis] = [undefined, senders.clock.monotonicMillis()];
+      this.problem = undefined;
+      this.#matchedMillis = senders.clock.monotonicMillis();
       log.tail.trim(message.baseIndex);
       senders.follow(message.logMillis, message.watermarks);
     }

@@ -30,7 +30,8 @@ export class Freshness {
   readonly #waits = new Map<string, { readonly millis: number; readonly sinceMillis?: number }>();
 
   constructor(delays: PassThroughDelays, dependencies: FreshnessDependencies) {
-    [this.#delays, this.#dependencies] = [delays, dependencies];
+    this.#delays = delays;
+    this.#dependencies = dependencies;
   }
 
   /** Counts the time until the result is disposed of as the receiver's. All other delay is the aggregator's. */

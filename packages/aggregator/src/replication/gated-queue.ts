@@ -21,7 +21,8 @@ export class GatedQueue {
 
   /** @param gateMillis - Gives the oldest cut-over whose former owner has not finished, the gate of a wait, or Infinity. */
   constructor(lane: Lane, gateMillis: () => number) {
-    [this.#lane, this.#gateMillis] = [lane, gateMillis];
+    this.#lane = lane;
+    this.#gateMillis = gateMillis;
   }
 
   async next(_windowMillis?: number, afterMillis: number = -Infinity): Promise<Flush | undefined> {

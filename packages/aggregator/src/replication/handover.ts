@@ -39,7 +39,8 @@ export class Handover {
    */
   async fit(flush: Flush, id: string, signal: AbortSignal): Promise<Flush> {
     const { client, logger, log, term } = this.#dependencies;
-    const [known, pause] = [log.state.sending.get(id), () => nextTurn(client.runtime.timers)];
+    const known = log.state.sending.get(id);
+    const pause = () => nextTurn(client.runtime.timers);
     if (known?.untilMillis === flush.endMillis && known.needlessZeros !== undefined)
       return await withoutZeros(flush, known.needlessZeros, pause);
     const { ownership, lastFlushes } = log.state;

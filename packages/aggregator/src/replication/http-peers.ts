@@ -137,7 +137,8 @@ class PartStream implements Connection<RoutedPart, Receipt | Refusal> {
   #dueResponses = 0;
 
   constructor(request: Writable, response: AsyncIterable<string>, clock: Clock) {
-    [this.#request, this.#clock] = [request, clock];
+    this.#request = request;
+    this.#clock = clock;
     this.messages = this.#read(response);
   }
 
@@ -177,7 +178,8 @@ async function* readLeader(
 ): AsyncGenerator<readonly LeaderMessage[]> {
   for await (const frames of readFrames(chunks))
     yield frames.map((frame) => {
-      const [kind, encoded] = [binaryKinds[frame[0] ?? 0], frame.subarray(1)];
+      const kind = binaryKinds[frame[0] ?? 0];
+      const encoded = frame.subarray(1);
       return kind === undefined ? toMessage<LeaderMessage>(encoded) : { kind, encoded };
     });
 }

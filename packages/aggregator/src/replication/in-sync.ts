@@ -75,7 +75,8 @@ export async function candidateUrls(
 
 export async function readKeptSet(file: KeptFields): Promise<KeptSet | undefined> {
   const fields = await file.read();
-  const [set, { shardSet, revision }] = [toSet(fields), fields];
+  const set = toSet(fields);
+  const { shardSet, revision } = fields;
   const isWhole = typeof shardSet === "number" && typeof revision === "number";
   return set && isWhole ? { ...set, shardSet, revision } : undefined;
 }
@@ -151,7 +152,8 @@ export class SetKeys {
    * @throws The store's error; the write may still happen then.
    */
   async write(set: InSyncSet, signal: AbortSignal): Promise<boolean> {
-    const [txn, { kept }] = [this.#guarded(), this];
+    const txn = this.#guarded();
+    const { kept } = this;
     if (kept?.leader === set.leader && set.members.some((each) => !kept.members.includes(each))) {
       // A new member may begin a term, so a leader that restarts without the store must know of it.
       const wider = { ...kept, members: [...new Set([...kept.members, ...set.members])] };
@@ -199,7 +201,8 @@ export class SetKeys {
   #note(kv: KeyValue | undefined, readRevision: number): void {
     // The watch can be behind the response to a transaction.
     if (readRevision >= this.#readRevision) {
-      [this.#readRevision, this.#revision] = [readRevision, kv?.modRevision ?? 0];
+      this.#readRevision = readRevision;
+      this.#revision = kv?.modRevision ?? 0;
       this.stored = parseSet(kv);
       if ((this.stored?.term ?? -1) >= (this.known?.term ?? 0)) this.known = this.stored;
       const isKept = this.kept?.revision === this.#revision && this.kept.term === this.known?.term;

@@ -23,8 +23,11 @@ export class Lane {
   readonly #state: StateMachine;
 
   constructor(state: StateMachine, receiver: string, windowMillis: number, tenant: string) {
-    [this.#state, this.receiver, this.windowMillis] = [state, receiver, windowMillis];
-    [this.tenant, this.name] = [tenant, laneName(receiver, tenant)];
+    this.#state = state;
+    this.receiver = receiver;
+    this.windowMillis = windowMillis;
+    this.tenant = tenant;
+    this.name = laneName(receiver, tenant);
   }
 
   /** The receiver has the tenant's part of all flushes up to this end. */

@@ -98,7 +98,9 @@ export class Leader implements Term {
   /** @param set - What this replica has written to begin the term. @param previous - The leader before, if any. */
   constructor(set: InSyncSet, previous: string | undefined, dependencies: LeaderDependencies) {
     const { log } = dependencies;
-    [this.term, this.#set, this.#dependencies] = [set.term, set, dependencies];
+    this.term = set.term;
+    this.#set = set;
+    this.#dependencies = dependencies;
     this.#members = new Set(set.members.filter((replica) => replica !== log.replica));
     for (const replica of new Set([...this.#members, previous ?? log.replica]))
       if (replica !== log.replica) this.#add(replica);
@@ -221,7 +223,8 @@ export class Leader implements Term {
         index += entries.length;
         if (follower.isHeartbeatDue) {
           const { senders } = this.#dependencies;
-          const [{ logMillis }, watermarks] = [senders.now, senders.watermarks.save()];
+          const { logMillis } = senders.now;
+          const watermarks = senders.watermarks.save();
           next.push({ kind: "heartbeat", baseIndex: tail.baseIndex, logMillis, watermarks });
           follower.isHeartbeatDue = false;
         }
@@ -398,7 +401,8 @@ export class Leader implements Term {
   /** Commits what all awaited replicas have, frees what no follower needs, and wakes those that stream. */
   #advance(): void {
     const { log } = this.#dependencies;
-    let [{ written, synced, index: keptIndex }, members] = [log, 0];
+    let { written, synced, index: keptIndex } = log;
+    let members = 0;
     for (const follower of this.#followers) {
       const isMember = this.#members.has(follower.replica);
       if (isMember) members += 1;
@@ -435,7 +439,8 @@ export class Leader implements Term {
           for (const replica of followers) this.#members.add(replica);
           isUncertain = true;
           if (await keys.write(set, this.signal)) {
-            [this.#members, isUncertain] = [new Set(followers), false];
+            this.#members = new Set(followers);
+            isUncertain = false;
             logger.info("In sync", { replicas: set.members.map(idOf) });
             this.#advance();
           }

@@ -77,7 +77,9 @@ export class Leadership {
   ) {
     const { client, senders } = dependencies;
     const { timers, tracer } = client.runtime;
-    [this.#options, this.#membership, this.#dependencies] = [options, membership, dependencies];
+    this.#options = options;
+    this.#membership = membership;
+    this.#dependencies = dependencies;
     senders.lead(dependencies.log.state);
     const problem = (): string | undefined =>
       this.#state === "resigning" ? "the leader resigns" : this.#sequencer.problem();
@@ -137,7 +139,8 @@ export class Leadership {
    */
   async resign({ isLeaving = false }: { readonly isLeaving?: boolean } = {}): Promise<boolean> {
     const { leader } = this;
-    const [{ timers }, { watch }] = [this.#dependencies.client.runtime, this.#dependencies];
+    const { timers } = this.#dependencies.client.runtime;
+    const { watch } = this.#dependencies;
     const keys = this.#membership?.keys;
     if (keys === undefined || leader.successor === undefined || watch.isAway) return false;
     if (this.#state !== "leading") return this.#state === "resigning";
@@ -148,7 +151,8 @@ export class Leadership {
       const hasDisk = this.#dependencies.log.diskProblem === undefined;
       if (hasDisk) await within(timers, requestMillis, leader.committed("synced"));
       for (let ticks = 0; ticks < requestMillis / tickMillis && !leader.signal.aborted; ticks++) {
-        const [{ stored }, { successor }] = [keys, leader];
+        const { stored } = keys;
+        const { successor } = leader;
         if (stored === undefined || successor === undefined) return false;
         // A successor whose key does not name its log yet would count as dead, and lose the term again.
         const url = keys.candidates.find(({ replica }) => replica === successor)?.url;
@@ -170,7 +174,9 @@ export class Leadership {
 
   async #work(guard: (task: Promise<void>) => Promise<void>): Promise<void> {
     const { log, senders } = this.#dependencies;
-    const [{ state }, { leader, closer }, membership] = [log, this, this.#membership];
+    const { state } = log;
+    const { leader, closer } = this;
+    const membership = this.#membership;
     const origin = { isFirst: log.term === 0, shardSet: state.shardSet };
     const isUpgraded = origin.isFirst && !log.isEmpty;
     this.configure();

@@ -69,7 +69,8 @@ export class Link {
   }
 
   close(): void {
-    [this.#isClosed, this.#failure] = [true, this.#error("it has left")];
+    this.#isClosed = true;
+    this.#failure = this.#error("it has left");
     for (const pipe of this.#pipes) this.#end(pipe, "it has left");
   }
 

@@ -43,7 +43,8 @@ export async function keepPresent(
         previous: true,
         signal,
       });
-      [lease, pauseMillis] = [granted, renewalMillis];
+      lease = granted;
+      pauseMillis = renewalMillis;
       // The previous lease is from the last renewal, or from before a crash.
       await revoke(previous?.lease).catch(() => undefined);
       await announcer.succeeded(signal);

@@ -28,7 +28,8 @@ export async function writeProgress(
   endMillis: number,
   signal: AbortSignal,
 ): Promise<void> {
-  const [key, end] = [`${keys.prefix}${sentPart}${id}`, String(endMillis)];
+  const key = `${keys.prefix}${sentPart}${id}`;
+  const end = String(endMillis);
   // A write that timed out may still be applied after later ones, so a greater end is never
   // overwritten. All ends have 13 digits, so comparing them as text compares the times.
   const advance = keys.client

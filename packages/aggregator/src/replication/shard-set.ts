@@ -56,7 +56,8 @@ export class ShardSet {
 
   constructor(options: ShardSetOptions, dependencies: LeadershipDependencies) {
     const { client, log } = dependencies;
-    [this.#options, this.#dependencies] = [options, dependencies];
+    this.#options = options;
+    this.#dependencies = dependencies;
     const keys = (this.keys = new SetKeys(options, client, this.#left.signal));
     this.candidacy = new Candidacy(options, { ...dependencies, keys, replica: () => log.replica });
     this.#startedMillis = client.runtime.clock.monotonicMillis();
@@ -147,7 +148,8 @@ export class ShardSet {
   }
 
   async #forward(part: RoutedPart, leftMillis: number): Promise<Receipt> {
-    const [{ client }, follower] = [this.#dependencies, this.#follower];
+    const { client } = this.#dependencies;
+    const follower = this.#follower;
     if (follower === undefined || part.via !== undefined || this.#obstacle !== undefined) {
       const problem = this.#obstacle ?? "the shard set has no leader just now";
       throw new NotReadyError(problem, { isFinal: this.#obstacle !== undefined });
@@ -179,7 +181,8 @@ export class ShardSet {
       if (watch.isSilent) this.#silentMillis = clock.monotonicMillis();
       if (this.isFollowing) this.#ledMillis = clock.monotonicMillis();
       if (known?.term !== term) {
-        [term, this.#termMillis] = [known?.term, clock.monotonicMillis()];
+        term = known?.term;
+        this.#termMillis = clock.monotonicMillis();
         await this.#follow(known);
       }
       const set = await this.#tryClaim().catch((error: unknown) => {
@@ -196,7 +199,8 @@ export class ShardSet {
       await this.#follow(undefined);
       while (!log.isIdle) await log.idle();
       if (!signal.aborted) await this.#lead(set, known?.leader);
-      [term, this.#ledMillis] = [undefined, clock.monotonicMillis()];
+      term = undefined;
+      this.#ledMillis = clock.monotonicMillis();
     }
     await this.#follow(undefined);
   }
@@ -260,15 +264,18 @@ export class ShardSet {
   #view(): ElectionView {
     const { client, log } = this.#dependencies;
     const { id, url, shardSet, ttlSeconds } = this.#options;
-    const [{ known: set, candidates }, { replica, isEmpty, isIdle }] = [this.keys, log];
+    const { known: set, candidates } = this.keys;
+    const { replica, isEmpty, isIdle } = log;
     const nowMillis = client.runtime.clock.monotonicMillis();
     const running = candidates.flatMap((each) => each.replica ?? []);
     const earlierId = candidates.find(
       (each) => each.replica === undefined && (each.id !== id || each.url !== url),
     )?.id;
     if (earlierId !== undefined) this.#heldMillis = nowMillis;
-    if (othersOf({ replica, set, running }).length > 0)
-      [this.#heldMillis, this.#obstacle] = [nowMillis, undefined];
+    if (othersOf({ replica, set, running }).length > 0) {
+      this.#heldMillis = nowMillis;
+      this.#obstacle = undefined;
+    }
     const silentMillis = nowMillis - (this.#follower?.heardMillis ?? this.#termMillis);
     // A live leader may have lost its key in an outage of the store that ended before this process began.
     const storeMillis = Math.max(
@@ -359,7 +366,8 @@ export class ShardSet {
   }
 
   async #claim(followers: readonly string[]): Promise<InSyncSet | undefined> {
-    const [{ log }, term] = [this.#dependencies, this.#nextTerm()];
+    const { log } = this.#dependencies;
+    const term = this.#nextTerm();
     const members = [log.replica, ...followers.toSorted()];
     const set = { term, leader: log.replica, url: this.#options.url, members };
     this.#hasClaimed = true;

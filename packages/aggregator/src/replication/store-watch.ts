@@ -88,7 +88,8 @@ export class StoreWatch {
   get oldRulesMillis(): number | undefined {
     if (!this.isAway || (!this.#hasRead && this.#recalled === undefined)) return undefined;
     const millis = this.#silentMillis();
-    const [heard, sinceMillis] = [this.#heard, this.#dependencies.clock.monotonicMillis() - millis];
+    const heard = this.#heard;
+    const sinceMillis = this.#dependencies.clock.monotonicMillis() - millis;
     const isBehind = heard && heard.millis >= sinceMillis && this.#lacks(heard.revisions);
     // Senders do not keep samples forever, so after `patienceMillis` even outdated rules are used.
     return isBehind && millis <= patienceMillis ? undefined : millis;
@@ -126,7 +127,8 @@ export class StoreWatch {
 
   /** Counts the store's silence. The caller must call it every {@link tickMillis}. */
   tick(): void {
-    const [{ ticks, millis: before }, millis] = [this.#silence, this.#silentMillis()];
+    const { ticks, millis: before } = this.#silence;
+    const millis = this.#silentMillis();
     // A store that returns confirms the rules and the placement in turn. It is away until it has confirmed both.
     this.#silence = { ticks: millis > before || this.isAway ? ticks + 1 : 0, millis };
     const areOld = this.oldRulesMillis !== undefined;
@@ -152,7 +154,9 @@ export class StoreWatch {
         for await (const found of store.watch({ signal, age })) {
           if (!this.#hasRead) await this.#checkWorkers(found, signal);
           const stored = placement === undefined ? found : { placement, version: 0, revision: 0 };
-          [this.placement, this.#placementProblem, this.#hasRead] = [stored, undefined, true];
+          this.placement = stored;
+          this.#placementProblem = undefined;
+          this.#hasRead = true;
           this.#recalled = undefined;
           this.#read.resolve();
           yield stored;

@@ -60,7 +60,8 @@ export class Route {
     if (problem === undefined && this.problem !== undefined)
       this.#logger.info("An instance is up", { id });
     this.#watch.hear(receipt?.revisions);
-    [this.problem, this.receipt] = [problem, receipt];
+    this.problem = problem;
+    this.receipt = receipt;
     if (receipt !== undefined) this.#sentSamples += samples;
     return receipt;
   }

@@ -287,7 +287,10 @@ export class Router {
       const sinceMillis = Math.max(set.downMillis ?? Infinity, waitMillis && this.#silentMillis);
       return hasLeft && nowMillis - sinceMillis >= waitMillis ? number : [];
     });
-    if (gone.join() !== this.#gone.join()) [this.#gone, this.#splitter] = [gone, undefined];
+    if (gone.join() !== this.#gone.join()) {
+      this.#gone = gone;
+      this.#splitter = undefined;
+    }
   }
 
   #setOf(shardSet: number): ReplicaSet {

@@ -138,7 +138,9 @@ export class Splitter {
     const { numbers, histograms, seriesCount } = batch;
     const { layout } = batch;
     let isHashed = false;
-    const [series, shards, notes] = [this.#series, this.#shards, new NotesReader(batch)];
+    const series = this.#series;
+    const shards = this.#shards;
+    const notes = new NotesReader(batch);
     const shardCount = table.originals.length;
     series.bytes = viewOf(batch.bytes);
     for (let index = 0, first = 0; index < seriesCount; index++) {
@@ -217,7 +219,9 @@ export class Splitter {
   /** The bytes of some series, and of all metadata. They are valid until the next call. */
   #copy({ bytes, layout, metadata }: SeriesBatch, { indexes, count }: Lane): Uint8Array {
     const work = this.#work;
-    let [length, runBegin, runEnd] = [bytes.length, 0, 0];
+    let length = bytes.length;
+    let runBegin = 0;
+    let runEnd = 0;
     const append = (begin: number, end: number): void => {
       if (begin !== runEnd) {
         work.copyWithin(length, runBegin, runEnd);

@@ -33,7 +33,8 @@ export class Namesakes {
   }
 
   remove(key: DataView, end: number, row: number): void {
-    const [id, next] = [this.#keys.find(key, 0, end), this.next(row)];
+    const id = this.#keys.find(key, 0, end);
+    const next = this.next(row);
     this.#link((this.#links[2 * row + 1] ?? 0) - 1, next);
     this.#links[2 * row] = 0;
     if (next === row) this.#keys.remove(id);

@@ -197,7 +197,9 @@ export class StateArray {
    * so the caller must be done with one before it writes a state or asks for the next.
    */
   snapshot(count: number): Blocks {
-    [this.#unsavedBegin, this.#unsavedEnd, this.#copies] = [0, count, []];
+    this.#unsavedBegin = 0;
+    this.#unsavedEnd = count;
+    this.#copies = [];
     return { totalBytes: count * stateBytes, blocks: this.#unsavedBlocks() };
   }
 

@@ -73,7 +73,8 @@ export function readFlush(files: FileSystem, path: string): Promise<FlushContent
     const head = await readHead(handle);
     if (head === undefined) return undefined;
     const requests: Uint8Array[] = [];
-    let [sizeBytes, damaged] = [0, 0];
+    let sizeBytes = 0;
+    let damaged = 0;
     for (let at = headBytes(0); at < head.length; at += 8) {
       const request = new Uint8Array(head.readUInt32LE(at));
       const isWhole = (await readInto(handle, request, head.length + sizeBytes)) === request.length;

@@ -128,7 +128,8 @@ export class Journal {
    * @throws FileSystemError
    */
   async save(parts: AsyncIterable<TransferredState>, timers: Timers): Promise<void> {
-    const [files, number] = [this.#files, this.#newest];
+    const files = this.#files;
+    const number = this.#newest;
     const path = this.#path("state", number);
     const writer = await RecordWriter.create(files, `${path}${partSuffix}`);
     try {

@@ -9,7 +9,9 @@ export class KeptFields {
   #written: Promise<unknown> = Promise.resolve();
 
   constructor(files: FileSystem, directory: string, name: string) {
-    [this.#files, this.#directory, this.#path] = [files, directory, `${directory}/${name}.json`];
+    this.#files = files;
+    this.#directory = directory;
+    this.#path = `${directory}/${name}.json`;
   }
 
   /** @returns No fields if the file is missing or unreadable. */

@@ -182,6 +182,7 @@ function decode(record: Uint8Array): Flush | undefined {
     end += sizeBytes;
     return new Uint8Array(record.buffer, record.byteOffset + end - sizeBytes, sizeBytes);
   });
-  const [endMillis, samples] = [head.readDoubleLE(8), head.readDoubleLE(16)];
+  const endMillis = head.readDoubleLE(8);
+  const samples = head.readDoubleLE(16);
   return { windowMillis: passThroughWindow, endMillis, requests, samples };
 }

@@ -78,7 +78,8 @@ const shape = shared<Omit<Plan, "key" | "stream">>({
 export const planCodec: Codec<Plan> = {
   write: (value) => [value.key, value.stream, shape.write(value)],
   read: (stored) => {
-    const [key, stream] = [text.read(fieldOf(stored, "0")), text.read(fieldOf(stored, "1"))];
+    const key = text.read(fieldOf(stored, "0"));
+    const stream = text.read(fieldOf(stored, "1"));
     const read = shape.read(fieldOf(stored, "2"));
     return planOf(key, stream, read.tenant, read, read);
   },

@@ -118,7 +118,8 @@ export function encodeStateChunks(state: TransferredState): readonly Uint8Array[
   serializer.writeValue(Object.assign({ version }, statePart.write(state)));
   const frame = serializer.releaseBuffer();
   // The bytes are the record's last field. Only its end tag and its number of fields follow.
-  const [before, after] = [frame.subarray(0, -2), frame.subarray(-2)];
+  const before = frame.subarray(0, -2);
+  const after = frame.subarray(-2);
   return [literalHead(frame.length + content.length), before, content, after];
 }
 

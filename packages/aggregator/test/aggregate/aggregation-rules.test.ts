@@ -122,7 +122,8 @@ test("histogram_bucket outputs are totals that continue until their input is sta
   it.add(series("x", { 10: 1, 20: 1, 70: 0, 80: -1, 130: "stale" }));
   it.close(60);
   it.restart();
-  const [zero, one] = ["h{vmrange=0...1.000e-09}", "h{vmrange=8.799e-01...1.000e+00}"];
+  const zero = "h{vmrange=0...1.000e-09}";
+  const one = "h{vmrange=8.799e-01...1.000e+00}";
   assert.deepEqual(it.close(180), {
     [`${one} @120`]: 2,
     [`${zero} @60.001`]: 0,
@@ -149,7 +150,8 @@ test("samples kept for a rule stop counting when the rule is no longer in force"
 });
 
 suite("deduplication of two HA scrapers", () => {
-  const [a, b] = ['x_total{replica="a"}', 'x_total{replica="b"}'];
+  const a = 'x_total{replica="a"}';
+  const b = 'x_total{replica="b"}';
 
   test("counts a counter once, in any order, even when one scraper dies", () => {
     const samples = [

@@ -10,8 +10,11 @@ import { Ingester } from "../../src/aggregate/ingester.ts";
 import { type Given, Harness, rollup } from "./harness.ts";
 
 const pod = (name: string | number, metric = "requests") => `${metric}{route="/a",pod="${name}"}`;
-const [a, b, c] = [pod(1), pod(2), pod(3)];
-const [countA, countB] = [pod(1, "requests_total"), pod(2, "requests_total")];
+const a = pod(1);
+const b = pod(2);
+const c = pod(3);
+const countA = pod(1, "requests_total");
+const countB = pod(2, "requests_total");
 /** The expected results of one output series, from a table of seconds and values. */
 const at = (values: Record<number, unknown>, series = "by_route{route=/a}") =>
   Object.fromEntries(
@@ -307,7 +310,8 @@ suite("StatsD's deltas, timers, sets and gauge changes", () => {
 suite("native histograms", () => {
   test("are summed to a running total across resets and restarts", () => {
     const it = new Harness(rollup({ aggregation: "[Sum, Max]" }));
-    const [fine, coarse] = [{ schema: 3, zeroThreshold: 0.125 }, { zeroThreshold: 0.125 }];
+    const fine = { schema: 3, zeroThreshold: 0.125 };
+    const coarse = { zeroThreshold: 0.125 };
     it.add([
       [a, 5, observe([1, 5], fine)],
       [b, 6, observe([7])],
@@ -344,7 +348,8 @@ suite("native histograms", () => {
       ]);
       return [...Object.values(it.close(60)), notSummed];
     };
-    const [before, after] = ["{ transformation: Increase }, ", ", { transformation: Add }"];
+    const before = "{ transformation: Increase }, ";
+    const after = ", { transformation: Add }";
     assert.deepEqual(resultsOf({}, "gauge"), [observe([1, 5, 3, 7], { kind: "gauge" }), 0]);
     assert.deepEqual(resultsOf({}, "delta"), [observe([]), observe([1, 5, 7, 1, 5, 3]), 0]);
     assert.deepEqual(resultsOf({ before }, "counter"), [observe([3], { kind: "delta" }), 0]);

@@ -27,7 +27,8 @@ function rateOf(total: readonly Point[], begin: number, end: number): number {
     (sum, [, value], at) => sum + Math.max(0, value - (points[at - 1]?.[1] ?? value)),
     0,
   );
-  const [first, last] = [points[0]?.[0] ?? 0, points.at(-1)?.[0] ?? 0];
+  const first = points[0]?.[0] ?? 0;
+  const last = points.at(-1)?.[0] ?? 0;
   const average = (last - first) / (points.length - 1);
   const reach = (gap: number) => (gap < 1.1 * average ? gap : average / 2);
   return (

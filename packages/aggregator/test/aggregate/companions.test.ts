@@ -40,10 +40,8 @@ function bySeries(results: Record<string, Value>): Record<string, Record<number,
 }
 
 function native(at: number): Value {
-  const [positive, negative] = [
-    { indexes: [0], counts: [at] },
-    { indexes: [], counts: [] },
-  ];
+  const positive = { indexes: [0], counts: [at] };
+  const negative = { indexes: [], counts: [] };
   const zeros = { schema: 0, zeroThreshold: 0, zeroCount: 0 };
   return { ...zeros, positive, negative, count: at, sum: at, kind: "counter", hasReset: false };
 }
@@ -113,7 +111,8 @@ test("under any gaps and backlogs, series stay in order, nothing is lost, and a 
       fc.boolean(),
       fc.constantFrom(0, 15, 50),
       (pods, hasSlowSenders, lateness) => {
-        const [steady, restarted] = [harness(), harness()];
+        const steady = harness();
+        const restarted = harness();
         const courses = pods.map((runs) =>
           runs.flatMap(([fate, count]) => Array<string>(count).fill(fate)),
         );

@@ -112,13 +112,15 @@ test("a total starts from 0 when its shard returns, even if it was idle all the 
 test("a slow sender with two queues delays only its own outputs, and they lose nothing", () => {
   const file = "rules: [{ match: [x_total, g], by: [site], interval: 20s }]";
   for (const name of ["x_total", "g"]) {
-    const [timely, slow] = [new Harness(file), new Harness(file)];
+    const timely = new Harness(file);
+    const slow = new Harness(file);
     const far = (pod: string, from: number, to: number) =>
       scrapes(`${pod}",site="far`, 5, 1_000, name).filter(([, at]) => from <= at && at < to);
     // It falls behind at half speed from 100 s to 300 s, and one queue trails by up to 10 s.
     const reach = (now: number, trail: number) =>
       Math.min(now, Math.max(100 + (now - 100) / 2, 200 + 4 * (now - 300)) - trail);
-    const [expected, found] = [{}, {}];
+    const expected = {};
+    const found = {};
     for (let now = 5; now <= 500; now += 5) {
       for (const it of [timely, slow]) it.add(scrapes('n",site="near', now, now, name));
       for (const [pod, trail] of [
@@ -128,7 +130,8 @@ test("a slow sender with two queues delays only its own outputs, and they lose n
         timely.add(far(pod, now - 5, now));
         assert.deepEqual(slow.add(far(pod, reach(now - 5, trail), reach(now, trail))), {});
       }
-      const [all, some] = [timely.close(now - 15), slow.close(now - 15, true, reach(now, 10))];
+      const all = timely.close(now - 15);
+      const some = slow.close(now - 15, true, reach(now, 10));
       for (const key of Object.keys(all)) assert.ok(key.includes("far") || key in some, key);
       Object.assign(expected, all);
       Object.assign(found, some);
@@ -138,7 +141,8 @@ test("a slow sender with two queues delays only its own outputs, and they lose n
 });
 
 test("a sender that is far behind does not hold back the last window of a pod that has vanished", () => {
-  const [alone, beside] = [begun("a"), begun("a")];
+  const alone = begun("a");
+  const beside = begun("a");
   for (const it of [alone, beside]) it.add(scrapes("a", 45, 65));
   const expected = alone.close(120);
   assert.equal(Object.values(expected).at(-1), 60);
@@ -155,7 +159,8 @@ test("a backlog of a single scrape counts in the next window", () => {
 
 test("the time in which no rule aggregated a series never counts, even if its samples were missed", () => {
   const changing = rulesOf(rules, rulesOf("rules: []", rulesOf(rules), 40), 100);
-  const [whole, lacking] = [new Harness(changing), new Harness(changing)];
+  const whole = new Harness(changing);
+  const lacking = new Harness(changing);
   whole.add(scrapes("a", 5, 135));
   lacking.add([...scrapes("a", 5, 35), ...scrapes("a", 105, 135)]);
   assert.deepEqual(lacking.close(140), whole.close(140));
@@ -210,7 +215,8 @@ test("half an hour of backlog gives the results of samples on time, and delays n
         .map(([series, at, value]) => [series, at, pod === "b" && at === 895 ? "stale" : value]);
     const reach = (end: number, pod: string) =>
       Math.min(end, Math.max(60, 4 * (end - 1_860) - (pod === "a" && end < 2_400 ? 50 : 0)));
-    const [expected, found] = [{}, {}];
+    const expected = {};
+    const found = {};
     for (let end = 20; end <= 2_600; end += 20) {
       for (const it of [timely, late]) it.add(scrapes('n",site="near', end - 15, end, name));
       for (const pod of ["a", "b", "c", "d"] as const) {
@@ -218,7 +224,8 @@ test("half an hour of backlog gives the results of samples on time, and delays n
         assert.deepEqual(late.add(far(pod, reach(end - 20, pod), reach(end, pod))), {});
       }
       if (end % 300 === 0) late.restart();
-      const [all, some] = [timely.close(end), late.close(end)];
+      const all = timely.close(end);
+      const some = late.close(end);
       for (const key of Object.keys(all)) assert.ok(key.includes("far") || key in some, key);
       Object.assign(expected, all);
       Object.assign(found, some);
@@ -255,7 +262,8 @@ test("a sample far out of order changes no total, though another output wants si
 });
 
 test("under a rule that is faster than its scrapes, the first window of an outage waits for the backlog", () => {
-  const [timely, late] = [new Harness(rules), new Harness(rules)];
+  const timely = new Harness(rules);
+  const late = new Harness(rules);
   // Each pod is scraped in every second window.
   const at = (...times: number[]): Given[] =>
     times.map((time) => [`x_total{pod="${time % 40}"}`, time, time]);

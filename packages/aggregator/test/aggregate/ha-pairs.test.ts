@@ -17,7 +17,8 @@ test("a switch to a scraper whose clock is a minute ahead is no counter reset", 
 
 test("a counter that returns lower after its marker was reset, also if the other scraper reads it", () => {
   const it = new Harness(rules(60));
-  const [a, b] = ['x_total{pod="1",r="a"}', 'x_total{pod="1",r="b"}'];
+  const a = 'x_total{pod="1",r="a"}';
+  const b = 'x_total{pod="1",r="b"}';
   it.add([
     [a, 5, 90],
     [a, 15, 100],
@@ -30,7 +31,8 @@ test("a counter that returns lower after its marker was reset, also if the other
 
 test("a scraper whose clock is ahead still lags after both have failed a scrape", () => {
   const it = new Harness(rules(60));
-  const [a, b] = ['x_total{pod="1",r="a"}', 'x_total{pod="1",r="b"}'];
+  const a = 'x_total{pod="1",r="a"}';
+  const b = 'x_total{pod="1",r="b"}';
   it.add([
     [a, 5, 990],
     [b, 10, 965],

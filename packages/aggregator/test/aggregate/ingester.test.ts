@@ -117,7 +117,8 @@ test("a forgotten series frees its place, and its first value does not count whe
 test("samples pass through unchanged, or as the last of each window under a mapping rule", () => {
   const mapping = `mappingRules: [{ name: slow, filter: "name:slow*", storagePolicies: [1m:40d] }]`;
   const it = new Harness(mapping, { passesOriginals: true });
-  const [first, second] = [observe([1]), observe([1, 2])];
+  const first = observe([1]);
+  const second = observe([1, 2]);
   it.add([
     ["fast", 5, first],
     ["slow", 5, first],
@@ -142,7 +143,8 @@ test("a pass-through series that a new rule drops gets one staleness marker", ()
 test("an exemplar passes through with its scrape, even if that arrives after a new rule's cut-over", () => {
   const it = new Harness(rollup(), { passesOriginals: true });
   it.rules = rulesOf("rules: [{ match: up, without: [env], interval: 1m }]", it.rules, 60);
-  const [labels, points] = [[{ name: "__name__", value: "up" }], [{ value: 1, timestamp: 59_000 }]];
+  const labels = [{ name: "__name__", value: "up" }];
+  const points = [{ value: 1, timestamp: 59_000 }];
   const timeseries = [
     { labels, samples: points },
     { labels, exemplars: points },

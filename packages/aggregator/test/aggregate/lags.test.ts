@@ -18,7 +18,9 @@ const delta = (at: number): Given[] => [
 /** Plays ten minutes. @param backSeconds - The sender is cut off from 60 s until then. */
 function play(compiled: CompiledRules, samplesAt: (at: number) => Given[], backSeconds: number) {
   const it = new Harness(compiled);
-  const [results, queue, waits] = [{}, [] as Given[], [0]];
+  const results = {};
+  const queue = [] as Given[];
+  const waits = [0];
   for (let at = 5; at < 600; at += 10) {
     queue.push(...samplesAt(at));
     if (at < 60 || at > backSeconds) assert.deepEqual(it.add(queue.splice(0, 16)), {});

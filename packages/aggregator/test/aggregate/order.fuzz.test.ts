@@ -50,7 +50,8 @@ fuzz(
   },
   ([all, restartAt, choice]) => {
     const samples = all.flatMap(({ name, steps }, pod) => {
-      let [seconds, total] = [0, 0];
+      let seconds = 0;
+      let total = 0;
       return steps.map(({ value, ...each }) => {
         const isCounter = name === "hits_total" && typeof value === "number" && value < Infinity;
         const notes = name === "deltas" ? ({ kind: "delta" } as const) : undefined;

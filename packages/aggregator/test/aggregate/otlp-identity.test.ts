@@ -51,7 +51,8 @@ test("without an instance id, any attribute tells processes apart", () => {
 
 /** An export of a young pod. A router of 0.4.0 does not say that it has an instance id. */
 function samplesOf(turn: number, collector: number, hasInstance: boolean): readonly Given[] {
-  const [seconds, notes] = [5 + 10 * turn, { stream: Buffer.alloc(16, collector), hasInstance }];
+  const seconds = 5 + 10 * turn;
+  const notes = { stream: Buffer.alloc(16, collector), hasInstance };
   return [
     [
       'requests_total{instance="7",job="shop"}',
@@ -69,7 +70,8 @@ test("no mix of routers and restarts changes the results of a stored series", ()
   const turns = turnsOf(fc.tuple(fc.boolean(), fc.boolean()));
   fc.assert(
     fc.property(turns, fc.constantFrom({}, { dedupInterval: "10s" }), (drawn, options) => {
-      const [mixed, plain] = [new Harness(rulesWith(options)), new Harness(rulesWith(options))];
+      const mixed = new Harness(rulesWith(options));
+      const plain = new Harness(rulesWith(options));
       for (const [turn, [isNewRouter, restarts]] of drawn.entries()) {
         mixed.add(samplesOf(turn, turn > 0 && isNewRouter ? turn : 0, isNewRouter));
         plain.add(samplesOf(turn, 0, false));

@@ -29,10 +29,12 @@ fuzz(
   (steps) => {
     let rules = rulesOf(ruleFiles[0] ?? "");
     const create = () => new Harness(rules, { passesOriginals: true, settlingMillis: 0 });
-    const [quick, plain] = [create(), create()];
+    const quick = create();
+    const plain = create();
     plain.aggregation.tracker.ingestUsual = () => undefined;
     plain.aggregation.tracker.ingestUsualFirst = () => false;
-    let [seconds, changes] = [0, 0];
+    let seconds = 0;
+    let changes = 0;
     const ids = [...series];
     for (const [event, fates] of steps) {
       seconds += event === "pause" ? 100 : 7;

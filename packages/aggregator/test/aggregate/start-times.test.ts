@@ -14,7 +14,8 @@ test("a total has the time of its 0 as start time, across checkpoints and until 
     harness.add([['requests{route="a"}', seconds, 5, { kind: "delta" }]]);
     harness.close(seconds - 10);
     harness.restart();
-    const [windowMillis, endMillis] = [60_000, (seconds + 50) * 1_000];
+    const windowMillis = 60_000;
+    const endMillis = (seconds + 50) * 1_000;
     const builder = new RemoteWriteFlushBuilder({ windowMillis, endMillis });
     for (const _ of harness.aggregation.close(windowMillis, endMillis, builder.add.bind(builder)));
     return builder.finish().requests.flatMap((request) => {

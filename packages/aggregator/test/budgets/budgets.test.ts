@@ -257,7 +257,9 @@ test("shard sets together grant a whole share, however the hashes fall, and litt
 });
 
 test("a replica admits the leader's series, from its changes or from a checkpoint", () => {
-  const [leader, follower, restarted] = [instance(perJob), instance(perJob), instance(perJob)];
+  const leader = instance(perJob);
+  const follower = instance(perJob);
+  const restarted = instance(perJob);
   const { ledger } = leader.budgets;
   ledger.changed = [];
   const all = users("a", 3_000);

@@ -5,7 +5,8 @@ import { place, Places } from "../../src/budgets/places.ts";
 
 test("Places finds exactly the series of a Set, through growth, removal and shrinking", () => {
   const random = new SeededRandom(1n);
-  const [places, model] = [new Places(), new Set<number>()];
+  const places = new Places();
+  const model = new Set<number>();
   for (let step = 0; step < 60_000; step++) {
     const high = random.nextInt(4_000);
     // Few different slots, near the end of the table, make long runs that wrap around.

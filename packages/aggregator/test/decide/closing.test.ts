@@ -66,7 +66,8 @@ for (const [name, given, behind, completeBehind, reason] of table) {
         backlogs: backlog ? [{ source: "p", reachedMillis: -1_000 * backlog }] : [],
       },
     };
-    const [any, complete] = [closingOf(view), closingOf(view, 2_000)];
+    const any = closingOf(view);
+    const complete = closingOf(view, 2_000);
     assert.deepEqual(
       [any.untilMillis / -1_000, complete.untilMillis / -1_000],
       [behind, completeBehind],

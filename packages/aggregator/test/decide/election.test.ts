@@ -12,7 +12,9 @@ const log = (more: Partial<ElectionView["log"]>) => ({ log: { ...usual.log, ...m
 const ledBy = (leader: string, ...members: string[]) => ({
   set: { leader, members: [leader, ...members] },
 });
-const [alone, empty, fresh] = [{ running: ["b/1"] }, log({ origin: "empty" }), { set: undefined }];
+const alone = { running: ["b/1"] };
+const empty = log({ origin: "empty" });
+const fresh = { set: undefined };
 const [wait, claim] = [{ kind: "wait" }, { kind: "claim", followers: [] }] as const;
 const meetsEarlier = {
   ...wait,

@@ -11,7 +11,8 @@ import { batchOf } from "../aggregate/harness.ts";
 
 function createEntrance(confirm: (timers: SimTimers) => Promise<unknown>) {
   const scheduler = new SimScheduler();
-  const [clock, timers] = [new SteadyClock(new SimClock(scheduler)), new SimTimers(scheduler)];
+  const clock = new SteadyClock(new SimClock(scheduler));
+  const timers = new SimTimers(scheduler);
   const entrance = new Entrance("a", {
     ...{ clock, timers, random: new SeededRandom(1n) },
     passOn: async ({ batch }) => (await confirm(timers), countsOf(batch)),

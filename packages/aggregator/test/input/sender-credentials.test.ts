@@ -52,11 +52,9 @@ test("a writer needs a sender's token while the store has no users, and a user's
   await using cluster = await startMemberInProcess(["--bcrypt-cost=4"]);
   const client = connect({ endpoints: cluster.endpoints });
   t.after(() => client.close());
-  const [token, root, wrong] = [
-    "Bearer one",
-    `Basic ${btoa("root:pass")}`,
-    `Basic ${btoa("root:x")}`,
-  ];
+  const token = "Bearer one";
+  const root = `Basic ${btoa("root:pass")}`;
+  const wrong = `Basic ${btoa("root:x")}`;
   const senders = {
     problemOf: (given: string | undefined) => (given === token ? undefined : "no sender"),
   };

@@ -47,7 +47,8 @@ test("/arrivals lists each non-stale series of the caller's tenant once, with kn
   const { ask, offer, finish, types } = await start(context);
   offer(samplesOf("early"));
   types.learn("", { name: "keys_total", type: 2 });
-  const [own, other] = [await ask(), await ask("other")];
+  const own = await ask();
+  const other = await ask("other");
   offer(samplesOf("keys_total", "up", "ended", "up"));
   offer(samplesOf("secret"), "other");
   offer(encodeMetadata({ up: "gauge" }));

@@ -58,7 +58,8 @@ after(async () => {
 await proxy.output(/Accepting connections/);
 await gate.output(/ports \d+ \d+\n/);
 const [, securePort, plainPort] = /ports (\d+) (\d+)/.exec(gate.stdout) ?? [];
-const [secure, plain] = [`https://127.0.0.1:${securePort}`, `http://127.0.0.1:${plainPort}`];
+const secure = `https://127.0.0.1:${securePort}`;
+const plain = `http://127.0.0.1:${plainPort}`;
 const behind = (door: string): Receiver => ({
   url: `${secure}/${door}/api/v1/write`,
   tls: { caFile },

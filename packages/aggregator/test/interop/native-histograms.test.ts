@@ -131,14 +131,13 @@ test("the sum of native histograms has the same quantiles as PromQL's sum of the
       (metric: string) => `histogram_quantile(0.5, ${metric})`,
       (metric: string) => `histogram_quantile(0.99, ${metric})`,
     ]) {
-      const [expected, found] = [await query(of(all)), await query(of("by_route"))];
+      const expected = await query(of(all));
+      const found = await query(of("by_route"));
       assert.ok(Number.isFinite(expected), of(all));
       assert.equal(found, expected, of("by_route"));
     }
-    const [expected, found] = [
-      await query(`histogram_sum(${all})`),
-      await query("histogram_sum(by_route)"),
-    ];
+    const expected = await query(`histogram_sum(${all})`);
+    const found = await query("histogram_sum(by_route)");
     assert.ok(Math.abs(found / expected - 1) < 1e-12, `${found} ${expected}`);
   }
 });

@@ -117,7 +117,8 @@ test("the tenant label is inserted in sorted order, and no series can pose as an
 });
 
 test("samples that fail or wait for a slow receiver are counted once they are in the way", async (t) => {
-  let [requests, status] = [0, 204];
+  let requests = 0;
+  let status = 204;
   const { got, url } = await listen(t, () => ((requests += 1), status));
   const writer = new RemoteWriter({ url }, dependencies());
   const send = async (isInTheWay: () => boolean) => {
@@ -134,7 +135,8 @@ test("samples that fail or wait for a slow receiver are counted once they are in
 });
 
 test("a failing tenant whose requests hang leaves the connections to the others", async (t) => {
-  const [receiver, hangs] = [new MockReceiver(), deferred()];
+  const receiver = new MockReceiver();
+  const hangs = deferred();
   const writer = new RemoteWriter(
     { url: await receiver.start(), parallelRequests: 1 },
     dependencies(),
@@ -188,7 +190,8 @@ test("a staleness marker keeps its bits, loses against a value, and hides a seri
   builder.add(key("nan"), end + 1, staleMarker);
   const flush = builder.finish();
   const { timeseries = [] } = decodeRequest(Buffer.concat(flush.requests));
-  const [marker, nan] = ["7ff0000000000002", "7ff8000000000000"];
+  const marker = "7ff0000000000002";
+  const nan = "7ff8000000000000";
   assert.deepEqual(
     timeseries.map(({ samples = [] }) =>
       samples.map(({ bits = "0" }) => BigInt(bits).toString(16)),

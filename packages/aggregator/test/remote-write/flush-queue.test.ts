@@ -74,11 +74,9 @@ describe("FlushQueue", () => {
       assert.equal(await disk.push(flush(end)), true);
       full.push([memory.isFull, disk.isFull]);
     }
-    const [no, one, both] = [
-      [false, false],
-      [true, false],
-      [true, true],
-    ];
+    const no = [false, false];
+    const one = [true, false];
+    const both = [true, true];
     assert.deepEqual(full, [no, one, one, both, both]);
     for (const queue of [memory, disk]) {
       assert.deepEqual(

@@ -68,7 +68,8 @@ test("remote write 2.0 encodes an exemplar's labels as symbols", () => {
   const request = encodeRequest({
     timeseries: [{ labels, samples: [{}], exemplars }],
   });
-  const [symbols, series] = ["2200 220161 220162 220163", "2a0e 0a020102 1200 2206 0a020301 1805"];
+  const symbols = "2200 220161 220162 220163";
+  const series = "2a0e 0a020102 1200 2206 0a020301 1805";
   assert.equal(
     Buffer.from(toVersion2(request).body).toString("hex"),
     `${symbols}${series}`.replaceAll(" ", ""),
@@ -90,7 +91,8 @@ function scaled(histogram: NativeHistogram, factor: number): NativeHistogram {
 }
 
 test("at one timestamp a histogram wins against a float, and the same histogram in any order", () => {
-  const [small, large] = [observe([1]), observe([1, 2])];
+  const small = observe([1]);
+  const large = observe([1, 2]);
   for (const values of [
     [small, large, 5],
     [5, large, small],

@@ -43,7 +43,8 @@ async function createSetting(isDisorderExpected = false) {
   };
   const sender = { mayBeCopy: false, mayOvertake: true };
   const write = (tenant: string, batch: SeriesBatch): void => {
-    const [nowMillis, afterMillis] = [clock.wallMillis(), queue.lastEndMillis(passThroughWindow)];
+    const nowMillis = clock.wallMillis();
+    const afterMillis = queue.lastEndMillis(passThroughWindow);
     const flush = writer.write(batch, { tenant, nowMillis, afterMillis, ...sender });
     if (flush !== undefined) queue.hold(flush);
   };

@@ -116,7 +116,8 @@ for (const each of cases) {
   test(`only what is stored counts as accepted by ${name}, at ${status} ${text}`, async (t) => {
     for (const mode of ["gauges", "totals", "only 2.0"]) {
       const { stored, accepted, repeated, refused, lastError } = await send(t, each, mode, 20);
-      const [lost, copies] = [fault in refused ? 2 : 0, fault === "copy" ? 20 : 0];
+      const lost = fault in refused ? 2 : 0;
+      const copies = fault === "copy" ? 20 : 0;
       assert.deepEqual(
         [stored, accepted, repeated, Object.entries(refused).filter(([, count]) => count > 0)],
         [20 - lost - copies, stored, copies, lost > 0 ? [[fault, lost]] : []],

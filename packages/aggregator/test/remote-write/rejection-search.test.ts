@@ -15,7 +15,8 @@ test("with no splits allowed, all samples that the previous leader did not send 
     points.filter(({ timeMillis }) => timeMillis < 3_000 + ((timeMillis * 37) % 800)),
   );
   const last = new Map([...stored].map(({ key, timeMillis }) => [key, timeMillis]));
-  let [requests, counted] = [0, 0];
+  let requests = 0;
+  let counted = 0;
   await searchRejected(points, rejected, {
     isRepeated: true,
     maySplit: () => false,

@@ -155,7 +155,8 @@ describe("RemoteWriter", () => {
       [400, "too big unpacked request; mustn't exceed `-maxInsertRequestSize=4000` bytes"],
       [500, "grpc: received message larger than max (6319 vs. 4000)"],
     ] as const) {
-      let [nowMillis, tooLarge] = [0, 0];
+      let nowMillis = 0;
+      let tooLarge = 0;
       const clock = { wallMillis: () => end, monotonicMillis: () => nowMillis };
       const writer = new RemoteWriter({ url }, { ...dependencies(), clock });
       receiver.series.clear();

@@ -60,7 +60,8 @@ test("SeriesOrder calls no sample repeated that it has not seen, if scrapes arri
         const delays = hasFailed ? [] : copyDelay === undefined ? [delay] : [delay, copyDelay];
         return delays.map((each) => ({ at, now: at + 5 * each }));
       });
-      const [order, seen] = [new SeriesOrder(), new Set<number>()];
+      const order = new SeriesOrder();
+      const seen = new Set<number>();
       for (const { at, now } of arrivals.sort((one, other) => one.now - other.now)) {
         const verdict = judge(order, at, now);
         if (!seen.has(at)) assert.equal(verdict, "send", `the sample of ${at}`);

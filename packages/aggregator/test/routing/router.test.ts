@@ -12,7 +12,8 @@ import { Replicas } from "../replicas.ts";
 test("Router.isConfirmed holds only while every worker confirms its parts", async () => {
   const world = new Replicas();
   const { client } = world;
-  const [a, b] = [new PassThrough({ objectMode: true }), new PassThrough({ objectMode: true })];
+  const a = new PassThrough({ objectMode: true });
+  const b = new PassThrough({ objectMode: true });
   const fixedPlacement = workerPlacement(["a", "b"].map((id) => ({ id, url: `http://${id}` })));
   const router = new Router(
     { id: "r", prefix: "p/", fixedPlacement },

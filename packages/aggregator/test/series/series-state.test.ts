@@ -3,7 +3,9 @@ import { test } from "node:test";
 import { seriesFlags, SeriesState, StateArray } from "../../src/series/series-state.ts";
 
 test("StateArray.snapshot is not affected by writes and growth between its blocks", () => {
-  const [states, state, count] = [new StateArray(), new SeriesState(), 100_000];
+  const states = new StateArray();
+  const state = new SeriesState();
+  const count = 100_000;
   states.grow(count);
   for (let row = 0; row < count; row++) states.write(row, state, row);
   for (const rows of [

@@ -99,10 +99,8 @@ export class RetryBudget {
   ): Promise<boolean> {
     this.#refill();
     const { promise, resolve } = deferred<true>();
-    const [waiters, wake] = [
-      isUrgent ? this.#waiters.urgent : this.#waiters.others,
-      () => resolve(true),
-    ];
+    const waiters = isUrgent ? this.#waiters.urgent : this.#waiters.others;
+    const wake = () => resolve(true);
     waiters.add(wake);
     this.#add(0);
     if (!waiters.has(wake)) return true;

@@ -712,7 +712,8 @@ function unusable(
 }
 
 function noResponse(method: string, { name }: Endpoint): EtcdError {
-  const [grpcCode, details] = [statusCode.deadlineExceeded, "Deadline exceeded"];
+  const grpcCode = statusCode.deadlineExceeded;
+  const details = "Deadline exceeded";
   return toError({ grpcCode, details, method, safety: "read", endpoint: name });
 }
 

@@ -112,7 +112,8 @@ export class Endpoint {
 
   /** Whether the present connection is known to lead to the client's cluster; see `ClusterChoice`. */
   isCheckedIn(epoch: number): boolean {
-    const [checked, channel] = [this.#checked, this.#channel];
+    const checked = this.#checked;
+    const channel = this.#channel;
     return (
       checked?.epoch === epoch &&
       checked.channel === channel &&
@@ -177,7 +178,9 @@ export class Endpoint {
    * @returns False if the connection was refused, the time is up or the signal aborted.
    */
   async connect(waitMillis: number, signal: AbortSignal | undefined): Promise<boolean> {
-    const [channel, spare, beginMillis] = [this.#channel, this.#spare, this.#now()];
+    const channel = this.#channel;
+    const spare = this.#spare;
+    const beginMillis = this.#now();
     this.#dialedMillis ??= beginMillis;
     const first = await (spare === undefined
       ? channel.connect(waitMillis, signal)
@@ -308,7 +311,9 @@ export class Endpoint {
   async #testConnection(): Promise<void> {
     const { path, encodeRequest } = services.health.check;
     const settings = { headers: new Map<string, string>(), deadlineMillis: maxDialMillis };
-    const [channel, askedMillis, ended] = [this.#channel, this.#now(), deferred<true>()];
+    const channel = this.#channel;
+    const askedMillis = this.#now();
+    const ended = deferred<true>();
     this.#testCall?.cancel();
     this.#testCall = channel.unary(path, encodeRequest({}), settings, (outcome) => {
       if (channel === this.#channel) this.noteOutcome(askedMillis, outcome);

@@ -131,7 +131,8 @@ export class ClusterChoice {
     const { clock } = this.#owner.runtime;
     const last = this.#checks.get(endpoint);
     if (last !== undefined && clock.monotonicMillis() < last.untilMillis) return last.refusal;
-    const [{ name, channel }, { connections }] = [endpoint, endpoint.channel];
+    const { name, channel } = endpoint;
+    const { connections } = endpoint.channel;
     const onHeard = (): void => void (channel === endpoint.channel && endpoint.noteHeard());
     const refusal = this.#decide(this.#probe(name, channel, false, onHeard), seen).then(
       (reason) => {
@@ -209,7 +210,8 @@ export class ClusterChoice {
     found ??= known;
     const isOther = isOtherCluster(found, known);
     this.#hasMetOther ||= isOther;
-    const [own, other] = [idOf(known.clusterId), idOf(found.clusterId)];
+    const own = idOf(known.clusterId);
+    const other = idOf(found.clusterId);
     const objection = await judge?.objection(probe, found);
     if (objection !== undefined) return this.#object(objection);
     const generation = isOther ? await generationOf(probe) : 0;

@@ -45,7 +45,8 @@ export function explainRefusal(error: unknown, client: Client, need: Need): unkn
   if (!(error instanceof ServerError) || !isRefusal(error)) return error;
   // Replace the single call's explanation: a recipe knows better which permission is needed.
   if (error.cause instanceof ServerError) return explainRefusal(error.cause, client, need);
-  const [user, namespace] = [userOf(client), toText(client.wire.namespace)];
+  const user = userOf(client);
+  const namespace = toText(client.wire.namespace);
   const prefixes = need.prefixes.map((prefix) => namespace + prefix);
   const flags =
     (namespace === "" ? need.flag : undefined) ??
@@ -83,7 +84,8 @@ export class FirstRead {
   #warnMillis: number;
 
   constructor(client: Client, need: Need) {
-    [this.#client, this.#need] = [client, need];
+    this.#client = client;
+    this.#need = need;
     this.#warnMillis = client.runtime.clock.monotonicMillis() + silenceMillis;
     // Avoid an unhandled rejection if nobody awaits the promise.
     this.promise.catch(() => undefined);

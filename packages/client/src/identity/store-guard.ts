@@ -63,7 +63,9 @@ export class StoreGuard implements StoreJudge {
 
   /** Create the guard before the client's first call. */
   constructor(client: Client, options: StoreGuardOptions = {}) {
-    [this.#client, this.#choice, this.#options] = [client, client.clusterChoice, options];
+    this.#client = client;
+    this.#choice = client.clusterChoice;
+    this.#options = options;
     this.#path = options.kept && `${options.kept.directory}/known-store.json`;
     this.#choice.judge = this;
     guards.set(client, this);
@@ -173,17 +175,21 @@ export class StoreGuard implements StoreJudge {
   /** @throws An error of the client if the store has had users, and has none. */
   noteUsers(hasUsers: boolean): void {
     this.#askedMillis = this.#client.runtime.clock.monotonicMillis();
-    if (hasUsers) [this.#hadUsers, this.#openClusterId] = [true, undefined];
-    else if (this.#openClusterId === this.#choice.known.state.clusterId) this.#hadUsers = false;
+    if (hasUsers) {
+      this.#hadUsers = true;
+      this.#openClusterId = undefined;
+    } else if (this.#openClusterId === this.#choice.known.state.clusterId) this.#hadUsers = false;
     if (hasUsers === this.#hadUsers) return this.#save();
     const details = (this.#choice.problem = usersProblem(acceptAdvice));
     this.#choice.doubt();
-    const [grpcCode, method] = [statusCode.unavailable, services.auth.authStatus.path];
+    const grpcCode = statusCode.unavailable;
+    const method = services.auth.authStatus.path;
     throw toError({ grpcCode, details, method, safety: "read", endpoint: "" });
   }
 
   async #recall(): Promise<void> {
-    const [{ kept }, path] = [this.#options, this.#path];
+    const { kept } = this.#options;
+    const path = this.#path;
     if (kept === undefined || path === undefined) return;
     try {
       const text = await readText(kept.files, path);
@@ -196,7 +202,8 @@ export class StoreGuard implements StoreJudge {
         clusterId: BigInt(`0x${String(clusterId)}`),
         revision: Number(revision) || 0,
       });
-      const [{ state }, vouchedMillis] = [this.#choice.known, Number(millis) || 0];
+      const { state } = this.#choice.known;
+      const vouchedMillis = Number(millis) || 0;
       if (vouchedMillis > 0) this.#vouchedMillis.set(state.clusterId, vouchedMillis);
       this.#saved = { ...state, hadUsers: this.#hadUsers, vouchedMillis, catalogRevision };
     } catch (error) {
@@ -210,8 +217,11 @@ export class StoreGuard implements StoreJudge {
 
   /** @param catalogRevision - Given only at each poll and at the end, since it may change all the time. */
   #save(catalogRevision = this.#saved.catalogRevision): void {
-    const [{ kept }, path, saved] = [this.#options, this.#path, this.#saved];
-    const [{ clusterId, revision }, hadUsers] = [this.#choice.known.state, this.#hadUsers];
+    const { kept } = this.#options;
+    const path = this.#path;
+    const saved = this.#saved;
+    const { clusterId, revision } = this.#choice.known.state;
+    const hadUsers = this.#hadUsers;
     const hasGrown = revision > saved.revision + Math.min(saved.revision, maxUnsavedRevisions);
     const vouchedMillis = this.#vouchedMillis.get(clusterId) ?? 0;
     const isSame =

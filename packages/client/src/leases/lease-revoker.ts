@@ -18,7 +18,8 @@ export class LeaseRevoker {
   readonly #pending = new Map<bigint, AbortController>();
 
   constructor(transport: Transport, revoke: (id: bigint, options: CallOptions) => Promise<void>) {
-    [this.#transport, this.#revoke] = [transport, revoke];
+    this.#transport = transport;
+    this.#revoke = revoke;
   }
 
   /** Revokes after the delay, and retries until the call succeeds or is refused, or the client is closed. */

@@ -237,7 +237,8 @@ function renewalsOf(
     isUrgent: true,
     send: (channel, settings, onOutcome) => {
       const ttls = new Map<bigint, number>();
-      let [responses, hasEnded] = [0, false];
+      let responses = 0;
+      let hasEnded = false;
       let header: unknown;
       const end = (outcome: Parameters<typeof onOutcome>[0]): void => {
         if (hasEnded) return;

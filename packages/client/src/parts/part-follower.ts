@@ -113,7 +113,9 @@ export class PartFollower {
   /** @param prefix - The common prefix of `catalog/` and `registry/`, each of which has a table. */
   constructor(client: Client, prefix: string, tables: readonly Table[], listener: PartListener) {
     const { transport, namespace } = client.wire;
-    [this.#client, this.#tables, this.#listener] = [client, tables, listener];
+    this.#client = client;
+    this.#tables = tables;
+    this.#listener = listener;
     this.#prefix = concatBytes(namespace, toBytes(prefix));
     this.#closed = new LinkedSignal(this.#closer.signal, client.closed);
     this.#stream = new PartStream(transport, concatBytes(this.#prefix, toBytes("catalog/")), {
@@ -237,7 +239,8 @@ export class PartFollower {
 
   /** Sends a probe with these fields, and further ones if there are too many leases for one. */
   #sendProbe(fields: FollowRequestInit): void {
-    const [leases, sentMillis] = [this.carried?.take() ?? [], this.#now()];
+    const leases = this.carried?.take() ?? [];
+    const sentMillis = this.#now();
     this.#due = undefined;
     this.#routine?.cancel();
     this.#routine = this.#client.runtime.timers.setTimer(
@@ -248,7 +251,8 @@ export class PartFollower {
       },
     );
     for (let at = 0; at === 0 || at < leases.length; at += maxProbeLeases) {
-      const [probe, lease] = [++this.#lastProbe, leases.slice(at, at + maxProbeLeases)];
+      const probe = ++this.#lastProbe;
+      const lease = leases.slice(at, at + maxProbeLeases);
       this.#probes.set(probe, { sentMillis, lease });
       this.#stream.write(
         Object.assign(at === 0 ? fields : { isRoutine: fields.isRoutine }, { probe, lease }),
@@ -326,15 +330,18 @@ export class PartFollower {
     // Commit before updating the age, from which listeners can tell whether the changes are late.
     for (const table of this.#tables) table.commit(this.revision, isReload);
     for (const { probe, askedMillis } of responses)
-      if (askedMillis !== undefined && probe > this.#confirmedProbe)
-        [this.#asOfMillis, this.#confirmedProbe] = [askedMillis, probe];
+      if (askedMillis !== undefined && probe > this.#confirmedProbe) {
+        this.#asOfMillis = askedMillis;
+        this.#confirmedProbe = probe;
+      }
     if (completed.length > 0) this.#listener.onComplete(completed);
     for (const check of this.#waiters) check();
   }
 
   #change({ keys }: Part, bytes: Uint8Array, isPut: boolean): void {
     const kv = new KeyValue(decodeKeyValue(bytes), this.#client.wire.namespace.length);
-    const [key, size] = [keyOf(kv), keys.size];
+    const key = keyOf(kv);
+    const size = keys.size;
     if (isPut) this.#tableOf(key)?.put(key, kv, bytes, keys.add(key).size > size);
     else if (keys.delete(key)) this.#tableOf(key)?.release(key, kv.modRevision);
   }

@@ -71,7 +71,9 @@ export class PartStream {
   #isLate = false;
 
   constructor(transport: Transport, key: Uint8Array, listener: PartStreamListener) {
-    [this.#transport, this.#key, this.#listener] = [transport, key, listener];
+    this.#transport = transport;
+    this.#key = key;
+    this.#listener = listener;
   }
 
   get isOpen(): boolean {
@@ -227,6 +229,8 @@ export class PartStream {
   #stopWaiting(): void {
     this.#patience?.cancel();
     this.#search?.abort();
-    [this.#patience, this.#search, this.isStale] = [undefined, undefined, false];
+    this.#patience = undefined;
+    this.#search = undefined;
+    this.isStale = false;
   }
 }

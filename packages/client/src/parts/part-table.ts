@@ -25,7 +25,9 @@ export class PartTable<Row> {
     parse: (kv: KeyValue) => Row,
     onUpdate: (update: MirrorUpdate<Row>) => void,
   ) {
-    [this.prefix, this.#parse, this.#onUpdate] = [prefix, parse, onUpdate];
+    this.prefix = prefix;
+    this.#parse = parse;
+    this.#onUpdate = onUpdate;
   }
 
   /** @param isGained - Whether the key is new to the part that sends the row. */

@@ -343,7 +343,8 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
     for await (const page of this.#client.pages(this.#range, { pageSize, signal })) {
       revision = page.revision;
       for (const kv of page.kvs) {
-        const [key, row] = [keyOf(kv), this.#parse(kv)];
+        const key = keyOf(kv);
+        const row = this.#parse(kv);
         rows.set(key, row);
         if (kv.modRevision > (newest?.modRevision ?? 0)) newest = kv;
         present.push({ key, row, previous: this.#rows.get(key), revision: kv.modRevision });

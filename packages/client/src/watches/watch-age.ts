@@ -142,7 +142,9 @@ export class WatchAge {
   }
 
   async #ask(options: CallOptions): Promise<void> {
-    const [askedMillis, watcher, reached] = [this.#now(), this.#watcher, this.#revision];
+    const askedMillis = this.#now();
+    const watcher = this.#watcher;
+    const reached = this.#revision;
     const hasProgress = this.#open === undefined;
     const counting = { ...options, countOnly: true };
     const { revision, count } = await this.#client.range(this.#range, counting);

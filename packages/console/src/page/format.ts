@@ -65,8 +65,10 @@ const burstGapMillis = 60_000;
 export function rateText(all: readonly (readonly [millis: number, value: number])[]): string {
   // Between the first and the last increase lie whole bursts, so the rate does not swing with them.
   const rises = all.filter(([, value], at) => value > (all[at - 1]?.[1] ?? Infinity));
-  const [firstRise, lastRise] = [rises[0]?.[0] ?? 0, rises.at(-1)?.[0] ?? 0];
-  const [beganMillis, atMillis] = [all[0]?.[0] ?? 0, all.at(-1)?.[0] ?? 0];
+  const firstRise = rises[0]?.[0] ?? 0;
+  const lastRise = rises.at(-1)?.[0] ?? 0;
+  const beganMillis = all[0]?.[0] ?? 0;
+  const atMillis = all.at(-1)?.[0] ?? 0;
   const isSteady =
     rises.length > 1 && atMillis - lastRise <= (2 * (lastRise - firstRise)) / (rises.length - 1);
   if (!isSteady && atMillis - beganMillis < burstGapMillis) return "–";

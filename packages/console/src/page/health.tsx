@@ -151,7 +151,8 @@ export function Counts({
   page: CatalogPage<unknown>;
   noun: string;
 }): VNode {
-  const [chosen, { counts }] = [place.get("health"), page];
+  const chosen = place.get("health");
+  const { counts } = page;
   return (
     <>
       <Unconfirmed {...page} />

@@ -276,7 +276,8 @@ function History({ name, live, place }: KeyProps & { place: Place }): VNode {
     0,
     versions.findIndex((each) => String(each.modRevision) === place.get("revision")),
   );
-  const [chosen, previous] = [versions[at], versions[at + 1]];
+  const chosen = versions[at];
+  const previous = versions[at + 1];
   useEffect(() => {
     if (chosen === undefined) return;
     const read = async (revision: number): Promise<string> =>

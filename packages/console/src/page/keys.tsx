@@ -9,7 +9,8 @@ import { linkTo, type Place } from "./place.ts";
 import { withQuery } from "./requests.ts";
 
 export function KeysPage({ place }: { place: Place }): VNode {
-  const [prefix, key] = [place.get("prefix"), place.get("key")];
+  const prefix = place.get("prefix");
+  const key = place.get("key");
   const isNew = place.get("view") === "new";
   return (
     <>
@@ -42,7 +43,9 @@ export function KeysPage({ place }: { place: Place }): VNode {
 }
 
 function Folder({ place }: { place: Place }): VNode {
-  const [prefix, search, from] = [place.get("prefix"), place.get("search"), place.get("from")];
+  const prefix = place.get("prefix");
+  const search = place.get("search");
+  const from = place.get("from");
   const url = withQuery("keys", { prefix, search, from });
   const live = useLive<KeyList>(url, { isScan: true });
   const emptyOf = ({ next, isRestricted }: KeyList): VNode => {

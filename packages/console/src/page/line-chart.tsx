@@ -24,7 +24,8 @@ export function LineChart(props: {
 }): VNode {
   const { label, times, lines } = props;
   const [pointedMillis, point] = useState<number | undefined>(undefined);
-  const [first, last] = [times[0] ?? 0, times.at(-1) ?? 0];
+  const first = times[0] ?? 0;
+  const last = times.at(-1) ?? 0;
   const top = roundUp(
     Math.max(1, ...lines.flatMap(({ values }) => values.map((each) => each ?? 0))),
   );

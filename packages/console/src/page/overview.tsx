@@ -40,12 +40,10 @@ export function OverviewPage(): VNode {
     ),
   );
   // A figure is left blank, rather than kept, when its request has failed.
-  const [members, catalog, hosts, counts] = [
-    fresh(cluster),
-    fresh(services),
-    fresh(nodes),
-    fresh(series),
-  ];
+  const members = fresh(cluster);
+  const catalog = fresh(services);
+  const hosts = fresh(nodes);
+  const counts = fresh(series);
   const failing =
     catalog?.items.filter(({ counts: { critical, warning } }) => critical + warning > 0) ?? [];
   // The doctor's findings are older than the figures, and leave out services that still get traffic.

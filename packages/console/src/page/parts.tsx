@@ -26,7 +26,8 @@ function useTitle(part: keyof typeof titleParts, text: string): void {
 /** Names the cluster, also in the window's title. Its id tells apart clusters with equal members. */
 export function ClusterName(): VNode {
   const { data } = useLive<ClusterIdentity>("identity", { pauseMillis: 15_000 });
-  const [names, id] = [data?.memberNames.join(", "), data?.id.slice(0, 8)];
+  const names = data?.memberNames.join(", ");
+  const id = data?.id.slice(0, 8);
   useTitle("cluster", data ? `${names} (${id})` : "");
   return (
     <div class="cluster" title={data && `Cluster ${data.id}, with the members ${names}`}>

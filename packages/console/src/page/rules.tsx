@@ -15,7 +15,8 @@ const signs = { add: "+", change: "~", delete: "−" } as const;
 
 export function RulesPage({ place }: { place: Place }): VNode {
   const live = useLive<readonly NamespaceSummary[]>("rules");
-  const [namespace, view] = [place.get("namespace") || "default", place.get("view")];
+  const namespace = place.get("namespace") || "default";
+  const view = place.get("view");
   const names = [
     ...new Set(["default", namespace, ...(live.data ?? []).map((each) => each.namespace)]),
   ];

@@ -239,7 +239,8 @@ function WeightsButton({ instance: { node, id, weights }, onChange }: InstancePr
       title={`Weights of ${id}`}
       verb="Save"
       onConfirm={(field) => {
-        const [passing, warning] = [Number(field("passing")), Number(field("warning"))];
+        const passing = Number(field("passing"));
+        const warning = Number(field("warning"));
         return post("weights", { node, id, passing, warning }).then(onChange);
       }}
     >

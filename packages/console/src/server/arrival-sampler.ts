@@ -84,7 +84,8 @@ export class ArrivalSampler {
     const isOutdated = ![undefined, JSON.stringify(entrances)].includes(this.#failedEntrances);
     if (this.#sample === undefined || ((restarts || isOutdated) && !this.#sample.state.isListening))
       void this.#listen(client, entrances);
-    const [sample, ticketKeys] = [this.#sample, this.#ticketKeys];
+    const sample = this.#sample;
+    const ticketKeys = this.#ticketKeys;
     // The visitor's client ends with this request, so the tickets must be written before that.
     await this.#opened;
     // The store checks the permission for a branch that it does not run, too.
@@ -104,11 +105,13 @@ export class ArrivalSampler {
   async #listen(client: Client, entrances: readonly Entrance[]): Promise<void> {
     const { now } = this.#options;
     const fromMillis = now();
-    const [untilMillis, writeUrls] = [fromMillis + listenMillis, writeUrlsOf(entrances)];
+    const untilMillis = fromMillis + listenMillis;
+    const writeUrls = writeUrlsOf(entrances);
     const state = { fromMillis, untilMillis, isListening: true, writeUrls };
     const list = new ArrivalList();
     const problems: string[] = [];
-    let [published, dueMillis] = [0, firstStepMillis];
+    let published = 0;
+    let dueMillis = firstStepMillis;
     let isDenied = false;
     let series: ArrivalSample["series"];
     this.#sample = { state, series, labels: list.labels };

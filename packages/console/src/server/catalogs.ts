@@ -108,7 +108,8 @@ export function leftOutOf({ root, registryRoot }: Roots): string | undefined {
 }
 
 async function viewOf({ client, request }: Visitor): Promise<View> {
-  const [root, registry] = [defaultCatalogRoot, foreignFormats.registry];
+  const root = defaultCatalogRoot;
+  const registry = foreignFormats.registry;
   const [hasRoot, hasRegistry] = await Promise.all(
     [root, registry].map((each) => mayRead(client, each)),
   );

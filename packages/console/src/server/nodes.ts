@@ -17,7 +17,8 @@ export function nodeRoutes({ get }: Endpoints, catalogs: Catalogs): readonly Rou
 
 /** The counts of this page are those of nodes, not of instances. */
 function listNodes(catalog: Catalog, query: Query): CatalogPage<NodeSummary> {
-  const [isWanted, wantedHealth] = [searchOf(query), query("health")];
+  const isWanted = searchOf(query);
+  const wantedHealth = query("health");
   const counts = { passing: 0, warning: 0, critical: 0, maintenance: 0 };
   const all = catalog.nodes().map((node) => ({ node, health: healthOfNode(node) }));
   for (const { health } of all) counts[health] += 1;

@@ -111,7 +111,8 @@ export class RuleRoutes {
       }),
       get("/rules/rollback-effects", async (visitor, query) => {
         const versions = { from: wholeNumber(query("from")), to: wholeNumber(query("to")) };
-        const [store, namespace] = [storeOf(visitor), query("namespace")];
+        const store = storeOf(visitor);
+        const namespace = query("namespace");
         const differences = await diffVersions(store, namespace, versions);
         const broken = await brokenReaderEffects(store, [{ namespace, differences }]);
         return [...broken, ...cutOverEffects(differences)];
@@ -210,7 +211,8 @@ export class RuleRoutes {
       throw new HttpError(400, `Expected 1 to ${maxExplainedSeries} series, such as up{job="web"}`);
     const { aggregatorSettings, compileFiles, explainSeries } = await loadAdvice();
     const source = compileFiles([parseNamespaceRules(namespace, text)]);
-    const [settings, atMillis] = [await aggregatorSettings({}), this.#options.now()];
+    const settings = await aggregatorSettings({});
+    const atMillis = this.#options.now();
     try {
       return lines.map((line) => {
         const metric = parseMetric(line);

@@ -130,11 +130,9 @@ function instances(
       ? "node"
       : definition.maintenance && "instance";
     const { id, tags, meta, weights } = definition;
-    const [address, health, checks] = [
-      hostPortOf(instance),
-      healthOf(instance),
-      checksOf(instance),
-    ];
+    const address = hostPortOf(instance);
+    const health = healthOf(instance);
+    const checks = checksOf(instance);
     const view = { id, node: node.name, address, health, tags, meta, weights, checks, source };
     return {
       ...view,
@@ -150,7 +148,8 @@ async function historyOf(
   service: Service,
   query: Query,
 ): Promise<Pick<ServicePage, "history" | "historyLeftOut">> {
-  const [name, isFound] = [query("name"), searchOf(query)];
+  const name = query("name");
+  const isFound = searchOf(query);
   const found = new Set(
     service.instances
       .filter(filterOf(query))
@@ -174,7 +173,8 @@ export function stateOf({ ageMillis, keys, registryRoot }: Catalog): CatalogStat
 }
 
 function filterOf(query: Query): (instance: Instance) => boolean {
-  const [isWanted, health] = [searchOf(query), query("health")];
+  const isWanted = searchOf(query);
+  const health = query("health");
   return (instance) => {
     const { service, id, tags } = instance.definition;
     if (health !== "" && healthOf(instance) !== health) return false;

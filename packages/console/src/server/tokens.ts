@@ -23,7 +23,8 @@ import { mayRead, userOf, type Visitor } from "./visitor.ts";
 
 const aclRoot = "/quorate/acl/";
 
-const [text, texts] = [z.string(), z.array(z.string())];
+const text = z.string();
+const texts = z.array(z.string());
 const common = { id: text, modRevision: z.int().min(0), ownPassword: text.optional() };
 /**
  * The body of a change. Where the store signs its tokens, each step of the change ends the user's
@@ -64,7 +65,8 @@ export function tokenRoutes({ get, post }: Endpoints): readonly Route[] {
           : undefined;
       const store = renewing ?? visitor.client;
       const isNewToken = body.action === "put-token" && body.id === "";
-      const [id, secret] = [body.id || randomUUID(), isNewToken ? randomUUID() : undefined];
+      const id = body.id || randomUUID();
+      const secret = isNewToken ? randomUUID() : undefined;
       await withRows(store, { isPartial: true }, (rows) =>
         new AclWriter(rows, defaultKvRoot).change({ store, user: "" }, () => {
           checkAllowed(rows, body);

@@ -20,7 +20,9 @@ const permissionTypes = {
   readwrite: PermissionType.READWRITE,
 } as const;
 
-const [user, role, key] = [z.string().min(1), z.string().min(1), z.string()];
+const user = z.string().min(1);
+const role = z.string().min(1);
+const key = z.string();
 const change: z.ZodType<AccessChange> = z.discriminatedUnion("action", [
   z.object({ action: z.enum(["add-user", "set-password"]), user, password: z.string() }),
   z.object({ action: z.literal("delete-user"), user }),
@@ -75,7 +77,8 @@ function changeAccess({ auth }: Client, body: AccessChange): Promise<unknown> {
       return auth.roleGrantPermission({ name: body.role, perm });
     }
     case "revoke-permission": {
-      const [begin, rangeEnd] = [keyBytes(body.key), keyBytes(body.rangeEnd)];
+      const begin = keyBytes(body.key);
+      const rangeEnd = keyBytes(body.rangeEnd);
       return auth.roleRevokePermission({ role: body.role, key: begin, rangeEnd });
     }
   }
@@ -113,7 +116,8 @@ async function readAccess(visitor: Visitor): Promise<AccessView> {
 }
 
 function keysText(key: Uint8Array, rangeEnd: Uint8Array): string {
-  const [begin, end] = [keyText(key), keyText(rangeEnd)];
+  const begin = keyText(key);
+  const end = keyText(rangeEnd);
   if (end === "") return begin;
   if (end === "\\x00") return begin === end || begin === "" ? "all keys" : `from ${begin} on`;
   return end === keyText(prefixEnd(key)) ? `${begin}…` : `from ${begin} to before ${end}`;

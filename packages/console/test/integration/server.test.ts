@@ -161,10 +161,8 @@ test("a restricted user sees its locks and Consul's semaphores, but no key that 
     const options = { method: "PUT", body: JSON.stringify(body) };
     return (await (await fetch(`${agent.url}/v1/${path}`, options)).json()) as { ID: string };
   };
-  const [one, two] = [
-    await put("session/create", { Name: "one" }),
-    await put("session/create", { Name: "two" }),
-  ];
+  const one = await put("session/create", { Name: "one" });
+  const two = await put("session/create", { Name: "two" });
   for (const { ID } of [one, two]) await put(`kv/jobs/sem/${ID}?acquire=${ID}`, {});
   await put("kv/jobs/sem/.lock", { Limit: 1, Holders: { [two.ID]: true } });
   await put(`kv/other?acquire=${one.ID}`, {});

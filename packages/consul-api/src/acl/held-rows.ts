@@ -158,7 +158,8 @@ export class HeldRows implements Disposable {
    */
   async sync(revision: number = 1): Promise<void> {
     const { runtime, responseMillis } = this.#client;
-    const [known, reloads] = [this.version, this.#reloads];
+    const known = this.version;
+    const reloads = this.#reloads;
     const version = (await this.#client.get(`${this.#root}version`))?.modRevision ?? 0;
     const isRestored = (): boolean => version < known && this.#reloads === reloads;
     const isCurrent = (): boolean =>

@@ -109,10 +109,12 @@ function hintsOf(
   found: ReadonlyMap<string, KeyValue>,
   rows: KvRows,
 ): Record<"added" | "removed", Operation<unknown>[]> {
-  const [added, removed]: [Operation<unknown>[], Operation<unknown>[]] = [[], []];
+  const added: Operation<unknown>[] = [];
+  const removed: Operation<unknown>[] = [];
   for (const [key, entry] of keys) {
     const row = found.get(rows.keyOf("kv", key));
-    const [before, after] = [row && decodeEntry(row).holder?.id, entry?.holder?.id];
+    const before = row && decodeEntry(row).holder?.id;
+    const after = entry?.holder?.id;
     if (before === after) continue;
     if (before !== undefined) removed.push(op.delete(rows.keyOf("held", `${before}/${key}`)));
     if (after !== undefined) added.push(op.put(rows.keyOf("held", `${after}/${key}`), ""));

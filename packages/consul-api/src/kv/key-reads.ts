@@ -134,9 +134,12 @@ export class KeyReads {
   #survey(reading: Reading, patience: Patience, revision = 0): Promise<Survey> {
     const pass = async (): Promise<Survey> => {
       const snapshot = new Snapshot(reading.access.client, patience, reading.isStale, revision);
-      const [hash, holders] = [createHash("sha256"), new Set<string>()];
+      const hash = createHash("sha256");
+      const holders = new Set<string>();
       const orphans: KeyValue[] = [];
-      let [json, length, newest] = ["", 0, 0];
+      let json = "";
+      let length = 0;
+      let newest = 0;
       let raw: Uint8Array | undefined;
       const note = ({ entry, row, isOrphan }: Scanned): void => {
         if (isOrphan && orphans.length < maxOrphans) orphans.push(row);
@@ -231,8 +234,10 @@ export class KeyReads {
     const last = this.#indexes.get(key) ?? this.#olderIndexes.get(key);
     const index = last?.digest === digest ? Math.min(last.index, revision) : revision;
     this.#indexes.set(key, { digest, index });
-    if (this.#indexes.size >= maxIndexes)
-      [this.#olderIndexes, this.#indexes] = [this.#indexes, new Map()];
+    if (this.#indexes.size >= maxIndexes) {
+      this.#olderIndexes = this.#indexes;
+      this.#indexes = new Map();
+    }
     return index;
   }
 

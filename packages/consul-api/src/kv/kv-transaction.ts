@@ -113,7 +113,8 @@ export class KvTransactions {
     if (errors.length === 0 && draft.keys.size + draft.deletedPrefixes.length > 0) {
       const done = await commit(draft, basis, { rows: this.#rows, hasHints: access.hasHints });
       if (done === undefined) return undefined;
-      [snapshot.revision, revision] = [done.before, done.after];
+      snapshot.revision = done.before;
+      revision = done.after;
     }
     const results = errors.length > 0 ? [] : draft.results;
     const { hasUnknownSession } = draft;

@@ -31,7 +31,8 @@ const semaphore = z.object({
   Limit: z.int(),
   Holders: z.array(z.string()).or(z.record(z.string(), z.unknown()).transform(Object.keys)),
 });
-const [sessionsPrefix, kvPrefix] = [`${defaultKvRoot}sessions/`, `${defaultKvRoot}kv/`];
+const sessionsPrefix = `${defaultKvRoot}sessions/`;
+const kvPrefix = `${defaultKvRoot}kv/`;
 const semaphoreEnd = "/.lock";
 
 /**

@@ -24,13 +24,15 @@ export async function free(
   orphans: readonly KeyValue[],
   call: CallOptions,
 ): Promise<void> {
-  let [part, bytes]: [KeyValue[], number] = [[], 0];
+  let part: KeyValue[] = [];
+  let bytes: number = 0;
   for (const [at, row] of orphans.entries()) {
     part.push(row);
     bytes += 2 * row.key.length + row.value.length;
     if (part.length < batch.rows && bytes < batch.bytes && at < orphans.length - 1) continue;
     await freeTogether(client, rows, part, call);
-    [part, bytes] = [[], 0];
+    part = [];
+    bytes = 0;
   }
 }
 

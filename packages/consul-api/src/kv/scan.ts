@@ -50,7 +50,8 @@ export async function* scan(
         });
         yield scanned;
         // Skipping costs a request, which pays only for a folder that fills a page.
-        const [head, last] = [scanned[0], scanned.at(-1)];
+        const head = scanned[0];
+        const last = scanned.at(-1);
         const folder = last?.entry && head !== last ? folderOf(last.key) : undefined;
         if (folder === undefined || folderOf(head?.key ?? "") !== folder) continue;
         const next = prefixEnd(Buffer.from(rows.keyOf("kv", folder)));

@@ -131,7 +131,8 @@ export class SessionSweeper {
   #examine(node: string, changed?: readonly string[]): void {
     const dependents = this.#dependents.get(node);
     for (const check of dependents === undefined ? [] : (changed ?? dependents.keys())) {
-      const [ids, checks] = [dependents?.get(check), check === registration ? [] : [check]];
+      const ids = dependents?.get(check);
+      const checks = check === registration ? [] : [check];
       if (ids !== undefined && this.#isFailing({ node, checks }))
         for (const id of ids) this.#note(this.#suspects, id, node);
     }

@@ -101,7 +101,8 @@ export class Sessions {
     const start = deputy ? "" : own ? startOf(this.#node) : undefined;
     if (start === this.#start) return;
     this.#mirror?.close();
-    [this.#start, this.#mirror] = [start, undefined];
+    this.#start = start;
+    this.#mirror = undefined;
     if (start === undefined) return this.#update(new Map(), true);
     const { client } = this.#catalog;
     const range = { prefix: this.#rows.keyOf("sessions", start) };
@@ -133,7 +134,8 @@ export class Sessions {
   /** The rows among which the sessions of a node are, in order. */
   spansOfNode(node: string): readonly Span[] {
     const below = (start: string): Span => spanBelow(this.#rows.keyOf("sessions", start));
-    const [all, marked] = [below(""), below(idMark)];
+    const all = below("");
+    const marked = below(idMark);
     return [
       { begin: all.begin, end: marked.begin },
       below(startOf(node)),

@@ -150,7 +150,8 @@ export function aclWriteRoutes(context: Context, writer: AclWriter): readonly Ro
       };
     }
     const given = original === undefined ? body : { id: "", secret: "" };
-    const [id, secret] = [given.id || randomUUID(), given.secret || randomUUID()];
+    const id = given.id || randomUUID();
+    const secret = given.secret || randomUUID();
     await apply(() => {
       checkChosenSecret(rows, given.secret);
       if (original === undefined) return planNewToken(rows, { ...body, id, secret });
@@ -204,7 +205,8 @@ function bootstrapRoute({ tokens, isReady, catalog }: Context, writer: AclWriter
       const actor = tokens.hasUsers
         ? await manager(tokens, call)
         : { store: catalog.client, user: "" };
-      const [id, secret] = [randomUUID(), bootstrapsecret || randomUUID()];
+      const id = randomUUID();
+      const secret = bootstrapsecret || randomUUID();
       const body = {
         AccessorID: id,
         SecretID: secret,

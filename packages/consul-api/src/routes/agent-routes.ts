@@ -312,7 +312,8 @@ async function checkAllowed(
   for (const { probe } of checks) {
     // An alias shows the status of its target.
     if (probe.kind !== "external" || probe.runs?.kind !== "alias") continue;
-    const [node, id] = [probe.runs.node || local.name, probe.runs.serviceId];
+    const node = probe.runs.node || local.name;
+    const id = probe.runs.serviceId;
     if (node !== local.name) await local.catalog.acquire(catalogParts.node(node));
     const target =
       node === local.name ? local.own.instance(id) : local.catalog.instancesOf(node).get(id);

@@ -99,7 +99,8 @@ function planChange(
     instances.set(service.id, { ...service, checks, maintenance, isFromFile });
   }
   const states = new Map<string, LeasedState>();
-  const [sinceMillis, by] = [catalog.client.runtime.clock.wallMillis(), authorOf(context, caller)];
+  const sinceMillis = catalog.client.runtime.clock.wallMillis();
+  const by = authorOf(context, caller);
   // The life of an agent is not for others to tell.
   const checks = request.checks.filter(
     ({ definition }) => node.isExternal || definition.id !== agentCheckId,

@@ -50,7 +50,8 @@ function readKeys({ storeQueries, keySpace }: Context, call: ApiCall): Promise<v
   const form = (["keys", "recurse", "raw"] as const).find((name) => query.has(name)) ?? "pair";
   if (key === "" && form !== "keys" && form !== "recurse")
     throw new HttpError(400, "Missing key name");
-  const [separator, isStale] = [query.get("separator") ?? "", query.has("stale")];
+  const separator = query.get("separator") ?? "";
+  const isStale = query.has("stale");
   return storeQueries.serve(
     call,
     call.caller,

@@ -36,7 +36,8 @@ export async function createToken(
   context: Context,
   flags: TokenFlags & { readonly ttl: number | undefined },
 ): Promise<void> {
-  const [id, secret] = [randomUUID(), randomUUID()];
+  const id = randomUUID();
+  const secret = randomUUID();
   const shape = await change(
     context,
     flags,

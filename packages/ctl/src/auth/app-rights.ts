@@ -77,7 +77,9 @@ export async function grant(
 /** Reads a user's rights from the store. */
 export async function readRights({ auth }: Client, name: string): Promise<Rights> {
   const { roles } = await auth.userGet({ name });
-  const [read, write, sentences]: [string[], string[], string[]] = [[], [], []];
+  const read: string[] = [];
+  const write: string[] = [];
+  const sentences: string[] = [];
   for (const role of roles) {
     const source = role === roleOf(name) ? "" : `, through the role ${JSON.stringify(role)}`;
     if (role === "root") {

@@ -175,7 +175,8 @@ function enterpriseRuleOf(rules: string): string | undefined {
 
 function renamed(rows: AclRows, kind: Kind, id: string): AclChange {
   const name = `pruned-${id}`;
-  const [policy, role] = [rows.all("policies").get(id), rows.all("roles").get(id)];
+  const policy = rows.all("policies").get(id);
+  const role = rows.all("roles").get(id);
   if (kind === "policies" && policy) return { kind, id, record: { ...policy, name } };
   if (kind === "roles" && role) return { kind, id, record: { ...role, name } };
   throw new Failure(

@@ -205,7 +205,8 @@ function copyPart(
   if (problem !== undefined) throw new CatalogError("conflict", problem);
   const sinceMillis = job.client.runtime.clock.wallMillis();
   const states = part.checks.flatMap(({ definition: { id }, status, output: whole }) => {
-    const [known, output] = [catalog.check(name, id)?.check, whole.slice(0, 4_096)];
+    const known = catalog.check(name, id)?.check;
+    const output = whole.slice(0, 4_096);
     if (known?.status === status && known.output === output) return [];
     return [
       [

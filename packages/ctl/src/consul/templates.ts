@@ -48,7 +48,8 @@ export class Templates {
     const templates: string[] = [];
     for (const use of parseWith(uses, body).TemplatedPolicies ?? []) {
       const { TemplateName: kind, TemplateVariables: variables } = use;
-      const [name, datacenters] = [variables?.Name ?? variables?.name ?? "", use.Datacenters ?? []];
+      const name = variables?.Name ?? variables?.name ?? "";
+      const datacenters = use.Datacenters ?? [];
       if (kind === "builtin/service") services.push({ name, datacenters });
       else if (kind === "builtin/node")
         for (const datacenter of datacenters.length > 0 ? datacenters : [this.#job.datacenter])

@@ -123,7 +123,8 @@ async function readOwn(
   nowMillis: number,
 ): Promise<Source> {
   const file = join(folder.path, `${stem}.crt`);
-  const [chain, key] = [await folder.read(`${stem}.crt`), await folder.read(`${stem}.key`)];
+  const chain = await folder.read(`${stem}.crt`);
+  const key = await folder.read(`${stem}.key`);
   if (chain !== undefined && key !== undefined) return { file, chain, signer: { key } };
   if (chain !== undefined || key !== undefined) {
     throw new Failure(

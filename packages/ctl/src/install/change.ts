@@ -64,10 +64,8 @@ export function needsRestart(change: Change): boolean {
 /** Whether the role would trust fewer authorities, or present a certificate of another. */
 export function changesAuthority(change: Change, side: Side): boolean {
   const { present, wanted } = change;
-  const [[before], [after]] = [
-    certificatesIn(present[side.cert]),
-    certificatesIn(wanted[side.cert]),
-  ];
+  const [before] = certificatesIn(present[side.cert]);
+  const [after] = certificatesIn(wanted[side.cert]);
   if (before === undefined || after === undefined) return false;
   const signsBoth = ({ publicKey }: X509Certificate): boolean =>
     before.verify(publicKey) && after.verify(publicKey);

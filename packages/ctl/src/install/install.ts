@@ -75,7 +75,8 @@ class Installation {
     const services = host.roles.includes("agent") ? [this.#path("services")] : [];
     await this.#must("install", ["-d", "-m", "0755", this.#path(""), ...services]);
     const changes = host.roles.map((role) => {
-      const [given, present] = [readFiles(join(this.#folder, role)), readFiles(this.#path(role))];
+      const given = readFiles(join(this.#folder, role));
+      const present = readFiles(this.#path(role));
       if (!("settings.yaml" in given)) throw new Error(`its folder lacks ${role}/settings.yaml`);
       return [
         role,
@@ -102,7 +103,8 @@ class Installation {
   /** Refuses the folder of another host or cluster, and one that is older than the installed one. */
   async #checkHost(): Promise<void> {
     const { name, address, replacement } = this.#host;
-    const [identity, file] = [identityOf(this.#host), this.#path("host")];
+    const identity = identityOf(this.#host);
+    const file = this.#path("host");
     const { host, "authority-step": serial = "0" } = readFiles(
       this.#path(""),
       /^(host|authority-step)$/,
@@ -130,7 +132,8 @@ class Installation {
   }
 
   async #check(role: Role, change: Change): Promise<void> {
-    const [unit, { force }] = [unitOf(role), this.#flags];
+    const unit = unitOf(role);
+    const { force } = this.#flags;
     if ((await this.#run("systemctl", ["cat", unit])).code !== 0) {
       throw new Error(
         `${unit}.service is missing; unpack the archive into /usr/local, or install the package`,
@@ -167,11 +170,9 @@ class Installation {
   }
 
   async #put(role: Role, change: Change): Promise<void> {
-    const [unit, directory, before] = [
-      unitOf(role),
-      this.#path(role),
-      this.#path(`${role}.before`),
-    ];
+    const unit = unitOf(role);
+    const directory = this.#path(role);
+    const before = this.#path(`${role}.before`);
     if ((await this.#run("id", [unit])).code !== 0) {
       const account = ["--home-dir", "/nonexistent", "--shell", "/usr/sbin/nologin", unit];
       await this.#must("useradd", ["--system", "--user-group", ...account]);
@@ -210,7 +211,8 @@ class Installation {
   }
 
   async #start(role: Role): Promise<void> {
-    const [unit, before] = [unitOf(role), this.#path(`${role}.before`)];
+    const unit = unitOf(role);
+    const before = this.#path(`${role}.before`);
     const restart = async (millis: number) =>
       (await this.#run("systemctl", ["restart", unit], millis)).code;
     const showLog = async (): Promise<void> => {
@@ -252,7 +254,8 @@ class Installation {
 
   /** @returns The exit code, which is undefined after the time limit, and the output. */
   async #run(program: string, words: readonly string[], limitMillis = restartMillis) {
-    const [env, signal] = [this.#context.environment, AbortSignal.timeout(limitMillis)];
+    const env = this.#context.environment;
+    const signal = AbortSignal.timeout(limitMillis);
     // In a session of its own, a child outlasts a dropped connection, too.
     const child = spawn(program, words, {
       env,

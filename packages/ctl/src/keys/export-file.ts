@@ -59,7 +59,8 @@ export function parseExport(name: string, bytes: Uint8Array): Export {
   const pairs = new Map<string, Pair>();
   let prefix: Buffer | undefined;
   let revision = 0;
-  let [number, isComplete] = [0, false];
+  let number = 0;
+  let isComplete = false;
   const invalid = (problem: string): Failure =>
     new Failure("invalidInput", `${name}:${Math.max(number, 1)}: ${problem}`);
   for (const text of linesOf(bytes)) {
@@ -94,7 +95,8 @@ export function parseExport(name: string, bytes: Uint8Array): Export {
 
 /** Reads the pair in one line; returns an error message if the line is invalid. */
 function pairIn(fields: Fields, prefix: Buffer): Pair | string {
-  const [key, value] = [bytesIn(fields, "key"), bytesIn(fields, "value")];
+  const key = bytesIn(fields, "key");
+  const value = bytesIn(fields, "value");
   const { lease: id = "0" } = fields;
   const lease = typeof id === "string" ? parseLeaseId(id) : undefined;
   if (key === undefined || key.length === 0)
@@ -107,7 +109,8 @@ function pairIn(fields: Fields, prefix: Buffer): Pair | string {
 }
 
 function bytesIn(fields: Fields, name: string): Buffer | undefined {
-  const [text, base64] = [fields[name], fields[`${name}Base64`]];
+  const text = fields[name];
+  const base64 = fields[`${name}Base64`];
   const [given, encoding] =
     base64 === undefined ? ([text, "utf8"] as const) : ([base64, "base64"] as const);
   if (typeof given !== "string" || (text !== undefined && base64 !== undefined)) return undefined;

@@ -14,7 +14,8 @@ export async function exportKeys(
     { prefix: bytesOf(prefix) },
     { revision: flags.rev ?? 0, signal },
   );
-  let [count, revision] = [0, 0];
+  let count = 0;
+  let revision = 0;
   async function* chunks(): AsyncGenerator<Uint8Array> {
     for await (const page of pages) {
       if (revision === 0) yield Buffer.from(firstLine(prefix, page.revision));

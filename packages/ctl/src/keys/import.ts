@@ -141,7 +141,8 @@ export async function readExport(
   prefix: Uint8Array,
 ): Promise<Export> {
   const all = parseExport(nameOf(path), await readInput(path, input));
-  const [own, given] = [idOf(all.prefix), idOf(prefix)];
+  const own = idOf(all.prefix);
+  const given = idOf(prefix);
   if (own.startsWith(given)) return all;
   if (!given.startsWith(own)) {
     throw new CommandLineError([

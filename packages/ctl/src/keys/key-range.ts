@@ -33,7 +33,8 @@ export function bytesOf(word: Word): Uint8Array {
 
 /** Reads `KEY [END]` with `--prefix` or `--from-key`. @throws {@link CommandLineError} */
 export function spanOf(flags: RangeFlags, [first = "", second = ""]: readonly Word[]): Span {
-  const [key, end] = [bytesOf(first), bytesOf(second)];
+  const key = bytesOf(first);
+  const end = bytesOf(second);
   if ([flags.prefix, flags.fromKey, end.length > 0].filter(Boolean).length > 1) {
     throw new CommandLineError(["expected only one of END, --prefix and --from-key"]);
   }

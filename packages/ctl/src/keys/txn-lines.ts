@@ -33,7 +33,8 @@ const quoted = /"(?:[^"\\]|\\.)*"/.source;
 export function parseComparison(line: string): Comparison {
   const [, target, keyText = "", sign, operandText = ""] =
     new RegExp(`^(\\w+)\\((${quoted})\\)\\s*(!=|[=<>])\\s*(${quoted})$`).exec(line) ?? [];
-  const [key, operand] = [unquote(keyText), unquote(operandText)];
+  const key = unquote(keyText);
+  const operand = unquote(operandText);
   if (key === undefined || operand === undefined)
     throw mistake('expected a comparison such as value("k") = "v", or an empty line');
   const operator = sign === "!=" || sign === "<" || sign === ">" ? sign : "==";

@@ -54,7 +54,8 @@ export async function txn(context: Context, flags: TxnFlags): Promise<void> {
 
 async function read({ input, output }: Context, flags: TxnFlags): Promise<Parts> {
   const parts: Parts = { comparisons: [], success: [], failure: [] };
-  let [part, number] = [0, 0];
+  let part = 0;
+  let number = 0;
   const prompt = (): void => {
     if (flags.interactive || input.isTTY === true) output.write(`${prompts[part]}\n`);
   };

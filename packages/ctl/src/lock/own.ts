@@ -80,7 +80,8 @@ async function own(context: Context, { what, ttlSeconds, command, acquire }: Cla
   const client = await context.client();
   // The session counts as lost a quarter of the TTL early, and the command is killed a fifth of the TTL
   // after that. So it is dead before the next owner starts.
-  const [marginMillis, graceMillis] = [ttlSeconds * 250, ttlSeconds * 200];
+  const marginMillis = ttlSeconds * 250;
+  const graceMillis = ttlSeconds * 200;
   const session = await openSession(client, { ttlSeconds, marginMillis });
   try {
     const ownership = await output.withProgress(

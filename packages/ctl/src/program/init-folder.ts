@@ -46,7 +46,8 @@ export async function whyOtherStore(
   seen: Pick<ResponseHeader, "clusterId"> | undefined,
 ): Promise<string | undefined> {
   if (folder === undefined || !seen?.clusterId) return undefined;
-  const [file, id] = [join(folder, storeRecord), seen.clusterId.toString(16)];
+  const file = join(folder, storeRecord);
+  const id = seen.clusterId.toString(16);
   if (!existsSync(file)) return undefined;
   const recorded = (await readFile(file, "utf8")).trim();
   if (recorded === id || (await client.auth.authStatus({})).enabled) return undefined;

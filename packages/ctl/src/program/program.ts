@@ -73,7 +73,8 @@ async function runCommand(
   const unset = /^quoratectl (init|install)$/.test(given.path) && { QUORATECTL_PROFILE: undefined };
   const environment = { ...host.environment, ...unset };
   const profile = profileOf(given.flags, environment);
-  const [advice, initFolder] = [adviceOnLoss(profile), folderOf(profile)];
+  const advice = adviceOnLoss(profile);
+  const initFolder = folderOf(profile);
   if (advice.length > 0) throw new Failure("badArguments", advice.join("\n"));
   const globals = await readGlobals(given.flags, environment);
   if (globals.output === "fields" && !withFields.includes(given.path)) {

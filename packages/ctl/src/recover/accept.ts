@@ -17,7 +17,8 @@ export async function accept(
     );
   }
   const { header, hasUsers } = history;
-  const [cluster, revision] = [header?.clusterId.toString(16), header?.revision];
+  const cluster = header?.clusterId.toString(16);
+  const revision = header?.revision;
   const lines = [
     `Agents and aggregators will follow cluster ${cluster} as it is, at revision ${revision}.`,
     hasUsers

@@ -25,7 +25,8 @@ export async function topOfCounts(
     "or name other series with --series FILE, --prometheus URL or --listen-remote-write URL";
   const { history: _history, ...counts } = await readCounts(context, prefix, `start one, ${hint}`);
   const { series: total, metricCount, countBy, windowSeconds, atMillis, warnings } = counts;
-  const [metrics, groups] = [counts.metrics.slice(0, limit), counts.groups.slice(0, limit)];
+  const metrics = counts.metrics.slice(0, limit);
+  const groups = counts.groups.slice(0, limit);
   const size = (series: number): readonly string[] => [
     String(series),
     `${Math.min(100, (100 * series) / total).toFixed(1)} %`,

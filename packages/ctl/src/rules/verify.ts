@@ -110,7 +110,8 @@ function allowanceOf({ now }: Context, flags: VerifyFlags): Allowance {
   const { delay: delayMillis, "scrape-interval": stepMillis, tolerance } = flags;
   const endMillis = Math.floor(Math.min(flags.to ?? Infinity, now()) / stepMillis) * stepMillis;
   const startMillis = flags.from ?? endMillis - 3_600_000;
-  const [least, most] = [2 * delayMillis, stepsMax * stepMillis];
+  const least = 2 * delayMillis;
+  const most = stepsMax * stepMillis;
   if (endMillis - startMillis > least && endMillis - startMillis <= most)
     return { startMillis, endMillis, stepMillis, delayMillis, tolerance };
   throw new Failure(

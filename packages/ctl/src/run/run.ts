@@ -88,7 +88,8 @@ async function supervise(
   registration: Registration,
 ): Promise<number> {
   const { timers } = (await context.client()).runtime;
-  const [stop, ended] = [new AbortController(), new AbortController()];
+  const stop = new AbortController();
+  const ended = new AbortController();
   let send: ((name: NodeJS.Signals) => void) | undefined;
   let received: NodeJS.Signals | undefined;
   const pass = (name: NodeJS.Signals): void => send?.(name);

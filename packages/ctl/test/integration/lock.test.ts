@@ -84,7 +84,8 @@ test("the command does not outlive a quoratectl that is killed", async () => {
 });
 
 test("a leader without a command resigns at Ctrl-C, and a listener sees each leader", async () => {
-  const [first, rest] = [new AbortController(), new AbortController()];
+  const first = new AbortController();
+  const rest = new AbortController();
   let seen = "";
   const sees = (value: string): Promise<true> =>
     until(60_000, value, async () => seen.endsWith(`\n${value}\n`) || undefined);

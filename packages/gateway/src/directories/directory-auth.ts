@@ -218,7 +218,8 @@ class DirectoryAuth {
     }
     const { perm } = await this.#calls.call(auth.roleGet, { role: name });
     const current = perm.filter(isOfPattern);
-    const [shown, changeable] = [toPatterns(perm), toPatterns(current)];
+    const shown = toPatterns(perm);
+    const changeable = toPatterns(current);
     const next = (access: keyof RolePatterns): readonly string[] => {
       const known = grant[access].find((pattern) => shown[access].includes(pattern));
       if (known !== undefined)

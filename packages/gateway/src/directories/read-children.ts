@@ -71,7 +71,9 @@ async function readAtOneRevision(
   ranges: readonly KeyRange[],
 ): Promise<Children> {
   const parts: KeyValue[][] = [];
-  let [revision, count, sizeBytes] = [0, 0, 0];
+  let revision = 0;
+  let count = 0;
+  let sizeBytes = 0;
   for (const each of ranges) {
     const { kvs, header } = await calls.call(range, { ...each, revision });
     revision ||= header?.revision ?? 0;

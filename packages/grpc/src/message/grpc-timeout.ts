@@ -1,5 +1,6 @@
 const maxDigits = 8;
-const [zero, nine] = [0x30, 0x39];
+const zero = 0x30;
+const nine = 0x39;
 
 /**
  * Parses the value of a `grpc-timeout` header: up to 8 digits and a unit, one of `HMSmun`.

@@ -109,7 +109,8 @@ async function follow(given: HttpRequest): Promise<HttpResponse> {
     incoming.body.destroy();
     if (next.origin !== url.origin) {
       const { authorization: _secret, ...others } = headers;
-      [headers, tls] = [others, undefined];
+      headers = others;
+      tls = undefined;
     }
     url = next;
   }

@@ -67,7 +67,8 @@ export class TermHistory {
 
   /** A line of JSON, and a line with its checksum. @param terms - How many of the last terms it has. */
   encode(terms: number = termsMax): string {
-    const [spans, samples] = [this.#spans.slice(-terms), this.#samples.slice(-terms)];
+    const spans = this.#spans.slice(-terms);
+    const samples = this.#samples.slice(-terms);
     const json = JSON.stringify({ format: 1, spans, samples });
     return `${json}\n${checksumOf(json)}\n`;
   }

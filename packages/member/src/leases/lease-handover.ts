@@ -35,16 +35,19 @@ export class LeaseHandover {
   /** Call it on the leader. @returns Sends the message; call it once this member has stepped down. */
   prepare(): () => Promise<void> {
     const { clock, timing, state, remoteLeader, read } = this.#dependencies;
-    const [term, leases] = [this.#lessor.term, this.#lessor.soonest(maxLeases)];
+    const term = this.#lessor.term;
+    const leases = this.#lessor.soonest(maxLeases);
     const stillExists = (record: LeaseRecord): boolean => state.leases.get(record.id) === record;
     return async () => {
       if (term === undefined || leases.length === 0) return;
       // The last entries of this term may have revoked a lease, and granted its id anew.
       const failure = await new Promise((resolve) => read(new ListenedRead(resolve)));
-      const [to, nowMillis] = [remoteLeader(), clock.monotonicMillis()];
+      const to = remoteLeader();
+      const nowMillis = clock.monotonicMillis();
       if (failure !== undefined || to === undefined) return;
       const numbers = leases.flatMap((lease) => {
-        const [{ id }, via] = [lease.record, lease.via ?? 0n];
+        const { id } = lease.record;
+        const via = lease.via ?? 0n;
         const leftSeconds = (this.#lessor.endMillis(lease) - nowMillis) / 1_000;
         return stillExists(lease.record)
           ? [highOfId(id), lowOfId(id), leftSeconds, highOfId(via), lowOfId(via)]

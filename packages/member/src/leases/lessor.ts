@@ -233,7 +233,8 @@ export class Lessor implements MemberPart {
     const lease = this.#find(idHigh, idLow);
     if (lease?.isInherited !== true || lease.isExpiring) return;
     const deadline = this.#now() + Math.max(leftMillis, 0) + this.#promotionExtensionMillis;
-    [lease.deadline, lease.via] = [Math.min(lease.deadline, deadline), via];
+    lease.deadline = Math.min(lease.deadline, deadline);
+    lease.via = via;
     this.#schedule.retryAt([lease.record.id], lease.deadline);
   }
 

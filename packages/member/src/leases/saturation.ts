@@ -130,8 +130,10 @@ export class Saturation implements MemberPart {
       this.#sinceMillis = this.#untilMillis = lastMillis;
       this.#peaksMillis = [0, 0];
     }
-    if (nowMillis >= this.#periodMillis + maxCatchUpMillis / 2)
-      [this.#periodMillis, this.#peaksMillis] = [nowMillis, [0, this.#peaksMillis[0]]];
+    if (nowMillis >= this.#periodMillis + maxCatchUpMillis / 2) {
+      this.#periodMillis = nowMillis;
+      this.#peaksMillis = [0, this.#peaksMillis[0]];
+    }
     this.#peaksMillis[0] = Math.max(this.#peaksMillis[0], delayMillis);
     const wantedMillis = this.#untilMillis + 2 * (nowMillis - lastMillis);
     this.#untilMillis = Math.min(wantedMillis, nowMillis + maxCatchUpMillis);
@@ -141,7 +143,8 @@ export class Saturation implements MemberPart {
     this.busyMillis = Math.max(this.#lateMillis(nowMillis), this.#backlogs.applyMillis(nowMillis));
     this.note(this.#backlogs.renewalMillis(nowMillis));
     this.look(nowMillis);
-    [this.#earlierMillis, this.#notedMillis] = [this.#notedMillis, 0];
+    this.#earlierMillis = this.#notedMillis;
+    this.#notedMillis = 0;
     this.#tickedMillis = nowMillis;
     this.#report(nowMillis);
     this.#log(nowMillis);

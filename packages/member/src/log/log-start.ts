@@ -53,7 +53,8 @@ export async function compactLogStart(
   const { backend } = state.store;
   if (log.snapshot !== undefined || isEmpty(backend)) return log;
   const entries = log.entries.slice(0, 2).filter(({ term }) => term === firstTerm);
-  const [first, last] = [entries[0], entries.at(-1)];
+  const first = entries[0];
+  const last = entries.at(-1);
   if (first === undefined || last === undefined) return log;
   for (const entry of entries) state.apply(toCommitted(entry));
   await backend.flush();

@@ -65,6 +65,7 @@ export function hasMajorityLost(backup: BackupReport, reports: readonly Report[]
 
 /** Whether two encoded histories cannot belong to the same log. */
 export function haveDiverged(one: string = "", other: string = ""): boolean {
-  const [first, second] = [TermHistory.decode(one), TermHistory.decode(other)];
+  const first = TermHistory.decode(one);
+  const second = TermHistory.decode(other);
   return first !== undefined && second !== undefined && first.divergesFrom(second);
 }

@@ -34,7 +34,8 @@ export function changedPrefixes(store: MvccStore): readonly ChangedPrefix[] {
 
 /** Where a side diverged from the members whose data are kept; undefined if the reports do not show it. */
 export function forkOf(side: Side, kept: readonly Holder[]): Fork | undefined {
-  const [lost, held] = [newestOf(side.members), newestOf(kept)];
+  const lost = newestOf(side.members);
+  const held = newestOf(kept);
   if (lost === undefined || held === undefined) return undefined;
   if (lost.clusterId !== held.clusterId) {
     const later = lost.generation > held.generation ? side.members : kept;

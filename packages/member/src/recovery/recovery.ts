@@ -140,7 +140,9 @@ export class Recovery {
    */
   async beginEmpty(isExisting: boolean): Promise<string> {
     const { dataDirectory } = this.#options;
-    [this.#data, this.#generation, this.standby] = [undefined, founded, starting];
+    this.#data = undefined;
+    this.#generation = founded;
+    this.standby = starting;
     this.#missedBackup = undefined;
     await this.#readBackup();
     if (this.#backup !== undefined) return `the backup ${this.#backup.file}`;
@@ -166,7 +168,9 @@ export class Recovery {
     const { files, clock, timers } = this.#dependencies;
     this.#generation = await readGeneration(files, this.#options.dataDirectory);
     await within(timers, this.#options.surveyMillis, this.#readBackup());
-    [this.#member, this.standby, this.#missedBackup] = [member, undefined, undefined];
+    this.#member = member;
+    this.standby = undefined;
+    this.#missedBackup = undefined;
     try {
       checkAgainstBackup(member, this.#generation, this.#backup, "");
     } catch (error) {
@@ -209,7 +213,8 @@ export class Recovery {
   release(standby: Standby): void {
     const { data } = this.#withPrefixes(this.report);
     this.#data = data && { ...data, hasLeader: false };
-    [this.#member, this.standby] = [undefined, standby];
+    this.#member = undefined;
+    this.standby = standby;
   }
 
   /**
@@ -231,7 +236,8 @@ export class Recovery {
       if (reason === "other-cluster" && objection === undefined) return;
       if (reason === "other-cluster") this.standby = objection;
       if (reason === "unusable-data" && this.#mayRebuild(survey) && (await rebuild())) return;
-      const [message, atMillis] = [this.standby?.message ?? "", clock.monotonicMillis()];
+      const message = this.standby?.message ?? "";
+      const atMillis = clock.monotonicMillis();
       if (message === logged.message && atMillis - logged.atMillis < reminderMillis) continue;
       logged = { message, atMillis };
       logger.error("standing by: this member serves no clients", { reason: message });
@@ -269,7 +275,8 @@ export class Recovery {
    * because that would hide the loss.
    */
   #mayRebuild({ reports }: Survey): boolean {
-    const [backup, others] = [this.#missedBackup, reports.slice(1)];
+    const backup = this.#missedBackup;
+    const others = reports.slice(1);
     if (backup === undefined) return true;
     if (!others.some(({ data }) => data?.hasLeader === true)) return false;
     const message = `its backup ${backup.file} has writes that the majority has lost; run "quoratectl recover"`;
@@ -281,7 +288,9 @@ export class Recovery {
     // An order is carried out once, however often it arrives.
     if (this.isOrdered || order.generation <= this.#orderedGeneration) return;
     if (order.generation <= this.#generation.generation) return;
-    [this.#order, this.#orderedGeneration, this.#failure] = [order, order.generation, ""];
+    this.#order = order;
+    this.#orderedGeneration = order.generation;
+    this.#failure = "";
     this.#dependencies.logger.warn("an operator has ordered a recovery", { ...order });
   }
 

@@ -90,7 +90,8 @@ export class SimCluster {
     const leaderNode = this.nodes.find(({ member }) => member?.isLeader === true);
     const followerNode = this.nodes.find(({ member }) => member?.isLeader === false);
     assert.ok(leaderNode?.member && followerNode?.member, "no leader, or nobody else");
-    const [leader, follower] = [leaderNode.member, followerNode.member];
+    const leader = leaderNode.member;
+    const follower = followerNode.member;
     return { leader, leaderNode, follower, followerNode };
   }
 

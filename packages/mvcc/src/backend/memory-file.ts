@@ -115,7 +115,8 @@ export function readTransactions(region: Buffer, visit: MemoryRowVisitor): void 
       throw new Error(`the transaction at ${at} is ${length} bytes long, ${left} are left`);
     }
     const rows = region.subarray(at + transactionHeadBytes, at + length);
-    const [found, wanted] = [crc32c(rows), region.readUInt32LE(at + 4)];
+    const found = crc32c(rows);
+    const wanted = region.readUInt32LE(at + 4);
     if (found !== wanted) {
       throw new Error(`the transaction at ${at} has checksum ${found}, wanted ${wanted}`);
     }

@@ -45,7 +45,8 @@ export class LoggedQueries {
    * variables give. One look can cause entries of two kinds, such as an instant and a range query.
    */
   get expressions(): readonly PlacedExpression[] {
-    const [seen, recurring] = [new Set<string>(), new Set<string>()];
+    const seen = new Set<string>();
+    const recurring = new Set<string>();
     const all = this.#byFrequency().map(([text, each]) => ({ ...each, shape: shapeOf(text) }));
     for (const { shape, kinds, count } of all) {
       const keys = kinds.map((kind) => `${kind} ${shape}`);
@@ -65,12 +66,19 @@ export class LoggedQueries {
 
   /** @returns Why a part cannot be read, if so. The last line may be incomplete while it is written. */
   async read(file: string, input: Readable): Promise<string | undefined> {
-    let [line, firstWrong, lastWrong, wrongCount, queryCount] = [0, 0, 0, 0, 0];
+    let line = 0;
+    let firstWrong = 0;
+    let lastWrong = 0;
+    let wrongCount = 0;
+    let queryCount = 0;
     for await (const record of createInterface({ input, crlfDelay: Infinity })) {
       line += 1;
       const entry = entryOf(record);
-      if (entry === undefined && record.trim() !== "")
-        [firstWrong, lastWrong, wrongCount] = [firstWrong || line, line, wrongCount + 1];
+      if (entry === undefined && record.trim() !== "") {
+        firstWrong = firstWrong || line;
+        lastWrong = line;
+        wrongCount = wrongCount + 1;
+      }
       for (const text of entry?.queries ?? []) {
         queryCount += 1;
         if (!text.startsWith(listingComment))

@@ -45,7 +45,8 @@ function merge(file: RuleFile, ruleSet: RuleSet, note: (message: string) => void
   for (const rule of automatic) {
     const newest = rule.snapshots.at(-1);
     if (newest === undefined || newest.tombstoned) continue;
-    const [present, before] = [aggregationDefinition(newest), operatorsVersion(rule)];
+    const present = aggregationDefinition(newest);
+    const before = operatorsVersion(rule);
     const index = given.findIndex(({ id, name }) => id === rule.uuid || name === present.name);
     if (index >= 0 && isSame(given[index], before)) rules[index] = present;
     else if (index >= 0 || before !== undefined || edited.some((each) => replaces(each, present)))

@@ -33,7 +33,8 @@ export async function alertConflictFinder(
   call: CallOptions,
 ): Promise<ConflictFinder | undefined> {
   const rules = await knownExpressions(store, { ...call, onlyRules: true });
-  const [key, last] = [JSON.stringify(rules), lastFinders.get(store)];
+  const key = JSON.stringify(rules);
+  const last = lastFinders.get(store);
   const find = last?.key === key ? last.find : await finderOf(rules);
   lastFinders.set(store, { key, find });
   return find;

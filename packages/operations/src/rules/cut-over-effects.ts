@@ -45,7 +45,8 @@ export function cutOverEffects(differences: readonly RuleDifference[]): readonly
     ...effectOf(
       "regroups-results",
       differences.flatMap(({ before, after }) => {
-        const [former, rule] = [replacing(before), replacing(after)];
+        const former = replacing(before);
+        const rule = replacing(after);
         return former && rule && groupingOf(former) !== groupingOf(rule) ? rule : [];
       }),
       (names, interval) =>

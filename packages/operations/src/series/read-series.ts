@@ -55,7 +55,9 @@ export async function readSeriesText(
   text: AsyncIterable<string>,
   series: SeriesCollector,
 ): Promise<boolean> {
-  let [rest, number, hasEnd] = ["", 0, false];
+  let rest = "";
+  let number = 0;
+  let hasEnd = false;
   let stated: { name: string; type: StatedType | undefined } | undefined;
   const take = (line: string): void => {
     number += 1;

@@ -8,7 +8,8 @@ export function failingChecks({ node, checks }: Instance): readonly Check[] {
 
 /** A check's name and output on one line, so that the output cannot pose as further lines of a report. */
 export function describeCheck(check: Check): string {
-  const [name, said] = [check.name, outputOf(check)];
+  const name = check.name;
+  const said = outputOf(check);
   return shortened(oneLine(said === "" ? name : `${name}: ${said}`));
 }
 

@@ -26,7 +26,8 @@ export async function changeNode(
   change: (writer: CatalogWriter) => Promise<void>,
 ): Promise<boolean> {
   const { client, keys, registryRoot } = catalog;
-  const [node, instances] = [catalog.node(name), [...catalog.instancesOf(name)]];
+  const node = catalog.node(name);
+  const instances = [...catalog.instancesOf(name)];
   await change(new CatalogWriter(catalog));
   if (node?.isAlive === true && !node.definition.isExternal) return true;
   await using history = new HistoryRecorder(client, keys.root.replace(/catalog\/$/, "history/"));

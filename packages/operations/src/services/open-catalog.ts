@@ -25,7 +25,8 @@ export async function openCatalog(
   prefix: string,
   options: CallOptions,
 ): Promise<OpenCatalog> {
-  const [root, registryRoot] = [`${prefix}catalog/`, `${prefix}registry/`];
+  const root = `${prefix}catalog/`;
+  const registryRoot = `${prefix}registry/`;
   // Permissions are checked first, because a `Catalog` retries for ever, whatever the error.
   const [hasCatalog, hasRegistry] = await Promise.all([
     mayRead(client, root, options),

@@ -46,7 +46,8 @@ let liveBytes = 0;
  * garbage has once taken, so collecting it only at the limit would free nothing.
  */
 function mustReuseGarbage(): boolean {
-  const [bytes, limit] = [managedBytes(), memoryLimitBytes()];
+  const bytes = managedBytes();
+  const limit = memoryLimitBytes();
   liveBytes = Math.min(liveBytes, bytes);
   const grownBytes = bytes - liveBytes;
   return isNear(limit) && grownBytes > (limit - anonymousBytes()) / 3;

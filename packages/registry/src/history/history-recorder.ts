@@ -208,7 +208,8 @@ export class HistoryRecorder implements AsyncDisposable {
   async #saveBatch(keys: readonly string[], signal: AbortSignal): Promise<void> {
     const stored = await readRows(this.#client, keys, { signal });
     const rows = keys.map((key, at) => {
-      const [unsaved, present] = [this.#unsaved.get(key), parseHistory(stored[at])];
+      const unsaved = this.#unsaved.get(key);
+      const present = parseHistory(stored[at]);
       const changes = withChanges(present, unsaved?.changes ?? []);
       const revision = stored[at]?.modRevision ?? 0;
       return { key, unsaved, changes, revision, isChanged: changes !== present };

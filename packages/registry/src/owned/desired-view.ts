@@ -57,7 +57,8 @@ export class DesiredView {
   }
 
   instance(id: string): Instance | undefined {
-    const [instance, node] = [this.#desired.instances.get(id), this.node()];
+    const instance = this.#desired.instances.get(id);
+    const node = this.node();
     if (instance === undefined || node === undefined) return undefined;
     const checks = instance.checks.map((check) => this.#withState(check));
     const { createRevision, modRevision } =

@@ -41,7 +41,8 @@ export async function openNodeDirectory(
   try {
     const id = await readId(files, `${path}/node-id`, random);
     const journal = new Journal(files, `${path}/registrations`);
-    const [values, place] = [await journal.read(), await findPlace(path)];
+    const values = await journal.read();
+    const place = await findPlace(path);
     const close = (): Promise<void> => journal.close().finally(() => lock.release());
     return { path, id, place, journal, values, close };
   } catch (error) {

@@ -198,7 +198,8 @@ export class OwnedRegistrations implements Registrations {
     // Another id at another address was another host, whose services do not run here.
     if (stored?.isExternal === false && ((stored.id ?? id) === id || stored.address === address)) {
       for (const each of [nodeItself, ...this.#catalog.instancesOf(this.#name).keys()]) {
-        const [own, found] = [this.#view.rowOf(each), this.#reconciler.storedRow(each)];
+        const own = this.#view.rowOf(each);
+        const found = this.#reconciler.storedRow(each);
         if (found === undefined || (own === undefined && this.#changed.has(each))) continue;
         const checks = mergeChecks(found.checks, own?.checks ?? []);
         const maintenance = own?.maintenance ?? found.maintenance;

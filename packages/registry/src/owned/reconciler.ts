@@ -46,7 +46,8 @@ export class Reconciler {
 
   /** Whether the catalog in memory has a row as it is desired. */
   isEqual(id: OwnerId): boolean {
-    const [desired, stored] = [this.#desiredRow(id), this.storedRow(id)];
+    const desired = this.#desiredRow(id);
+    const stored = this.storedRow(id);
     if (desired === undefined || stored === undefined) return desired === stored;
     const json = JSON.stringify(desired);
     // The same metadata may come in another order.

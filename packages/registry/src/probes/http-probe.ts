@@ -53,7 +53,10 @@ export async function probeHttp(probe: HttpProbe, attempt: Attempt): Promise<Pro
     url = new URL(location, url);
     if (!/^https?:$/.test(url.protocol))
       throw new Error("redirected to a URL without http or https");
-    if (code < 307) [method, body] = [method === "HEAD" ? method : "GET", ""];
+    if (code < 307) {
+      method = method === "HEAD" ? method : "GET";
+      body = "";
+    }
   }
   throw new Error(`stopped after ${maxRedirects} redirects`);
 }

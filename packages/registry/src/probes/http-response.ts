@@ -41,7 +41,8 @@ export class ResponseReader {
       if (this.#headBytes > maxHeadBytes) throw new Error("the headers have more than 10 MiB");
       if (end === -1) break;
       this.#addLine((this.#text + text.slice(begin, end)).trimEnd());
-      [this.#text, begin] = ["", end + 1];
+      this.#text = "";
+      begin = end + 1;
     }
     this.#text += text.slice(begin);
   }

@@ -13,7 +13,8 @@ for (const kind of ["quorate", "etcd"] as const) {
     await using client = connect({ endpoints: running.endpoints });
     await using other = connect({ endpoints: running.endpoints });
     const options = { propagationDelayMillis: 0, maxNotes: 5 };
-    const [one, two] = [new RuleStore(client, options), new RuleStore(other, options)];
+    const one = new RuleStore(client, options);
+    const two = new RuleStore(other, options);
     await one.createNamespace("web", { author: "alice" });
     await using matcher = new Matcher(other);
     await matcher.ready;

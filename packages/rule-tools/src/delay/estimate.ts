@@ -123,7 +123,8 @@ export function timingKeyOf(streams: readonly Stream[]): string {
 
 /** The largest relative error of a part's core on steady traffic. */
 export function errorOf({ biases }: Estimate): number {
-  let [low, high] = [1, 1];
+  let low = 1;
+  let high = 1;
   for (const bias of biases.values()) {
     const factor = Math.max(0.01, 1 - shareOf(bias)) ** bias.power;
     if (factor < 1) low *= factor;

@@ -242,7 +242,9 @@ export class ExpressionCheck {
 
   #compare(selection: Selection, input: Metric, own: readonly Item[], all: readonly Item[]): void {
     const { groups } = selection;
-    let [wasSelected, isSelected, isChanged] = [false, false, false];
+    let wasSelected = false;
+    let isSelected = false;
+    let isChanged = false;
     for (const { metric, result, isBefore, isAfter } of own) {
       wasSelected ||= isBefore;
       isSelected ||= isAfter;
@@ -298,7 +300,8 @@ export class ExpressionCheck {
   }
 
   #formOf(input: Metric, { metric, result }: Item): Form {
-    const [removedLabels, keptLabels]: [string[], string[]] = [[], []];
+    const removedLabels: string[] = [];
+    const keptLabels: string[] = [];
     for (const { name, value } of input.labels)
       if (name !== nameLabel)
         (labelOf(metric, name) === value ? keptLabels : removedLabels).push(name);

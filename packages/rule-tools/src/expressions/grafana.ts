@@ -42,7 +42,8 @@ export function definitionsOf(node: YAMLMap): Definitions | undefined {
     const list = node.getIn(path);
     return isSeq(list) ? list.items : [];
   };
-  const [sources, values] = [new Map<string, string>(), new Map<string, readonly string[]>()];
+  const sources = new Map<string, string>();
+  const values = new Map<string, readonly string[]>();
   const filtered: string[] = [];
   for (const item of [
     ...itemsAt("__inputs"),

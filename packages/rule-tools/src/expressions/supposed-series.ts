@@ -57,7 +57,8 @@ export class SupposedSeries {
   add({ name, id }: Metric, fate: string): void {
     const models = this.#models.get(name) ?? new Map<string, string>();
     if (models.has(fate) || models.size === maxModelsOfName) return;
-    const [ownName, ownId] = [detached(name), detached(id)];
+    const ownName = detached(name);
+    const ownId = detached(id);
     if (fate !== "" && models.size === Number(models.has(""))) this.#changedNames.push(ownName);
     this.#models.set(ownName, models.set(fate, ownId));
   }

@@ -32,7 +32,8 @@ export class Syntax {
     this.#text = replaceVariables(expression);
     const top = parse(this.#text);
     const spans = modifierSpans(top);
-    let [plain, start] = ["", 0];
+    let plain = "";
+    let start = 0;
     for (const [from, to] of spans) {
       if (from < plain.length) continue;
       if (from > plain.length) start = from;

@@ -265,14 +265,16 @@ class Walk {
 
   #visitBinary(node: SyntaxNode, demand: Demand): void {
     const children = childrenOf(node);
-    const [left, right] = [children[0], children.at(-1)];
+    const left = children[0];
+    const right = children.at(-1);
     const operator = this.#syntax.textOf(children[1]).toLowerCase();
     if (left === undefined || right === undefined) return;
     const isNumber = (one: SyntaxNode, other: SyntaxNode): boolean =>
       !/^(?:and|or|unless)$/.test(operator) &&
       (this.#isScalar(one) ||
         (this.#isVariable(one) && !this.#isVariable(other) && !this.#isScalar(other)));
-    const [isLeftNumber, isRightNumber] = [isNumber(left, right), isNumber(right, left)];
+    const isLeftNumber = isNumber(left, right);
+    const isRightNumber = isNumber(right, left);
     if (!isLeftNumber && !isRightNumber) return this.#visitJoin(node, operator, demand);
     const number = isLeftNumber ? left : right;
     const isLinear = operator === "*" || (operator === "/" && isRightNumber);
@@ -292,7 +294,8 @@ class Walk {
 
   #visitJoin(node: SyntaxNode, operator: string, demand: Demand): void {
     const children = childrenOf(node);
-    const [left, right] = [children[0], children.at(-1)];
+    const left = children[0];
+    const right = children.at(-1);
     const clause = node.getChild("MatchingModifierClause");
     const matched = this.#groupsOf(clause, clause?.getChild("On") ? "only" : "except");
     const joined = { ...demand, labels: union(demand.labels, matched) };
@@ -356,7 +359,8 @@ class Walk {
     if (identifier !== null) addName(syntax.textOf(identifier));
     for (const each of childrenOf(node.getChild("LabelMatchers"))) {
       const [first, operator, last] = childrenOf(each);
-      const [label, value] = [syntax.valueOf(first), syntax.textOf(last)];
+      const label = syntax.valueOf(first);
+      const value = syntax.textOf(last);
       if (each.name === "QuotedLabelName") addName(syntax.valueOf(each));
       else if (label === nameLabel && syntax.textOf(operator) === "=")
         addName(syntax.valueOf(last));

@@ -35,7 +35,8 @@ export function replaceVariables(
   onReplace?: (at: number, length: number, newLength: number) => void,
 ): string {
   const modern = withModernVariables(expression);
-  let [open, previous] = ["", ""];
+  let open = "";
+  let previous = "";
   let isInLabelList = false;
   const replace = (token: string, at: number): string => {
     const before = previous;

@@ -136,7 +136,8 @@ function regExpOf({ metric, type }: Pattern): string {
 
 function rulesOf(rule: Fields, name: string, match: string): readonly PlainRule[] {
   if (flagOf(rule, "drop")) return [{ name, match, outputs: [] }];
-  const [by, without] = [textsOf(rule, "keep_labels"), textsOf(rule, "drop_labels")];
+  const by = textsOf(rule, "keep_labels");
+  const without = textsOf(rule, "drop_labels");
   if (by.length > 0 === without.length > 0)
     throw new Refusal("expected one of keep_labels and drop_labels");
   const aggregations = [...new Set(textsOf(rule, "aggregations"))];

@@ -121,7 +121,8 @@ export function readOutputRelabeling(entry: Fields, given: string): OutputRelabe
   const keys = ["action", "source_labels", "regex", "target_label", "replacement"];
   for (const [index, step] of listOf(entry["output_relabel_configs"]).map(fieldsOf).entries()) {
     checkFields(step, stepKeys, `step ${index + 1} of output_relabel_configs`);
-    const [target, source] = [textOf(step["target_label"]), textsOf(step, "source_labels").join()];
+    const target = textOf(step["target_label"]);
+    const source = textsOf(step, "source_labels").join();
     const regex = textsOf(step, "regex").join("|") || "(.*)";
     const parts = textOf(step["replacement"] ?? "$1").split(/\$1(?!\w)|\$\{1\}/);
     const isPlain =

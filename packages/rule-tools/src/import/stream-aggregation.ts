@@ -290,7 +290,8 @@ function groupingOf(
   dropped: readonly string[],
   replicaLabel: string | undefined,
 ): PlainRule {
-  const [by, without] = [textsOf(entry, "by"), textsOf(entry, "without")];
+  const by = textsOf(entry, "by");
+  const without = textsOf(entry, "without");
   if (by.length > 0 && without.length > 0) throw new Refusal("it has both by and without");
   const gone = new Set(["__name__", ...dropped]);
   if (by.length > 0) return { by: by.filter((label) => !gone.has(label)) };

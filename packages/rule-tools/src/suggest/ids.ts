@@ -24,10 +24,13 @@ export function findIds(
   const found = labelsOf(family).flatMap((label): IdLabel | [] => {
     if (label === "le" || removed.includes(label) || processLabel.test(label)) return [];
     if (family.members.every((each) => (each.labels().get(label) ?? 0) < leastSaving)) return [];
-    let [series, savedSeries, example] = [0, 0, ""];
+    let series = 0;
+    let savedSeries = 0;
+    let example = "";
     for (const member of family.members) {
       const column = member.column(label);
-      const [patterns, numbers] = [new Map<string, number>(), new Map<number, number>()];
+      const patterns = new Map<string, number>();
+      const numbers = new Map<number, number>();
       for (const pair of new Set(column)) {
         const pattern = member.valueAt(pair).replace(id, ":id");
         if (patterns.has(pattern)) example ||= member.valueAt(pair);

@@ -55,7 +55,8 @@ function* costsOf(
   };
   const worst = new Map<string, { readonly left: number; readonly reader: Reader }>();
   for (const reader of readers) {
-    const [name, left] = [readerNameOf(reader.expression), leftFor(reader)];
+    const name = readerNameOf(reader.expression);
+    const left = leftFor(reader);
     if (left !== undefined && left > (worst.get(name)?.left ?? -1))
       worst.set(name, { left, reader });
   }

@@ -292,9 +292,13 @@ function closestMeans(
   let best = { raw: 0, aggregated: 0, distance: Infinity };
   let error = Infinity;
   for (let shift = -reach; shift <= reach; shift++) {
-    let [count, rawSum, sum, squares] = [0, 0, 0, 0];
+    let count = 0;
+    let rawSum = 0;
+    let sum = 0;
+    let squares = 0;
     for (let at = Math.max(first, reach); at <= last && at < raw.length - reach; at++) {
-      const [own, value] = [raw[at + shift] ?? Number.NaN, result[at] ?? Number.NaN];
+      const own = raw[at + shift] ?? Number.NaN;
+      const value = result[at] ?? Number.NaN;
       if (!Number.isFinite(value - own)) continue;
       count += 1;
       rawSum += own;

@@ -76,7 +76,8 @@ export function windowsOf(
 }
 
 function leastCommonMultiple(a: bigint, b: bigint): bigint {
-  let [divisor, rest] = [a, b];
+  let divisor = a;
+  let rest = b;
   while (rest > 0n) [divisor, rest] = [rest, divisor % rest];
   return (a / divisor) * b;
 }

@@ -150,7 +150,8 @@ export function formatQuantity(over: Quantity): string {
 }
 
 function readAggregate(rule: ObjectReader): Aggregate {
-  const [by, without] = [rule.texts("by", String), rule.texts("without", String)];
+  const by = rule.texts("by", String);
+  const without = rule.texts("without", String);
   if (rule.isGiven("by") && rule.isGiven("without"))
     rule.report(rule.path, 'expected one of "by" and "without", found both');
   const windows = {

@@ -15,7 +15,8 @@ export function readBudget(tree: Tree, path: string, report: Report): BudgetDefi
   const id = entry.optionalText("id");
   const name = entry.has("total") ? (entry.optionalText("name") ?? totalName) : entry.text("name");
   const filter = entry.has("match") ? readMatch(entry) : allSeries;
-  const [tenant, per] = [entry.optionalText("tenant"), entry.optionalText("per")];
+  const tenant = entry.optionalText("tenant");
+  const per = entry.optionalText("per");
   const [share, limit, total] = ["share", "limit", "total"].map((key) =>
     entry.parsed(key, (text) => parseCount(text, key)),
   );

@@ -124,7 +124,8 @@ function diffPlain(
   after: Plain | undefined,
 ): FieldDifference[] {
   if (JSON.stringify(before) === JSON.stringify(after)) return [];
-  const [old, next] = [entriesOf(before), entriesOf(after)];
+  const old = entriesOf(before);
+  const next = entriesOf(after);
   const isRoot = path === "";
   if (isRoot || (old !== undefined && next !== undefined && hasSameShape(before, after))) {
     const keys = new Set([...(old?.keys() ?? []), ...(next?.keys() ?? [])]);

@@ -50,7 +50,8 @@ class JsonReader {
   }
 
   #readMap(depth: number): Tree {
-    const [entries, offsets] = [new Map<string, Tree>(), new Map<string, number>()];
+    const entries = new Map<string, Tree>();
+    const offsets = new Map<string, number>();
     while (this.#peek() !== "}") {
       const offset = this.#at;
       const key = this.#readString();
@@ -74,7 +75,8 @@ class JsonReader {
   }
 
   #readString(): string {
-    const [text, begin] = [this.#text, this.#at];
+    const text = this.#text;
+    const begin = this.#at;
     let end = begin + 1;
     while (text[end] !== '"') end += text[end] === "\\" ? 2 : 1;
     this.#at = end + 1;

@@ -57,7 +57,8 @@ function merge(
   const document = documents.filter((each) => !isEmpty(each))[index];
   if (document === undefined) return undefined;
   if (isWithoutAliases) inlineAliases(document);
-  const [before, after] = [plainRules(previous, { ids }), plainRules(rules, { ids })];
+  const before = plainRules(previous, { ids });
+  const after = plainRules(rules, { ids });
   mergeNode(document, document.contents, before, after);
   const indentSeq = !/^\w+:[^\n]*\n- /m.test(clean);
   const flowCollectionPadding = clean.includes("[ ");
@@ -158,7 +159,8 @@ function mergeItems(
   );
   const keysOf = (item: Plain): string[] => {
     if (!isNamed) return [JSON.stringify(item)];
-    const [id, name] = [idOf(item), nameOf(item)];
+    const id = idOf(item);
+    const name = nameOf(item);
     return [
       ...(id === undefined ? [] : [`id ${String(id)}`]),
       JSON.stringify(item),

@@ -79,7 +79,8 @@ class YamlReader {
       return target.tree;
     }
     if (!isScalar(node) && !isSeq(node) && !isMap(node)) return null;
-    const [values, size] = [this.#values, this.#size];
+    const values = this.#values;
+    const size = this.#size;
     const tree = isScalar(node)
       ? textOf(node)
       : isMap(node)

@@ -19,7 +19,9 @@ export class TreeOffsets {
 
   /** The offset of a path such as `mappingRules[2].name`, or of the nearest thing around it. */
   find(root: Tree, path: string): number {
-    let [tree, rest, offset] = [root, path, 0];
+    let tree = root;
+    let rest = path;
+    let offset = 0;
     while (rest !== "") {
       const [step = "", index, key = ""] = /^(?:\[(\d+)\]|([^.[]+))\.?/.exec(rest) ?? [];
       // The last key may be one that is unknown, and hold any character.
@@ -32,7 +34,8 @@ export class TreeOffsets {
       tree =
         (tree instanceof Map ? tree.get(key) : Array.isArray(tree) ? tree[Number(index)] : null) ??
         null;
-      [rest, offset] = [rest.slice(step.length), next];
+      rest = rest.slice(step.length);
+      offset = next;
     }
     return offset;
   }

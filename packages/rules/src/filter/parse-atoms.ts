@@ -63,7 +63,9 @@ function parseSet(inner: string, open: number): Atom {
     throw new PatternProblem(open, `"[${inner}]" begins with a range and ends in none`, remedy);
   }
   for (let at = 0; hasRanges && at < members.length; at += 3) {
-    const [low, dash, high] = [members.charAt(at), members.charAt(at + 1), members.charAt(at + 2)];
+    const low = members.charAt(at);
+    const dash = members.charAt(at + 1);
+    const high = members.charAt(at + 2);
     if (dash !== "-") {
       const problem = `"[${inner}]" begins with a range, and "${low}${dash}${high}" is none`;
       throw new PatternProblem(open, problem, 'write ranges only, as in "[a-c0-9]"');

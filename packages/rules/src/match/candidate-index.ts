@@ -19,7 +19,8 @@ export class CandidateIndex<Item> {
         return { item, clauses, matches: () => true };
       }),
     );
-    [this.#filters, this.#index] = [filters, new FilterIndex(filters)];
+    this.#filters = filters;
+    this.#index = new FilterIndex(filters);
   }
 
   /** The items that may match, in their given order. */

@@ -120,7 +120,8 @@ const windowsMax = 4;
 
 /** How many of the ascending numbers are less than `bound`. */
 function countBefore(ascending: readonly number[], bound: number): number {
-  let [low, high] = [0, ascending.length];
+  let low = 0;
+  let high = ascending.length;
   while (low < high) {
     const middle = (low + high) >> 1;
     if ((ascending[middle] ?? bound) < bound) low = middle + 1;

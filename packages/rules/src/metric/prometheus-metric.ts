@@ -65,7 +65,8 @@ const plainName = /^[a-zA-Z_:][a-zA-Z0-9_:]*$/;
 const plainLabel = /^[a-zA-Z_][a-zA-Z0-9_]*$/;
 
 function printSeries(name: string, tags: readonly Tag[]): string {
-  let [kept, labels] = [name, ""];
+  let kept = name;
+  let labels = "";
   for (const tag of tags) {
     if (tag.name === "__name__") kept = tag.value;
     else {

@@ -92,10 +92,8 @@ export function readHistory<Definition extends RuleDefinition>(
 ): readonly Rule<Definition & RuleSnapshot>[] | undefined {
   if (tree === null) return undefined;
   if (!(tree instanceof Map)) return fail();
-  const [stamps, history] = [
-    listOf(tree.get("stamps")).map(readStamp),
-    listOf(tree.get("history")),
-  ];
+  const stamps = listOf(tree.get("stamps")).map(readStamp);
+  const history = listOf(tree.get("history"));
   // Somebody has removed M3's key by hand, and begun anew.
   if (tree.get("of") !== ruleSet.uuid) return undefined;
   return history.map((entry) => {

@@ -67,7 +67,8 @@ export function checkResults(
         'so sums count them twice; narrow a selector, or give one rule a "record"',
     );
   }
-  const [ownResults, otherResults] = [own.flatMap(resultsOf), others.flatMap(resultsOf)];
+  const ownResults = own.flatMap(resultsOf);
+  const otherResults = others.flatMap(resultsOf);
   for (const [a, b] of search.pairs(ownResults, otherResults)) {
     if (a.from.order <= b.from.order || !mayBeSame(a, b)) continue;
     const isCertain = areSame(a, b);
@@ -277,7 +278,8 @@ function mayBeSame(a: Results, b: Results): boolean {
 }
 
 function areSame(a: Results, b: Results): boolean {
-  const [one, other] = [a.from.rule.aggregate, b.from.rule.aggregate];
+  const one = a.from.rule.aggregate;
+  const other = b.from.rule.aggregate;
   const shapeOf = ({ from: { rule } }: Results): string =>
     JSON.stringify([
       rule.aggregate.grouping,

@@ -192,7 +192,8 @@ function hasAlternatives(source: string): boolean {
 /** Splits at each `|` outside all parentheses. @param source - Without classes and escapes. */
 function splitAlternatives(source: string): readonly string[] {
   const parts: string[] = [];
-  let [depth, begin] = [0, 0];
+  let depth = 0;
+  let begin = 0;
   for (const { 0: character, index } of source.matchAll(/[()|]/g)) {
     if (character !== "|") depth += character === "(" ? 1 : -1;
     else if (depth === 0) {

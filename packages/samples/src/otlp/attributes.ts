@@ -183,7 +183,8 @@ export class AttributeReader {
     const members = new Map<string, string>();
     const outerEnd = reader.enter();
     while (reader.next(schema.keyValueList)) {
-      let [key, value] = [reader.empty, '""'];
+      let key = reader.empty;
+      let value = '""';
       const listEnd = reader.enter();
       for (let field; (field = reader.next(schema.keyValue));) {
         if (field === "key") key = reader.text();

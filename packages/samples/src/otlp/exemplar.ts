@@ -18,7 +18,10 @@ const labelCharactersMax = 128;
 
 /** Reads an OTLP exemplar. Its attributes become labels only if all of them fit within the length limit. */
 export function readExemplar(reader: FieldReader, attributes: AttributeReader): Exemplar {
-  let [timeMillis, value, span, trace] = [0, 0, reader.empty, reader.empty];
+  let timeMillis = 0;
+  let value = 0;
+  let span = reader.empty;
+  let trace = reader.empty;
   const filtered: Attribute[] = [];
   const outerEnd = reader.enter();
   for (let field; (field = reader.next(schema.exemplar));) {

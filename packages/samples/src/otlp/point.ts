@@ -97,7 +97,8 @@ export class Point {
 
   #readQuantile(): void {
     const reader = this.#reader;
-    let [quantile, value] = [0, 0];
+    let quantile = 0;
+    let value = 0;
     const outerEnd = reader.enter();
     for (let field; (field = reader.next(schema.quantile));) {
       if (field === "quantile") quantile = reader.double();

@@ -173,7 +173,9 @@ class RequestReader {
   #describe(head: MetricHead, type: schema.MetricType, stream: Uint8Array): Metric | undefined {
     const reader = this.#reader;
     const { offset } = reader.wire;
-    let [temporality, isMonotonic, hasPoints] = [0, false, false];
+    let temporality = 0;
+    let isMonotonic = false;
+    let hasPoints = false;
     for (let field; (field = reader.next(schema.data[type]));) {
       if (field === "aggregationTemporality") temporality = reader.wire.uint32();
       else if (field === "isMonotonic") isMonotonic = reader.wire.bool();
@@ -213,7 +215,8 @@ class RequestReader {
   #readPoints(metric: Metric, resource: Resource): void {
     const reader = this.#reader;
     const point = this.#point;
-    const [data, message] = [schema.data[metric.type], schema.points[metric.type]];
+    const data = schema.data[metric.type];
+    const message = schema.points[metric.type];
     for (let field, index = 0; (field = reader.next(data));) {
       if (field !== "dataPoints") {
         reader.skip();

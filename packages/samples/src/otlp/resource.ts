@@ -77,7 +77,8 @@ export class ResourceReader {
     const reader = this.#reader;
     const { offset } = reader.wire;
     const all: Attribute[] = [];
-    let [name, version] = [reader.empty, reader.empty];
+    let name = reader.empty;
+    let version = reader.empty;
     for (let field; (field = reader.next(schema.scopeMetrics));) {
       if (field !== "scope") reader.skip();
       else {

@@ -162,7 +162,8 @@ export class SeriesWriter {
     const name = names.label("_bucket");
     // Each exemplar is attached to the lowest bucket whose bound is at least the exemplar's value.
     const exemplars = point.exemplars.sort((a, b) => sizeOf(a) - sizeOf(b));
-    let [below, taken] = [0, 0];
+    let below = 0;
+    let taken = 0;
     for (let at = 0; at < values.length - 1; at++) {
       const bound = bounds[at] ?? 0;
       const first = taken;

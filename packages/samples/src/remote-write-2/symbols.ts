@@ -120,7 +120,8 @@ export class SymbolLabels {
     const message = this.#message;
     message.length = 0;
     for (let at = 0; at < this.#count; at += 2) {
-      const [name, text] = [this.#parts[at], this.#parts[at + 1]];
+      const name = this.#parts[at];
+      const text = this.#parts[at + 1];
       if (!name?.isUtf8 || !text?.isUtf8) return undefined;
       message.label(name.text, text.text);
     }

@@ -49,7 +49,8 @@ function readJwt(options: readonly string[], reader: TextReader): JwtTokens | un
       const path = given.get(name);
       return path === undefined ? undefined : readFileSync(path);
     };
-    const [privateKey, publicKey] = [read("priv-key"), read("pub-key")];
+    const privateKey = read("priv-key");
+    const publicKey = read("pub-key");
     return new JwtTokens({ method, privateKey, publicKey, ttlMillis });
   } catch (error) {
     reader.refuse("auth-token", messageOf(error));

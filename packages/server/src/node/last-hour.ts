@@ -60,19 +60,23 @@ export class LastHour {
     read: () => Reading,
     { clock, timers }: Pick<Runtime, "clock" | "timers">,
   ): Promise<void> {
-    let [before, beforeMillis] = [read(), clock.monotonicMillis()];
+    let before = read();
+    let beforeMillis = clock.monotonicMillis();
     const stepOfNow = (): number => Math.round(clock.wallMillis() / stepMillis) * stepMillis;
     while (
       await sleep(timers, stepOfNow() + stepMillis - clock.wallMillis(), this.#closed.signal)
     ) {
-      const [after, afterMillis, atMillis] = [read(), clock.monotonicMillis(), stepOfNow()];
+      const after = read();
+      const afterMillis = clock.monotonicMillis();
+      const atMillis = stepOfNow();
       // Points of the future are left from before the clock was set back.
       const kept = this.#points.filter(
         (point) => point.atMillis < atMillis && point.atMillis > atMillis - hourMillis,
       );
       const seconds = (afterMillis - beforeMillis) / 1_000;
       this.#points = [...kept, { atMillis, ...loadBetween(before, after, seconds) }];
-      [before, beforeMillis] = [after, afterMillis];
+      before = after;
+      beforeMillis = afterMillis;
     }
   }
 }

@@ -14,7 +14,8 @@ export function nodeSurroundings(
   onStarted: (server: RunningServer) => void,
 ): Surroundings {
   const { join, peerTls } = options.member;
-  const [host, timers] = [join && new RecoveryHost(options, join, logger), new NodeTimers()];
+  const host = join && new RecoveryHost(options, join, logger);
+  const timers = new NodeTimers();
   return {
     host,
     timers,

@@ -29,7 +29,8 @@ export class RefusedClients {
   addProgram(peer: string, { program, name, reason }: RefusedProgram): void {
     const address = peer.replace(/:\d+$/, "");
     const key = `${address} ${program} ${name}`;
-    const [before, lastMillis] = [this.#entries.get(key), this.#clock.monotonicMillis()];
+    const before = this.#entries.get(key);
+    const lastMillis = this.#clock.monotonicMillis();
     this.#entries.delete(key);
     if (reason === "none") return;
     const firstMillis = before && isRecent(before, lastMillis) ? before.firstMillis : lastMillis;

@@ -105,7 +105,8 @@ function toResponse(fields: Fields): JoinResponse | undefined {
   if (kind === "standby") return { kind, report };
   if (kind === "empty") {
     const newcomer = toNewcomer(fields);
-    const [isUnclaimed, joinUrls] = [fields["isUnclaimed"] === true, toTexts(fields["joinUrls"])];
+    const isUnclaimed = fields["isUnclaimed"] === true;
+    const joinUrls = toTexts(fields["joinUrls"]);
     const [evidence] = toTexts([fields["evidence"]]);
     return newcomer && { kind, ...newcomer, joinUrls, isUnclaimed, evidence, report };
   }

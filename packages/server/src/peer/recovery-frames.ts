@@ -7,7 +7,8 @@ export function toOrder(value: unknown): Order | undefined {
   const { fields, text, number } = readerOf(value);
   const kinds = ["prevail", "continue", "restore", "empty"] as const;
   const kind = kinds.find((each) => each === fields["kind"]);
-  const [generation, revision] = [number("generation"), number("revision")];
+  const generation = number("generation");
+  const revision = number("revision");
   const memberIds = [fields["memberIds"] ?? []].flat().map(String);
   return kind && { kind, generation, memberIds, revision, file: text("file") };
 }
@@ -18,8 +19,10 @@ export function toReport(value: unknown): Report | undefined {
   const { fields, text, flag } = readerOf(value);
   const standby = readerOf(fields["standby"]);
   const reason = standbyReasons.find((each) => each === standby.text("reason"));
-  const [data, backup] = [readerOf(fields["data"]), readerOf(fields["backup"])];
-  const [origin, prefixes] = [readerOf(data.fields["origin"]), data.fields["prefixes"]];
+  const data = readerOf(fields["data"]);
+  const backup = readerOf(fields["backup"]);
+  const origin = readerOf(data.fields["origin"]);
+  const prefixes = data.fields["prefixes"];
   const positionOf = ({ text: textOf, number }: typeof data): Position => ({
     clusterId: textOf("clusterId"),
     revision: number("revision"),

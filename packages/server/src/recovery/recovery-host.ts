@@ -58,7 +58,9 @@ export class RecoveryHost {
   constructor({ member, cluster }: ServerOptions, { urls, token }: JoinOptions, logger: Logger) {
     const { name, dataDirectory, walDirectory, backups, peerTls } = member;
     const { fileSystem: files, timers, random } = this.#runtime;
-    [this.#options, this.#token, this.#logger] = [member, token, logger];
+    this.#options = member;
+    this.#token = token;
+    this.#logger = logger;
     this.#directories = { dataDirectory, walDirectory: walDirectory && resolve(walDirectory) };
     this.#uploadPath = join(dataDirectory, "uploaded.db");
     // The member has the same certificates, and logs their changes.

@@ -97,7 +97,8 @@ function toIpv6(address: string): Buffer {
   const [head = "", tail] = address.split("::");
   const groups = (part: string): readonly number[] =>
     part === "" ? [] : part.split(":").map((group) => Number.parseInt(group, 16));
-  const [before, after] = [groups(head), groups(tail ?? "")];
+  const before = groups(head);
+  const after = groups(tail ?? "");
   const zeros = Array.from({ length: 8 - before.length - after.length }, () => 0);
   const bytes = Buffer.alloc(16);
   for (const [at, group] of [...before, ...zeros, ...after].entries())

@@ -26,7 +26,8 @@ export function evaluateRange(
       return name === "rate" ? change / ((endMillis - startMillis) / 1_000) : change;
     }
     case "irate": {
-      const [[before = 0, last], [from = 0, to = 0]] = [values.slice(-2), times.slice(-2)];
+      const [before = 0, last] = values.slice(-2);
+      const [from = 0, to = 0] = times.slice(-2);
       if (last === undefined) return undefined;
       return (last < before ? last : last - before) / ((to - from) / 1_000);
     }

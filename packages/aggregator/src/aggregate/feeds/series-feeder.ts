@@ -136,7 +136,8 @@ export class SeriesFeeder implements Feeder {
 
   /** Takes over the counters of a rule that ends when this one begins, so that their next increases count. */
   #succeed(former: SeriesFeeder, context: FeedContext): void {
-    const [own, { rule, sinceMillis, kind, quantity, isDelta }] = [this.#feed, former.#feed];
+    const own = this.#feed;
+    const { rule, sinceMillis, kind, quantity, isDelta } = former.#feed;
     if (this.isActive || context.endOf(rule, sinceMillis) !== own.sinceMillis) return;
     if (kind !== own.kind || quantity !== own.quantity || isDelta !== own.isDelta) return;
     // This rule may match fewer series, so none is live before its next sample.
@@ -186,7 +187,9 @@ export class SeriesFeeder implements Feeder {
     const { consumes } = outputKinds[kind];
     const isCounter =
       consumes === "increase" || ["window-rate", "rate", "irate", "increase"].includes(quantity);
-    let [fromMillis, increase, count] = [track.lastMillis, 0, 0];
+    let fromMillis = track.lastMillis;
+    let increase = 0;
+    let count = 0;
     for (const { replica, atMillis, value: given, isMarker, mayBeReset = false } of samples) {
       const hadEnded = (track.flags & seriesFlags.hasEnded) !== 0;
       track.flags = (track.flags & ~seriesFlags.hasEnded) | (isMarker ? seriesFlags.hasEnded : 0);

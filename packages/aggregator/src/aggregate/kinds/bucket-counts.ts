@@ -3,7 +3,9 @@ import type { Accumulator } from "./accumulator.ts";
 
 const codec = map(number, number);
 
-const [leastPower, greatestPower, bucketsPerPower] = [-9, 18, 18];
+const leastPower = -9;
+const greatestPower = 18;
+const bucketsPerPower = 18;
 const bucketCount = (greatestPower - leastPower) * bucketsPerPower;
 
 /** Counts samples in the `vmrange` buckets of VictoriaMetrics' histograms, which ignore negative values. */

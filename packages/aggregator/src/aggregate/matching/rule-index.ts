@@ -108,7 +108,8 @@ export class RuleIndex {
   candidates(name: string, hasNameLabel: boolean): readonly AnyVersion[] {
     const fitting = (tag: string): ReadonlySet<string> =>
       new Set(this.#patterns.get(tag)?.matching(tag, name));
-    const [inName, inLabel] = [fitting("__name__"), fitting("name")];
+    const inName = fitting("__name__");
+    const inLabel = fitting("name");
     const ofM3 = this.#all.filter(({ filter }) =>
       filter.clauses.every(({ tag, pattern: { text } }) => {
         if (tag === "__name__") return inName.has(text);
@@ -130,7 +131,8 @@ export class RuleIndex {
     const [last, same] = this.#scopes.get(candidates.length) ?? [];
     const isSame = last !== undefined && candidates.every((each, at) => each === same?.[at]);
     if (isSame && last.fromMillis <= atMillis && atMillis < last.untilMillis) return last;
-    let [fromMillis, untilMillis] = [-Infinity, Infinity];
+    let fromMillis = -Infinity;
+    let untilMillis = Infinity;
     const hash = createHash("sha256").update(this.#salt);
     for (const version of candidates) {
       if (version.fromMillis > atMillis) {

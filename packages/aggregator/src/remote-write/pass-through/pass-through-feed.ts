@@ -327,7 +327,8 @@ function joinSmall(round: readonly QueuedRequest[]): readonly QueuedRequest[] {
     // Joining a request to one that goes out as remote write 2.0 would make it need a conversion too.
     const hasExtras = Object.keys(extrasOf(request)).length > 0;
     const kind = `${hasExtras} ${request.isOld} ${request.mayBeCopy} ${request.destination.tenant}`;
-    const [samples, size] = [samplesOf(request), plainSizeOf(request)];
+    const samples = samplesOf(request);
+    const size = plainSizeOf(request);
     const group = open.get(kind);
     if (
       group !== undefined &&

@@ -137,7 +137,8 @@ function byMove(
   { movedMillis }: PassThroughArrival,
 ): readonly (readonly [movedMillis: number | undefined, SeriesBatch | undefined])[] {
   if (movedMillis === undefined) return [[undefined, batch]];
-  const [layout, all] = [hashedLayoutOf(batch), new Float64Array(batch.sampleCount)];
+  const layout = hashedLayoutOf(batch);
+  const all = new Float64Array(batch.sampleCount);
   for (let place = 0, at = 0; at < all.length; place += seriesLayout.stride) {
     const spread = spreadOfLabels(layout, place + seriesLayout.hash);
     for (const end = layout[place + seriesLayout.samplesEnd] ?? 0; at < end; at++)

@@ -59,7 +59,8 @@ export function splitByHashes(
       if (wanted.has(hash) === isWanted) selection.keepWhole(at, at + 1);
     const part = selection.finish();
     if (part === undefined) return undefined;
-    const [samples, extras] = [part.sampleCount, extrasOf(request)];
+    const samples = part.sampleCount;
+    const extras = extrasOf(request);
     if (isWanted) return { ...request, samples, isCompressed: false, body: part.bytes };
     const body = compress(part.bytes);
     const rest = encodeQueued({

@@ -109,7 +109,8 @@ export function pickMeta(head: Uint8Array): LmdbMeta | string {
     const problem = fixedProblem(view, at, pageBytes);
     if (problem !== undefined) return `meta page ${page}: ${problem}`;
   }
-  const [first, second] = [readMeta(view, 0), readMeta(view, pageBytes)];
+  const first = readMeta(view, 0);
+  const second = readMeta(view, pageBytes);
   const isSecond = second.transaction > first.transaction;
   const [newer, older] = isSecond ? [second, first] : [first, second];
   const { transaction } = newer;
@@ -138,7 +139,8 @@ export function compactHead(head: Buffer, meta: LmdbMeta, pages: number): Buffer
   const { pageBytes, transaction } = meta;
   const source = (transaction % 2) * pageBytes;
   const bytes = Buffer.alloc(metaPages * pageBytes);
-  const [first, second] = [bytes.subarray(0, pageBytes), bytes.subarray(pageBytes)];
+  const first = bytes.subarray(0, pageBytes);
+  const second = bytes.subarray(pageBytes);
   const emptyTree = (page: Buffer, tree: number): void => {
     // The size of pages and the flags come before the depth, and stay.
     page.fill(0, tree + 6, tree + treeRootOffset).writeBigUInt64LE(noPage, tree + treeRootOffset);

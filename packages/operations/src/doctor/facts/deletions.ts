@@ -114,14 +114,16 @@ async function readRange(
   const keys = (batch?.kind === "events" ? batch.events : [])
     .flatMap(({ kv }) => (kv.modRevision === revision ? [kv.key] : []))
     .sort((one, other) => Buffer.compare(one, other));
-  const [first, last] = [keys[0], keys.at(-1)];
+  const first = keys[0];
+  const last = keys.at(-1);
   if (first === undefined || last === undefined) return undefined;
   const range = { begin: first, end: Buffer.concat([last, Buffer.of(0)]) };
   const idOf = (key: Uint8Array): string => Buffer.from(key).toString("latin1");
   const missing = new Set(keys.map(idOf).filter((id) => restored?.has(id) !== true));
   for await (const { kvs } of client.pages(range, { ...callOptionsOf(options), keysOnly: true }))
     for (const { key } of kvs) missing.delete(idOf(key));
-  const [firstKey, lastKey] = [Buffer.from(first).toString(), Buffer.from(last).toString()];
+  const firstKey = Buffer.from(first).toString();
+  const lastKey = Buffer.from(last).toString();
   return {
     prefix: commonPrefix(firstKey, lastKey),
     firstKey,

@@ -116,7 +116,8 @@ export class Access implements AuthListener {
    * password.
    */
   renew(identity: Identity): Identity | undefined {
-    const [{ user, authRevision }, { revision }] = [identity, this.#member.state.auth];
+    const { user, authRevision } = identity;
+    const { revision } = this.#member.state.auth;
     if (authRevision >= revision) return identity;
     const isValid = authRevision >= (this.#validFrom.get(user) ?? this.#allValidFrom);
     return isValid ? { user, authRevision: revision } : undefined;

@@ -63,7 +63,9 @@ export class UserLine {
   #openCount = 0;
 
   constructor(context: ProposalContext, user: string, authRevision: number) {
-    [this.#context, this.#user, this.#authRevision] = [context, user, authRevision];
+    this.#context = context;
+    this.#user = user;
+    this.#authRevision = authRevision;
   }
 
   add(proposal: UserProposal): void {

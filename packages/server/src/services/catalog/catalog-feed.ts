@@ -45,7 +45,9 @@ export class CatalogFeed {
 
   constructor(context: ServiceContext, roots: Roots, onClose: () => void) {
     const { store } = context.member.state;
-    [this.#context, this.#roots, this.#onClose] = [context, roots, onClose];
+    this.#context = context;
+    this.#roots = roots;
+    this.#onClose = onClose;
     this.index = new PartIndex(roots);
     this.#followedMillis = context.clock.monotonicMillis();
     this.#watch = store.openWatchStream({

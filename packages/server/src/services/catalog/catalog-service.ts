@@ -35,7 +35,8 @@ class CatalogService {
   readonly #checks = new Set<() => void>();
 
   constructor(context: ServiceContext, streams: OpenStreams) {
-    [this.#context, this.#streams] = [context, streams];
+    this.#context = context;
+    this.#streams = streams;
     context.access.onChange(() => {
       // Defer the checks until the change has been applied.
       context.timers.setTimer(0, () => this.#checks.forEach((check) => check()));

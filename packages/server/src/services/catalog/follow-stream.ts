@@ -44,7 +44,10 @@ export class FollowStream implements Follower, SlicedTask {
   #unreadBytes: number | undefined;
 
   constructor(context: ServiceContext, stream: BidiStream, feed: CatalogFeed, owner: FollowOwner) {
-    [this.#context, this.#stream, this.#feed, this.#owner] = [context, stream, feed, owner];
+    this.#context = context;
+    this.#stream = stream;
+    this.#feed = feed;
+    this.#owner = owner;
     feed.followers.add(this);
     stream.onDrain(() => {
       this.#unreadBytes = undefined;
@@ -123,7 +126,8 @@ export class FollowStream implements Follower, SlicedTask {
   #confirm(probe: number, leases: readonly bigint[]): void {
     if (this.isCancelled) return;
     const { member, access } = this.#context;
-    let [pending, isCurrent] = [leases.length + 1, false];
+    let pending = leases.length + 1;
+    let isCurrent = false;
     const handleRenewed = (): void => {
       if (--pending > 0) return;
       const ttls = renewals.map(({ ttlSeconds = -1 }) => ttlSeconds);

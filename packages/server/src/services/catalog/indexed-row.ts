@@ -37,7 +37,8 @@ const none: readonly never[] = [];
 export function indexRow(roots: Roots, stored: Uint8Array): IndexedRow {
   const bytes = Buffer.from(stored);
   const pair = decodeStored(bytes);
-  const [key, value] = [keyFromBytes(pair.key), asBuffer(pair.value)];
+  const key = keyFromBytes(pair.key);
+  const value = asBuffer(pair.value);
   const place = key.startsWith(roots.catalog)
     ? placeInCatalog(roots.catalog, key, value)
     : placeInRegistry(key.slice(roots.registry.length), value);

@@ -63,7 +63,8 @@ export class SharedLists {
     // A compaction removes the traces of deleted keys.
     if (isRestoring || list.compactRevision !== store.compactRevision) return false;
     if (list.revision === store.currentRevision) return true;
-    const [begin, end] = [keyFromBytes(key), keyFromBytes(rangeEnd)];
+    const begin = keyFromBytes(key);
+    const end = keyFromBytes(rangeEnd);
     // Looking is cheap beside reading, but not when a page is a small part of its range.
     const isSame =
       revision > 0 || store.isUnchangedSince(list.revision, begin, end, 2 * list.pairs);
