@@ -33,7 +33,9 @@ const tracing = [
 /** Large packages that only SigV4 needs. */
 const signing = ["@aws-sdk/credential-providers", "@smithy/signature-v4"];
 
-/** Every entry point of another package leads to its sources, so that a bundle has each module once. */
+/**
+ * Every entry point of another package leads to its sources, so that a bundle has each module once.
+ */
 const conditions = ["@quorate/source", "module"];
 
 /**
@@ -50,8 +52,9 @@ const stamped = {
 };
 
 /**
- * Keeps the console's main entry point out of a bundle: it finds the page by its own path. The option
- * `external` would also exclude the console's server, which must share the bundle's error classes.
+ * Keeps the console's main entry point out of a bundle: it finds the page by its own path. The
+ * option `external` would also exclude the console's server, which must share the bundle's error
+ * classes.
  *
  * @type {import("esbuild").Plugin}
  */
@@ -168,7 +171,8 @@ async function bundleService(name, own) {
     "run-bundle.cjs": await readFile(join(root, "packages/server/bin/run-bundle.js")),
     "start.cjs": await readFile(new URL("service-loader.cjs", import.meta.url)),
   });
-  // Printing the version loads all modules. V8's settings must stay those that a process starts with.
+  // Printing the version loads all modules. V8's settings must stay those that a process starts
+  // with.
   const exercise = `
     process.env = { QUORATE_NO_NODE_INTERNALS: "1" };
     const [runner, path] = process.argv.splice(1, 2, "quorate-${name}", "--version");
@@ -181,7 +185,8 @@ async function bundleService(name, own) {
  *
  * @param {string} packageName
  * @param {readonly { text: string }[]} outputFiles - The source map and the script.
- * @param {(path: string) => string[]} exerciseOf - Arguments of a Node that runs the script, and keeps what V8 has compiled.
+ * @param {(path: string) => string[]} exerciseOf - Arguments of a Node that runs the script, and
+ *   keeps what V8 has compiled.
  */
 async function saveBundle(packageName, outputFiles, exerciseOf) {
   const folder = join(root, `packages/${packageName}/dist/bundle`);
@@ -248,7 +253,8 @@ async function bundleCommandLine() {
 }
 
 /**
- * Makes a bundle fit to be read as Latin-1, which halves its size in memory. Its lines keep their numbers.
+ * Makes a bundle fit to be read as Latin-1, which halves its size in memory. Its lines keep their
+ * numbers.
  *
  * @param {string} code
  */

@@ -6,7 +6,8 @@ const { setFlagsFromString } = require("node:v8");
 const { Script } = require("node:vm");
 const { crc32 } = require("node:zlib");
 
-// The heap has its limit by now. V8 takes no stored code, not even Node's, while any setting is changed.
+// The heap has its limit by now. V8 takes no stored code, not even Node's, while any setting is
+// changed.
 if (process.execArgv.some((word) => word.startsWith("--max-old-space-size=")))
   setFlagsFromString("--max-old-space-size=0");
 
@@ -19,7 +20,9 @@ const script = new Script(source.toString("latin1"), {
 });
 script.runInThisContext()(require);
 
-/** V8 takes any script of the same length for the one that it has compiled, and crashes on damage. */
+/**
+ * V8 takes any script of the same length for the one that it has compiled, and crashes on damage.
+ */
 function readCache() {
   try {
     const file = readFileSync(join(__dirname, "program.cache"));

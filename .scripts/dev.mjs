@@ -125,7 +125,8 @@ async function test(tiers, given) {
     tiers === "affected" ? chooseAffectedFiles(parts[0], fail) : chooseFiles(tiers, parts, fail);
   if (options.includes("--list")) return console.log(paths.join("\n"));
   if (paths.length === 0) return;
-  // Without root the script only says what is missing. A contributor's other tests run all the same.
+  // Without root the script only says what is missing. A contributor's other tests run all the
+  // same.
   const isInterop = (/** @type {string} */ path) => path.includes("/interop/");
   const hasPeers =
     !paths.some(isInterop) ||
@@ -203,9 +204,9 @@ function run(command, given) {
 }
 
 /**
- * npm passes a signal on to the shell that runs this file, and dash ends without passing it further.
- * So package.json has the shell replace itself for `start`. This covers the other commands, and an npm
- * that is killed.
+ * npm passes a signal on to the shell that runs this file, and dash ends without passing it
+ * further. So package.json has the shell replace itself for `start`. This covers the other
+ * commands, and an npm that is killed.
  */
 function endWithParent() {
   if (process.env["npm_lifecycle_event"] === undefined) return;

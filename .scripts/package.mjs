@@ -1,5 +1,6 @@
 // Makes the root a package that holds all others, for installs from a git URL or from one file.
-// npm leaves workspaces out, so they are copied to a node_modules folder where they find each other.
+// npm leaves workspaces out, so they are copied to a node_modules folder where they find each
+// other.
 import {
   cpSync,
   existsSync,
@@ -16,7 +17,9 @@ import { isDeepStrictEqual } from "node:util";
 const root = fileURLToPath(new URL("../", import.meta.url));
 const copies = "dist/node_modules";
 
-/** Copies the built packages, and writes the entry points `quorate/NAME` and `quorate/NAME/PATH`. */
+/**
+ * Copies the built packages, and writes the entry points `quorate/NAME` and `quorate/NAME/PATH`.
+ */
 export function copyPackages() {
   rmSync(`${root}dist`, { recursive: true, force: true });
   for (const { folder, manifest } of readPackages()) {
@@ -72,7 +75,8 @@ function rootFields(manifests) {
   /** @type {Record<"bin" | "dependencies" | "optionalDependencies", Record<string, string>>} */
   const fields = { bin: {}, dependencies: {}, optionalDependencies: {} };
   for (const { name, bin = {}, dependencies = {} } of manifests) {
-    // npm links these, so that users can import them by name. pnpm cannot, and skips what is optional.
+    // npm links these, so that users can import them by name. pnpm cannot, and skips what is
+    // optional.
     fields.optionalDependencies[name] = `file:${copies}/${name}`;
     for (const [command, path] of Object.entries(bin))
       fields.bin[command] = `${copies}/${name}/${path}`;

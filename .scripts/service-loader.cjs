@@ -1,5 +1,5 @@
-// Becomes dist/bundle/start.cjs of the agent and the aggregator. It runs the script beside it, unless
-// that is missing or older than the compiled files.
+// Becomes dist/bundle/start.cjs of the agent and the aggregator. It runs the script beside it,
+// unless that is missing or older than the compiled files.
 const { existsSync, readdirSync, statSync } = require("node:fs");
 const { join } = require("node:path");
 const { pathToFileURL } = require("node:url");

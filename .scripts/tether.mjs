@@ -1,5 +1,5 @@
-// Runs a program for `npm start`: `node tether.mjs PROGRAM ARGUMENTS`. The parent holds the other end
-// of descriptor 3. If the parent is killed, that closes, and the program is killed too.
+// Runs a program for `npm start`: `node tether.mjs PROGRAM ARGUMENTS`. The parent holds the other
+// end of descriptor 3. If the parent is killed, that closes, and the program is killed too.
 import { Socket } from "node:net";
 import { pathToFileURL } from "node:url";
 

@@ -1,8 +1,8 @@
 /**
  * The whole story on one machine: three members, a shop that fills the console, three services, two
  * candidates, one scrape.
- * Each step is checked; the first one that does not hold ends the demo with an error. One that is only
- * slow, as on a busy machine, gets a remark.
+ * Each step is checked; the first one that does not hold ends the demo with an error. One that is
+ * only slow, as on a busy machine, gets a remark.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, type Client } from "@quorate/client";

@@ -1,4 +1,7 @@
-/** A small shop that fills the console: services with checks, settings, a lock, and metrics with a dashboard and rules. */
+/**
+ * A small shop that fills the console: services with checks, settings, a lock, and metrics with a
+ * dashboard and rules.
+ */
 import { once } from "node:events";
 import { writeFile } from "node:fs/promises";
 import { createServer } from "node:http";
@@ -44,7 +47,10 @@ const rules = `rules:
     dropInputs: true
 `;
 
-/** What the shop's people look at. Nobody needs the pods of the cache, so the console suggests a rule for it. */
+/**
+ * What the shop's people look at. Nobody needs the pods of the cache, so the console suggests a
+ * rule for it.
+ */
 const dashboard = {
   title: "Shop",
   panels: Object.entries({
@@ -137,7 +143,10 @@ async function contend(client: Client): Promise<void> {
   }
 }
 
-/** One server stands in for all instances. One of them fails, and one is slow every other half minute. */
+/**
+ * One server stands in for all instances. One of them fails, and one is slow every other half
+ * minute.
+ */
 async function register(agent: string): Promise<void> {
   const server = createServer(({ url }, response) => {
     const isSlow = url === "/search-2" && Date.now() % 60_000 < 30_000;
@@ -171,7 +180,10 @@ async function register(agent: string): Promise<void> {
   await put("/service/maintenance/redis-2?enable=true&reason=moving+to+a+larger+host");
 }
 
-/** As Prometheus would, it sends each aggregator all samples, and the next ones only after the responses. */
+/**
+ * As Prometheus would, it sends each aggregator all samples, and the next ones only after the
+ * responses.
+ */
 async function keepSending(aggregators: readonly string[], signal: AbortSignal): Promise<void> {
   const headers = { "content-type": "application/json" };
   for (;;) {

@@ -1,7 +1,8 @@
 /**
- * Metrics by pod become metrics by route, while everything runs: a shop with three pods, a Prometheus
- * that scrapes it, two aggregators, a Prometheus that stores what they send, and a rule that is added,
- * changed and rolled back. At the end, `quoratectl rules verify` runs a dashboard on both servers.
+ * Metrics by pod become metrics by route, while everything runs: a shop with three pods, a
+ * Prometheus that scrapes it, two aggregators, a Prometheus that stores what they send, and a rule
+ * that is added, changed and rolled back. At the end, `quoratectl rules verify` runs a dashboard on
+ * both servers.
  */
 import { spawn } from "node:child_process";
 import { writeFile } from "node:fs/promises";

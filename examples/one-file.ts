@@ -1,7 +1,7 @@
 /**
- * One aggregator, one file: the aggregator starts in an empty folder, sums the series of three pods,
- * and keeps its rules through a broken file and a kill. It has no receiver here, so the example reads
- * the results at `/results`.
+ * One aggregator, one file: the aggregator starts in an empty folder, sums the series of three
+ * pods, and keeps its rules through a broken file and a kill. It has no receiver here, so the
+ * example reads the results at `/results`.
  *
  *     node --import=./test/support/typescript/register.mjs examples/one-file.ts
  */

@@ -8,7 +8,9 @@ import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { sourceArguments } from "../test/support/typescript/arguments.mjs";
 
-/** How long a step may take before it counts as failed. A busy machine needs many times the usual. */
+/**
+ * How long a step may take before it counts as failed. A busy machine needs many times the usual.
+ */
 export const patienceMillis = 120_000;
 
 const running = new Set<ChildProcess>();

@@ -1,5 +1,6 @@
 /**
- * An Express service: it registers, stays registered, calls its peers by name, and drains when it is stopped.
+ * An Express service: it registers, stays registered, calls its peers by name, and drains when it
+ * is stopped.
  *
  *     node --import=./test/support/typescript/register.mjs examples/service.ts web web-1
  */

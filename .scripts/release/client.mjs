@@ -1,12 +1,16 @@
-// Lays out the npm package quorate-client: packages/app and all that it uses as CommonJS, with its types.
-// An ES module passes its names on, so that a process which loads both has one copy of each class.
+// Lays out the npm package quorate-client: packages/app and all that it uses as CommonJS, with its
+// types. An ES module passes its names on, so that a process which loads both has one copy of each
+// class.
 import { readdirSync, readFileSync } from "node:fs";
 import { createRequire, isBuiltin } from "node:module";
 import { dirname, join, relative } from "node:path";
 import { build } from "esbuild";
 import { manifest, readJson, root, write } from "./tools.mjs";
 
-/** The optional peers, with the names that the bundle uses of each. They are loaded at the first use. */
+/**
+ * The optional peers, with the names that the bundle uses of each. They are loaded at the first
+ * use.
+ */
 const peers = {
   "@grpc/grpc-js": { range: "^1.14.0", names: ["experimental", "connectivityState"] },
   "@opentelemetry/api": {
@@ -23,10 +27,16 @@ const peers = {
   },
 };
 
-/** Large packages that few programs need. Each gets a file of its own, which is loaded at the first use. */
+/**
+ * Large packages that few programs need. Each gets a file of its own, which is loaded at the first
+ * use.
+ */
 const rare = ["re2js", "yaml"];
 
-/** Jest's sandbox may lack the symbols that Node 20 adds for `using`. Its fake timers must not stop a real connection. */
+/**
+ * Jest's sandbox may lack the symbols that Node 20 adds for `using`. Its fake timers must not stop
+ * a real connection.
+ */
 const banner = `"use strict";
 Symbol.dispose ??= Symbol.for("nodejs.dispose");
 Symbol.asyncDispose ??= Symbol.for("nodejs.asyncDispose");
@@ -34,8 +44,8 @@ const { setTimeout, clearTimeout, setImmediate, clearImmediate } = process.getBu
 const { queueMicrotask } = globalThis, { nextTick: realNextTick } = process;`;
 
 /**
- * Leaves no `require` that must succeed: an application that is bundled as an ES module has none, and
- * bundlers accept a missing package only within `try`.
+ * Leaves no `require` that must succeed: an application that is bundled as an ES module has none,
+ * and bundlers accept a missing package only within `try`.
  *
  * @type {import("esbuild").Plugin}
  */
@@ -136,7 +146,8 @@ export async function stageClient(folder) {
   };
   write(join(folder, "package.json"), `${JSON.stringify(own, undefined, 2)}\n`);
   const names = Object.keys(createRequire(import.meta.url)(join(folder, "bundle.js")));
-  // Node would scan the bundle for its names if it saw that this passes them on, which takes longer than loading it.
+  // Node would scan the bundle for its names if it saw that this passes them on, which takes longer
+  // than loading it.
   write(join(folder, "index.js"), 'const all = require("./bundle.js");\nmodule.exports = all;\n');
   write(
     join(folder, "index.mjs"),

@@ -1,5 +1,6 @@
-// Pushes a release to the destinations that the environment names: see "Publishing" in .github/CONTRIBUTING.md.
-// Its arguments are the files of the npm packages, and of the image for each architecture.
+// Pushes a release to the destinations that the environment names: see "Publishing" in
+// .github/CONTRIBUTING.md. Its arguments are the files of the npm packages, and of the image for
+// each architecture.
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, utimesSync } from "node:fs";

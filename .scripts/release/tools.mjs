@@ -1,4 +1,5 @@
-// What the parts of a release share: their places and names, and how they write files and run programs.
+// What the parts of a release share: their places and names, and how they write files and run
+// programs.
 import { spawnSync } from "node:child_process";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";

@@ -1,5 +1,5 @@
-// Lays out the files of a host, below a prefix such as /usr/local. The archive, the Debian package and
-// the image all hold this tree.
+// Lays out the files of a host, below a prefix such as /usr/local. The archive, the Debian package
+// and the image all hold this tree.
 import {
   existsSync,
   mkdirSync,
@@ -26,9 +26,9 @@ export function nodeLack() {
 }
 
 /**
- * Says so if a Node gets no more security fixes, by https://github.com/nodejs/Release. Support ends on
- * 30 April: of 2027 for Node 22, of 2028 for 24, of 2029 for 26, and a year later for each further major
- * version. The odd ones before 26 have all ended.
+ * Says so if a Node gets no more security fixes, by https://github.com/nodejs/Release. Support ends
+ * on 30 April: of 2027 for Node 22, of 2028 for 24, of 2029 for 26, and a year later for each
+ * further major version. The odd ones before 26 have all ended.
  *
  * @param {string} version - Such as `v24.1.0`.
  * @param {Date} now

@@ -1,5 +1,5 @@
-// Finds the tests that a change can affect. A file depends on all that its string literals name: the
-// modules that it imports, and the programs, files and folders that it may start or read.
+// Finds the tests that a change can affect. A file depends on all that its string literals name:
+// the modules that it imports, and the programs, files and folders that it may start or read.
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { posix } from "node:path";

@@ -1,5 +1,6 @@
-// What bundled tests get for `node:test`. Node's runner takes the hooks at the top of a file for those
-// of the whole process. So they are held back while the file loads, and declared in a suite of its own.
+// What bundled tests get for `node:test`. Node's runner takes the hooks at the top of a file for
+// those of the whole process. So they are held back while the file loads, and declared in a suite
+// of its own.
 import * as runner from "node:test";
 
 /** @type {(() => unknown)[] | undefined} */

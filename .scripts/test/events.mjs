@@ -1,4 +1,5 @@
-// A reporter for Node's test runner. It writes events as lines of JSON, between the tests' own output.
+// A reporter for Node's test runner. It writes events as lines of JSON, between the tests' own
+// output.
 import { inspect } from "node:util";
 
 /**
@@ -14,7 +15,10 @@ import { inspect } from "node:util";
 export const marker = "\u001e";
 
 let onStarted = () => {};
-/** Resolves when Node has loaded this reporter, which may be after the first tests. @type {Promise<void>} */
+/**
+ * Resolves when Node has loaded this reporter, which may be after the first tests. @type
+ * {Promise<void>}
+ */
 export const started = new Promise((resolve) => (onStarted = resolve));
 
 /** @param {Event} event */

@@ -8,7 +8,9 @@ import { fileURLToPath } from "node:url";
 import { marker } from "./events.mjs";
 import { root, startsPrograms, tierOf } from "./tiers.mjs";
 
-/** A process in which no test ends for so long hangs. One nightly test watches pods for 15 minutes. */
+/**
+ * A process in which no test ends for so long hangs. One nightly test watches pods for 15 minutes.
+ */
 const hangSeconds = { usual: 900, nightly: 1_200 };
 /** How long a process may take to end after its last file. */
 const exitSeconds = 60;
@@ -73,8 +75,8 @@ export async function runFiles(results, settings) {
 }
 
 /**
- * Files that start no programs share a process with the others of their package or folder. The groups
- * depend only on the paths, so the same command has the same files meet again.
+ * Files that start no programs share a process with the others of their package or folder. The
+ * groups depend only on the paths, so the same command has the same files meet again.
  *
  * @param {readonly Result[]} results
  */

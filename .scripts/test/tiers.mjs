@@ -8,7 +8,8 @@ export const root = fileURLToPath(new URL("../../", import.meta.url));
 /**
  * @typedef {object} Tier
  * @property {string} command - What runs it.
- * @property {boolean} startsPrograms - If so, it needs a build, and each file gets a process of its own.
+ * @property {boolean} startsPrograms - If so, it needs a build, and each file gets a process of its
+ *   own.
  */
 
 /** @satisfies {Record<string, Tier>} */

@@ -1,5 +1,6 @@
-// `node --test-reporter=./events.mjs worker.mjs STARTS_PROGRAMS BUNDLE...` runs test files one after the other.
-// Sharing a process saves loading the same code, and compiling it, for each of them.
+// `node --test-reporter=./events.mjs worker.mjs STARTS_PROGRAMS BUNDLE...` runs test files one
+// after the other. Sharing a process saves loading the same code, and compiling it, for each of
+// them.
 import { ChildProcess } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { describe, mock, test } from "node:test";
@@ -25,7 +26,9 @@ for (const [index, bundle] of bundles.entries()) {
   process.stdout.write(lineOf({ kind: "end", file: index, seconds: processorSeconds() }));
 }
 
-/** The processor time of this process so far; on Linux with that of its children that have ended. */
+/**
+ * The processor time of this process so far; on Linux with that of its children that have ended.
+ */
 function processorSeconds() {
   const { user, system } = process.cpuUsage();
   const stat = process.platform === "linux" ? readFileSync("/proc/self/stat", "utf8") : "";

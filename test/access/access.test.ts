@@ -280,7 +280,8 @@ describe("the running programs", { concurrency: 2 }, () => {
   const setups = [false, true].flatMap((hasUsers) =>
     [false, true].map((hasCertificates) => ({ hasUsers, hasCertificates })),
   );
-  // Users make most of the table, so each commit plays a setup with them, and every other one also one without.
+  // Users make most of the table, so each commit plays a setup with them, and every other one also
+  // one without.
   const played = [
     ...inTurn(setups.slice(2)),
     ...inTurn([[], [], setups.slice(0, 1), setups.slice(1, 2)]).flat(),

@@ -35,7 +35,8 @@ export class AgentRequests {
   async send(method: string, path: string, proof: Proof): Promise<Response> {
     if (!this.#isComplete) await this.#complete();
     if (path === "/v1/agent/leave") {
-      // It would end the agent, so it is sent only by callers who lack the same permission elsewhere.
+      // It would end the agent, so it is sent only by callers who lack the same permission
+      // elsewhere.
       const other = await this.#ask("PUT", "/v1/agent/maintenance?enable=false", proof);
       if (other.status === 200) return other;
     }

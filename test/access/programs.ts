@@ -21,7 +21,10 @@ export const password = "s3cret@/:";
 
 /** How the store knows its clients. */
 export interface Setup {
-  /** `alice` may write all keys, `shop` those of one service, `guest` none; `root` may do everything. */
+  /**
+   * `alice` may write all keys, `shop` those of one service, `guest` none; `root` may do
+   * everything.
+   */
   readonly hasUsers: boolean;
   readonly hasCertificates: boolean;
   /** Whether senders need the password as their token. */
@@ -42,7 +45,10 @@ const listeners = [
 /** A port of one of the programs. */
 export type Listener = (typeof listeners)[number];
 
-/** A member and the programs around it. Those sign in as `alice`, except for an agent with a password. */
+/**
+ * A member and the programs around it. Those sign in as `alice`, except for an agent with a
+ * password.
+ */
 export class Programs implements AsyncDisposable {
   readonly setup: Setup;
   readonly urls: Readonly<Record<Listener, string>>;

@@ -1,4 +1,7 @@
-/** One host with all roles as `quoratectl init` sets it up, and the ports that only the Helm chart opens. */
+/**
+ * One host with all roles as `quoratectl init` sets it up, and the ports that only the Helm chart
+ * opens.
+ */
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

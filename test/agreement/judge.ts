@@ -7,9 +7,10 @@ import { companionPrefix } from "./tenant.ts";
 import { usualQueue } from "./traffic.ts";
 
 /**
- * An alert fires on `both` sides, or is `raw only` or `results only`. An `incident` is one that the raw data
- * alert on, and it is `missed` if no alert for it fires, or nearly fires, on the results. `values` of
- * alerts differ, and so do panels with `irate` and `increase`. A panel is `inflated` by a companion that has ended.
+ * An alert fires on `both` sides, or is `raw only` or `results only`. An `incident` is one that the
+ * raw data alert on, and it is `missed` if no alert for it fires, or nearly fires, on the results.
+ * `values` of alerts differ, and so do panels with `irate` and `increase`. A panel is `inflated` by
+ * a companion that has ended.
  */
 export const kinds = [
   "incident",
@@ -34,7 +35,10 @@ const stepMillis = 15_000;
 const forMillis = 60_000;
 const tolerance = 0.1;
 
-/** Each range is a user's own choice, and so is judged by itself. Nobody uses one with less than two scrapes. */
+/**
+ * Each range is a user's own choice, and so is judged by itself. Nobody uses one with less than two
+ * scrapes.
+ */
 function alertsOf({ name, traffic, scrapeSeconds }: Job) {
   const own = `side="$side",job="${name}"`;
   const queue = {

@@ -1,4 +1,7 @@
-/** `npm run metric-days`: plays generated days, and counts where alerts on the results disagree with the raw data. */
+/**
+ * `npm run metric-days`: plays generated days, and counts where alerts on the results disagree with
+ * the raw data.
+ */
 import { randomInt } from "node:crypto";
 import { parseArgs } from "node:util";
 import { Prometheus } from "../support/prometheus.ts";

@@ -1,7 +1,10 @@
 /** Draws two hours of an ordinary fleet. All times are seconds from the day's beginning. */
 import { SeededRandom } from "@quorate/platform/sim";
 
-/** A day has a quiet beginning, and then slots. In each slot, each job may have a trouble and an incident. */
+/**
+ * A day has a quiet beginning, and then slots. In each slot, each job may have a trouble and an
+ * incident.
+ */
 const quietSeconds = 900;
 const slotSeconds = 1_620;
 const slots = 4;
@@ -37,7 +40,10 @@ export interface Slot extends Period {
     readonly pods: number;
     readonly responds: number;
   };
-  /** Factors of the usual traffic and queue, and the job's share of errors, which come from so many pods. */
+  /**
+   * Factors of the usual traffic and queue, and the job's share of errors, which come from so many
+   * pods.
+   */
   readonly incident:
     | (Period & Readonly<Record<"traffic" | "queue" | "errors" | "pods", number>>)
     | undefined;

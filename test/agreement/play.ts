@@ -1,4 +1,7 @@
-/** Runs the aggregator's ingestion and closing through a day on a driven clock, and writes both sides to a store. */
+/**
+ * Runs the aggregator's ingestion and closing through a day on a driven clock, and writes both
+ * sides to a store.
+ */
 import assert from "node:assert/strict";
 import { withLabel } from "@quorate/planner";
 import type { CompiledRules } from "@quorate/rules";

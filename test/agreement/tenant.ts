@@ -12,7 +12,9 @@ export class Tenant {
   readonly #limit: number;
   readonly #series = new Map<SeriesKey, { atMillis: number; value: number }>();
 
-  /** @param limit - With this many series, it refuses new ones and stores known ones, like Mimir. */
+  /**
+   * @param limit - With this many series, it refuses new ones and stores known ones, like Mimir.
+   */
   constructor(limit = Infinity) {
     this.#limit = limit;
   }

@@ -1,4 +1,7 @@
-/** Plays a job's pods and senders: the requests to the aggregator, and what a store of raw data keeps of them. */
+/**
+ * Plays a job's pods and senders: the requests to the aggregator, and what a store of raw data
+ * keeps of them.
+ */
 import { SeededRandom } from "@quorate/platform/sim";
 import type { Input } from "@quorate/samples";
 import { encodeSamples, type Sample } from "../support/traffic/write-request.ts";
@@ -38,7 +41,10 @@ interface Pod {
 
 /** The usual length of all queues of a job together. */
 export const usualQueue = 100;
-/** The raw store keeps one scraper of an HA pair, and like Mimir turns to the other after this much silence. */
+/**
+ * The raw store keeps one scraper of an HA pair, and like Mimir turns to the other after this much
+ * silence.
+ */
 const failoverSeconds = 30;
 
 export class Traffic {
@@ -141,7 +147,10 @@ export class Traffic {
     );
   }
 
-  /** Each collector in the row adds its name. After its restart, that is new, and so are the start times. */
+  /**
+   * Each collector in the row adds its name. After its restart, that is new, and so are the start
+   * times.
+   */
   #export(pod: Pod, sender: number, second: number): void {
     const { name, path, scrapeSeconds } = this.#job;
     const isDelta = path === "deltas";

@@ -1,4 +1,7 @@
-/** A real VictoriaMetrics for one day. `VICTORIA_METRICS_BINARY` may name another than the installed one. */
+/**
+ * A real VictoriaMetrics for one day. `VICTORIA_METRICS_BINARY` may name another than the installed
+ * one.
+ */
 import assert from "node:assert/strict";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";

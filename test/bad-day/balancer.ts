@@ -1,4 +1,7 @@
-/** The load balancer in front of the routers or of a pair. It runs on the operator's host, and gives senders their one URL. */
+/**
+ * The load balancer in front of the routers or of a pair. It runs on the operator's host, and gives
+ * senders their one URL.
+ */
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { Agent, createServer, get, request } from "node:https";
@@ -9,7 +12,10 @@ import { addressOf, aggregatorUrlOf, operator } from "./hosts.ts";
 /** The interval of the health checks, and their deadline. */
 export const checkMillis = 2_000;
 
-/** Gives each request to the next backend that is ready. A failed health check ends the backend's requests. */
+/**
+ * Gives each request to the next backend that is ready. A failed health check ends the backend's
+ * requests.
+ */
 export async function startBalancer({ credentials, hosts }: Day): Promise<void> {
   const tls = credentials.tlsOf("witness");
   const backends = hosts.balanced.map((host) => ({

@@ -1,4 +1,7 @@
-/** The checkers of the scenarios `disasters` and `patroni` accept right records, and reject made-up wrong ones. */
+/**
+ * The checkers of the scenarios `disasters` and `patroni` accept right records, and reject made-up
+ * wrong ones.
+ */
 import assert from "node:assert/strict";
 import { devNull } from "node:os";
 import { test } from "node:test";

@@ -45,7 +45,10 @@ export class Credentials {
     this.handOut();
   }
 
-  /** Gives the witnesses copies of their files, which a renewal does not change while they read them. */
+  /**
+   * Gives the witnesses copies of their files, which a renewal does not change while they read
+   * them.
+   */
   handOut(): void {
     const copy = (from: string, to: string): void => {
       cpSync(this.file(`cluster/${from}`), this.file("copy"));
@@ -57,7 +60,9 @@ export class Credentials {
       for (const end of ["crt", "key"]) copy(`${folder}/tls.${end}`, `${user}.${end}`);
   }
 
-  /** The path of a file such as `witness.crt`, `client-ca.crt` or `cluster/hosts/m1/member/tls.key`. */
+  /**
+   * The path of a file such as `witness.crt`, `client-ca.crt` or `cluster/hosts/m1/member/tls.key`.
+   */
   file(name: string): string {
     return `${this.#folder}/${name}`;
   }
@@ -99,7 +104,10 @@ export class Credentials {
     await this.#init("--users", "--command-timeout=60s");
   }
 
-  /** Adds a user with a password for each client, since those of `init` have none. `init --users` then fills the roles. */
+  /**
+   * Adds a user with a password for each client, since those of `init` have none. `init --users`
+   * then fills the roles.
+   */
   async addLogins({ auth }: Client): Promise<void> {
     for (const role of Object.keys(clients)) {
       await auth.roleAdd({ name: role });

@@ -32,7 +32,10 @@ export interface DayOptions {
   readonly release: string;
   /** The directory of the `quoratectl` that runs `init`. @default this checkout's */
   readonly initRelease?: string;
-  /** Whether hosts install their folders, members save backups often, and `backup.db` is saved before there are users. */
+  /**
+   * Whether hosts install their folders, members save backups often, and `backup.db` is saved
+   * before there are users.
+   */
   readonly facesDisasters: boolean;
 }
 
@@ -219,9 +222,9 @@ export class Day {
 }
 
 /**
- * What is wrong with a host. `down`, `paused` and `slow` concern its member, agent or aggregator, and leave
- * its witnesses alone. With `disk full` its program may end. With `over quota` it still serves reads.
- * `in a minority` it still hears its clients, and has to refuse them.
+ * What is wrong with a host. `down`, `paused` and `slow` concern its member, agent or aggregator,
+ * and leave its witnesses alone. With `disk full` its program may end. With `over quota` it still
+ * serves reads. `in a minority` it still hears its clients, and has to refuse them.
  */
 export type Impairment =
   | "down"

@@ -12,7 +12,9 @@ export interface Span {
 export interface Restore extends Span {
   readonly backupRevision: number;
   readonly bumpedTo: number;
-  /** A survivor has also kept so many entries of its log, of which each may be one more revision. */
+  /**
+   * A survivor has also kept so many entries of its log, of which each may be one more revision.
+   */
   readonly tailCount?: number;
   /** The time that `recover` has given for the backup. */
   readonly savedAt?: number;
@@ -56,7 +58,10 @@ export class History {
     });
   }
 
-  /** The kills of members in a span, each of which may cause an election. Kills within a second cause one. */
+  /**
+   * The kills of members in a span, each of which may cause an election. Kills within a second
+   * cause one.
+   */
   elections({ begin, end }: Span): Entry[] {
     return this.journal
       .of<{ how: Impairment }>("rig", "impaired")

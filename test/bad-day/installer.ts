@@ -1,6 +1,6 @@
 /**
- * Installs a host's folder with `quoratectl install`, into a directory that stands for its /etc. Stand-ins
- * take the place of systemd and of the commands that make system users.
+ * Installs a host's folder with `quoratectl install`, into a directory that stands for its /etc.
+ * Stand-ins take the place of systemd and of the commands that make system users.
  */
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";

@@ -85,7 +85,9 @@ export interface Plan extends Scenario {
 }
 
 export const scenarios: Readonly<Record<string, (random: SeededRandom) => Scenario>> = {
-  /** The upgrade, then every other trouble once in any order, most with a harmless one beside it. */
+  /**
+   * The upgrade, then every other trouble once in any order, most with a harmless one beside it.
+   */
   everything: (random) => {
     const hosts = hostsOf(random.pick([3, 5]));
     const drawAll = (table: typeof troubles): Step[] => {
@@ -121,14 +123,19 @@ export const scenarios: Readonly<Record<string, (random: SeededRandom) => Scenar
     });
     return { hosts, steps, witnesses: { doctor } };
   },
-  /** After a calm, a client is greedy and members are slow. Quorate's own reports are judged too. */
+  /**
+   * After a calm, a client is greedy and members are slow. Quorate's own reports are judged too.
+   */
   overload: (random) => {
     const hosts = hostsOf(3);
     const tables = Object.entries(overloadTroubles).map(([name, draw]) => ({ [name]: draw }));
     const witnesses = { ...usualWitnesses, reports };
     return { hosts, steps: drawSteps(tables, random, hosts), witnesses };
   },
-  /** The majority, keys, data, backups and the folder of `init` are lost in turn, by accident or on purpose. */
+  /**
+   * The majority, keys, data, backups and the folder of `init` are lost in turn, by accident or on
+   * purpose.
+   */
   disasters: (random) => {
     const hosts = hostsOf(3);
     const tables = [
@@ -144,7 +151,10 @@ export const scenarios: Readonly<Record<string, (random: SeededRandom) => Scenar
     const witnesses = { ...usualWitnesses, rights };
     return { hosts, facesDisasters: true, steps: drawSteps(tables, random, hosts), witnesses };
   },
-  /** Two clusters of Patroni meet troubles that must cost no primary, and then lose their primaries' host. */
+  /**
+   * Two clusters of Patroni meet troubles that must cost no primary, and then lose their primaries'
+   * host.
+   */
   patroni: (random) => {
     const hosts = hostsOf(3);
     const ordinary = ["rolling-restart", "partition", "blackout", "pause", "kill", "outage"];
@@ -163,7 +173,8 @@ export const scenarios: Readonly<Record<string, (random: SeededRandom) => Scenar
   /** Each trouble of metrics once, while two Prometheus servers evaluate the same alerts. */
   metrics: (random) => {
     const hosts = metricHosts();
-    // Missing samples excuse recorded rates for a while. Mixed in, they would leave no rate to judge.
+    // Missing samples excuse recorded rates for a while. Mixed in, they would leave no rate to
+    // judge.
     const steps = [troublesWithSamples, troublesWithoutSamples].flatMap((table) => {
       return random.shuffle(Object.entries(table)).map(([name, draw]) => {
         return { [name]: draw(random.split(name), hosts) };
@@ -171,7 +182,10 @@ export const scenarios: Readonly<Record<string, (random: SeededRandom) => Scenar
     });
     return { hosts, steps, witnesses: { alerts, ...deliveriesOf(shopSender) } };
   },
-  /** The leader of a pair is lost in four ways, while Prometheus writes 50,000 series to a load balancer. */
+  /**
+   * The leader of a pair is lost in four ways, while Prometheus writes 50,000 series to a load
+   * balancer.
+   */
   "one-url": (random) => leadersLost(random, pairHosts({ isBalanced: true })),
   /** The same, while Prometheus writes to both replicas. */
   "two-urls": (random) => leadersLost(random, pairHosts({ isBalanced: false })),

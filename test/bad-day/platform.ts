@@ -53,7 +53,10 @@ export function listOf(day: Day): object {
   };
 }
 
-/** The command of a host's program. Unless it is installed, the folder that `init` has made stands for /etc/quorate. */
+/**
+ * The command of a host's program. Unless it is installed, the folder that `init` has made stands
+ * for /etc/quorate.
+ */
 export function commandOf(day: Day, host: string, role: Role): string[] {
   const name = role === "member" ? "" : role === "agent" ? "-agent" : "-aggregator";
   const program = `${day.releaseOf(host)}/quorate${name}`;

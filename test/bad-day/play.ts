@@ -105,7 +105,9 @@ function report(): never {
   process.exit(findings.length === 0 ? 0 : 1);
 }
 
-/** How long some process of the machine has had to wait for a core; 0 if the kernel does not say. */
+/**
+ * How long some process of the machine has had to wait for a core; 0 if the kernel does not say.
+ */
 function waitedMillis(): number {
   try {
     return Number(/total=(\d+)/.exec(readFileSync("/proc/pressure/cpu", "utf8"))?.[1]) / 1_000;

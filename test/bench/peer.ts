@@ -54,7 +54,10 @@ export interface Usage extends Memory {
 /** How to start a {@link Peer}. */
 export interface PeerOptions {
   readonly members: number;
-  /** How clients get access: with TLS there is a certificate for this peer, with users a token of root. */
+  /**
+   * How clients get access: with TLS there is a certificate for this peer, with users a token of
+   * root.
+   */
   readonly access: Access;
   /** Where CPU profiles of Quorate's members go; undefined for none. */
   readonly profileFolder: string | undefined;

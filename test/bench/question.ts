@@ -35,7 +35,9 @@ export interface Sample {
   /** Who made the load: "raw", "h2load", "-". */
   readonly client: string;
   readonly operations: number;
-  /** The operations served, including those that the client did not wait for. @default `operations` */
+  /**
+   * The operations served, including those that the client did not wait for. @default `operations`
+   */
   readonly servedOperations?: number;
   readonly seconds: number;
   readonly latencies: Latencies | undefined;

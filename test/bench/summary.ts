@@ -15,7 +15,10 @@ export function rowWith(access: Access, row: string): string {
 export interface PlacedSample extends Sample {
   readonly peer: StoreKind;
   readonly members: number;
-  /** The repetition, from 0. Samples of both peers with one number were measured one after the other. */
+  /**
+   * The repetition, from 0. Samples of both peers with one number were measured one after the
+   * other.
+   */
   readonly repetition: number;
 }
 

@@ -6,7 +6,9 @@ import type { Spread } from "./statistics.ts";
 export interface Target {
   readonly row: string;
   readonly members: number;
-  /** A ratio to etcd, the longest stall of Quorate's event loop in milliseconds (V3), or a detail. */
+  /**
+   * A ratio to etcd, the longest stall of Quorate's event loop in milliseconds (V3), or a detail.
+   */
   readonly of: keyof Ratios | "stall" | "added MiB" | "slowest Put ms";
   readonly sense: "at least" | "at most";
   readonly bound: number;

@@ -137,8 +137,8 @@ test("an application joins with its profile, and its role is the one that app ad
 });
 
 /**
- * Runs an aggregator on from a directory in virtual time, until `endSecond`. Its sender first repeats all
- * pass-through samples.
+ * Runs an aggregator on from a directory in virtual time, until `endSecond`. Its sender first
+ * repeats all pass-through samples.
  *
  * @returns A function that gives the queued samples of a series, as pairs of a second and a value.
  */

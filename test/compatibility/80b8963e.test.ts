@@ -35,7 +35,8 @@ test("a follower takes over, sends what was left, and continues its windows, tot
   // Otherwise it waits until the leases of the replicas that were killed have expired.
   await client.delete({ prefix: "quorate-aggregator/shard-sets/0/leader/" });
   await using receiver = receiverOf(folder);
-  // The log has a receiver's progress under its URL. As a proxy, the receiver keeps that on any port.
+  // The log has a receiver's progress under its URL. As a proxy, the receiver keeps that on any
+  // port.
   await using aggregator = programs.startAggregator(folder, client.endpoints, [
     ...["--id=b", "--user=root", `--password-file=${folder}/password`],
     "--remote-write-url=http://receiver.invalid/api/v1/write",
@@ -145,7 +146,8 @@ test("a recovered member goes on, and a cluster that was never recovered gives w
   await using outdated = start("old", unpackFixture("format-1.tgz"), 1);
   await outdated.errorOutput(/ready to serve/);
   await using recovered = start("one", join(folder, "member"), 0);
-  // Without the recovery's generation, the two clusters would rank alike, and neither would give way.
+  // Without the recovery's generation, the two clusters would rank alike, and neither would give
+  // way.
   assert.match(await outdated.errorOutput(/another cluster.*\n/), /a later recovery/);
   await recovered.errorOutput(/ready to serve/);
   await outdated.errorOutput(/ready to serve[^]*ready to serve/);

@@ -55,8 +55,9 @@ for (let at = 0; transfer.readUInt32LE(at) > 0; at += 4 + transfer.readUInt32LE(
 }
 
 /**
- * Gives results the timestamps of the earlier release. It had a total's starting value in the middle of the
- * window, and the end of the window for a total whose samples break off. Both are off the whole second now.
+ * Gives results the timestamps of the earlier release. It had a total's starting value in the
+ * middle of the window, and the end of the window for a total whose samples break off. Both are off
+ * the whole second now.
  */
 function restamped(results: string, earlier: string): string {
   const stamps = earlier.split("\n").map((line) => line.split(" "));
@@ -66,7 +67,10 @@ function restamped(results: string, earlier: string): string {
   });
 }
 
-/** Leaves out where the earlier release repeated a value while the inputs were silent, and this one sends nothing. */
+/**
+ * Leaves out where the earlier release repeated a value while the inputs were silent, and this one
+ * sends nothing.
+ */
 function withoutSilence(earlier: string, results: string): string {
   const sent = new Set(results.split("\n"));
   const valueOf = (line = ""): string => line.replace(/ \d+ /, " ");
@@ -76,7 +80,9 @@ function withoutSilence(earlier: string, results: string): string {
     .join("\n");
 }
 
-/** Cuts each series at the last window that bcf8506 sent: results now go on until their series end. */
+/**
+ * Cuts each series at the last window that bcf8506 sent: results now go on until their series end.
+ */
 function asFarAs(results: string, name: string): string {
   const lines = (text: string) => text.split("\n").map((line) => line.split(" "));
   const ends = new Map(lines(expected(name)).map(([series, millis]) => [series, Number(millis)]));

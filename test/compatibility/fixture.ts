@@ -13,8 +13,8 @@
  * ```
  *
  * `6e51696a.tgz` has the same parts without `backup.db` and `keys.json`. Its rules are aggregation
- * rules, and its aggregator has format 2 and originals that no receiver had accepted. Its member also
- * has a catalog, and Consul's keys and sessions:
+ * rules, and its aggregator has format 2 and originals that no receiver had accepted. Its member
+ * also has a catalog, and Consul's keys and sessions:
  *
  * ```text
  * responses.json       what the agent that wrote them returned, by the paths below /v1/

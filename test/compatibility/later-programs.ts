@@ -10,7 +10,10 @@ import { Receiver, scrapeAt, scrapeMillis, steps, write } from "./scrapes.ts";
 
 export const waitMillis = 120_000;
 
-/** Starts programs whose clocks begin 93 seconds after the fixture's last scrape, so that nothing in it grows old. */
+/**
+ * Starts programs whose clocks begin 93 seconds after the fixture's last scrape, so that nothing in
+ * it grows old.
+ */
 export class LaterPrograms {
   readonly #firstScrapeMillis: number;
   readonly #lastScrapeMillis: number;
@@ -74,7 +77,8 @@ export class LaterPrograms {
       ]);
       assert.deepEqual(await write(url, samples), { status: 204, text: "" });
     };
-    // After a restart, windows wait for the backlog. It is one request, so none closes between its parts.
+    // After a restart, windows wait for the backlog. It is one request, so none closes between its
+    // parts.
     await send(this.#lastScrapeMillis + scrapeMillis, nowMillis);
     const endMillis = this.#lastScrapeMillis + 21_000;
     for (const atMillis of steps(nowMillis + scrapeMillis, nowMillis + waitMillis, scrapeMillis)) {

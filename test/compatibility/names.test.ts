@@ -1,7 +1,7 @@
 /**
- * The lists hold the names that commits c800079, bcf8506, 6e51696a, b6510989, 80b8963e, 4647693e and
- * bdfbae34 offered, and the exports that were made public since. All of them go on working, so the
- * lists only grow.
+ * The lists hold the names that commits c800079, bcf8506, 6e51696a, b6510989, 80b8963e, 4647693e
+ * and bdfbae34 offered, and the exports that were made public since. All of them go on working, so
+ * the lists only grow.
  */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
@@ -34,7 +34,9 @@ const root = join(import.meta.dirname, "../..");
 
 /** Names by where they are offered. */
 const names = readNames("names.txt");
-/** Members by the types that have them, such as `@quorate/wal WalOptions, typeof defaultWalOptions`. */
+/**
+ * Members by the types that have them, such as `@quorate/wal WalOptions, typeof defaultWalOptions`.
+ */
 const members = readNames("members.txt");
 
 function readNames(file: string): ReadonlyMap<string, readonly string[]> {

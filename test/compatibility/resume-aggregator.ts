@@ -15,8 +15,8 @@ import { rulesOf } from "../../packages/aggregator/test/aggregate/rules-of.ts";
 export const killedAt = { bcf8506: 1_798_267_550_563, "6e51696a": 1_798_329_280_362 } as const;
 
 /**
- * Starts from the directory, or from a replica's state if one is given, and takes one more sample of
- * some series.
+ * Starts from the directory, or from a replica's state if one is given, and takes one more sample
+ * of some series.
  *
  * @returns All results, old and new, as sorted lines.
  */

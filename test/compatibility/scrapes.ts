@@ -1,6 +1,6 @@
 /**
- * Scrapes whose results follow from their times alone, and a receiver that says which ones it lacks.
- * `b6510989.tgz` and `80b8963e.tgz` hold these rules and samples, so they must not change.
+ * Scrapes whose results follow from their times alone, and a receiver that says which ones it
+ * lacks. `b6510989.tgz` and `80b8963e.tgz` hold these rules and samples, so they must not change.
  */
 import { once } from "node:events";
 import { createServer } from "node:http";
@@ -118,7 +118,10 @@ export interface Span {
   readonly endMillis: number;
 }
 
-/** Takes remote write 1.0. As Prometheus does, it rejects a whole request for one sample that is out of order. */
+/**
+ * Takes remote write 1.0. As Prometheus does, it rejects a whole request for one sample that is out
+ * of order.
+ */
 export class Receiver implements AsyncDisposable {
   /** The accepted samples in order of time, by series such as `load,3`. */
   readonly series = new Map<string, [number, Sample["value"]][]>();
@@ -161,7 +164,9 @@ export class Receiver implements AsyncDisposable {
     return [204, ""];
   }
 
-  /** Whether every series has got to `endMillis`, so that nothing before it can still be accepted. */
+  /**
+   * Whether every series has got to `endMillis`, so that nothing before it can still be accepted.
+   */
   hasReached(endMillis: number): boolean {
     const sizeMillis = endMillis - (endMillis % longWindowMillis);
     const ends = { load: endMillis, hits_total: endMillis, passed: endMillis, size: sizeMillis };

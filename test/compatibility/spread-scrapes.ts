@@ -9,7 +9,9 @@ rules:
 export const latenessMillis = 2_000;
 /** The series `new` finds room only because `ended` has a staleness marker. */
 export const maxSeries = 4;
-/** The fixture has the scrapes of these seconds, but those of `slow` only up to `lastSlowSecond`. */
+/**
+ * The fixture has the scrapes of these seconds, but those of `slow` only up to `lastSlowSecond`.
+ */
 export const lastSecond = 34;
 export const lastSlowSecond = 27;
 

@@ -41,7 +41,10 @@ export async function open(context: TestContext, directory: string, snapshotPath
   };
 }
 
-/** Starts the fixture's agent in this process. @returns What `/readyz` says once it has judged the store. */
+/**
+ * Starts the fixture's agent in this process.
+ * @returns What `/readyz` says once it has judged the store.
+ */
 export async function verdictOfAgent(
   folder: string,
   { endpoints }: Client,

@@ -29,7 +29,8 @@ function filesImportedBy(file: string): readonly string[] {
   return paths.map((path) => join(dirname(file), path));
 }
 
-// Knip counts an import in a test as a use, and cannot tell what the bundle of a command leaves out.
+// Knip counts an import in a test as a use, and cannot tell what the bundle of a command leaves
+// out.
 test("a package depends only on libraries that its source imports, or that its command's bundle does", () => {
   const sources = new Map([...manifests.keys()].map((name) => [name, sourceOf(name)]));
   for (const [name, { bin, dependencies = {} }] of manifests) {

@@ -12,8 +12,9 @@
  * - `text output` is what the block before it prints; a line `...` stands for any lines.
  * - `json` and `yaml` are parsed; other languages are only shown.
  *
- * A block that names 127.0.0.1:2379 or imports `join`, or runs quoratectl talks to a member started for its README.
- * The port of every other `127.0.0.1:PORT` becomes a free one, the same throughout the README.
+ * A block that names 127.0.0.1:2379 or imports `join`, or runs quoratectl talks to a member started
+ * for its README. The port of every other `127.0.0.1:PORT` becomes a free one, the same throughout
+ * the README.
  */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -174,7 +175,10 @@ function nameOf(path: string, { line }: Block): string {
   return `${path}-${line}`.replace(/[^\w]+/g, "-");
 }
 
-/** Writes a TypeScript block to a file. All are written before any runs, so that one compilation checks them. */
+/**
+ * Writes a TypeScript block to a file. All are written before any runs, so that one compilation
+ * checks them.
+ */
 function writeProgram(name: string, program: string): void {
   mkdirSync(programs, { recursive: true });
   writeFileSync(join(programs, `${name}.ts`), `${program}\nexport {};\n`);

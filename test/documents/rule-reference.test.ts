@@ -1,4 +1,7 @@
-/** The rule files of the manual are valid, and the aggregator makes of their `in` lines their `out` lines. */
+/**
+ * The rule files of the manual are valid, and the aggregator makes of their `in` lines their `out`
+ * lines.
+ */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";

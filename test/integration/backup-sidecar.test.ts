@@ -1,4 +1,6 @@
-/** The two scripts by which the chart's members hand backups to their sidecar, without Kubernetes. */
+/**
+ * The two scripts by which the chart's members hand backups to their sidecar, without Kubernetes.
+ */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
@@ -12,7 +14,10 @@ import { until } from "../support/deadline.ts";
 import { chartDirectory } from "../support/manifests.ts";
 
 const template = readFileSync(join(chartDirectory, "templates/_backups.tpl"), "utf8");
-/** The first copy hangs for as long as the test lasts. Later ones fail in a way that shows their argument. */
+/**
+ * The first copy hangs for as long as the test lasts. Later ones fail in a way that shows their
+ * argument.
+ */
 const command =
   'if mkdir begun 2>/dev/null; then while [ -e begun ]; do sleep 1; done; fi; echo "$1"; exit 7';
 const later = { problem: "it exited with status 7", output: "/backups/one.db" };

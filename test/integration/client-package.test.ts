@@ -1,4 +1,6 @@
-/** The tests of a release run at night. This one notices at once if a moved file breaks the package. */
+/**
+ * The tests of a release run at night. This one notices at once if a moved file breaks the package.
+ */
 import assert from "node:assert/strict";
 import { createRequire } from "node:module";
 import { join } from "node:path";

@@ -1,4 +1,6 @@
-/** Counts and explosions on real processes: a router, two shard sets, and the operator's commands. */
+/**
+ * Counts and explosions on real processes: a router, two shard sets, and the operator's commands.
+ */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -51,7 +53,9 @@ test("an explosion behind a router gets one rule, although the collector is kill
       body: batchOf(all.map((each) => [each, Math.floor(Date.now() / 1_000), 1])).bytes,
     }).then((response) => response.text(), String);
   let writtenMillis = 0;
-  /** Keeps the series active, and waits until the counts that the router serves meet a condition. */
+  /**
+   * Keeps the series active, and waits until the counts that the router serves meet a condition.
+   */
   const when = (what: string, condition: (counts: SeriesCounts) => boolean) =>
     until(waitMillis, what, async () => {
       if (Date.now() - writtenMillis > 2_000) {

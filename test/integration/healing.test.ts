@@ -1,4 +1,6 @@
-/** Real members that lose their data return with unchanged settings: by `--join`, or by one command. */
+/**
+ * Real members that lose their data return with unchanged settings: by `--join`, or by one command.
+ */
 import assert from "node:assert/strict";
 import { cp, mkdir, readdir, rm, truncate, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -34,7 +36,9 @@ async function idOf(member: MemberProcess): Promise<bigint | undefined> {
   ).header?.memberId;
 }
 
-/** Waits until the member has another id, and checks that the cluster is whole and accepts writes. */
+/**
+ * Waits until the member has another id, and checks that the cluster is whole and accepts writes.
+ */
 async function expectReplaced(member: MemberProcess, oldId: bigint | undefined): Promise<void> {
   await until(waitMillis, "a new id", async () => (await idOf(member)) !== oldId || undefined);
   await use(member, (client) => client.put("written", "again"));

@@ -1,4 +1,6 @@
-/** Members killed by SIGKILL while clients write: nothing that was acknowledged is lost (B1, B14). */
+/**
+ * Members killed by SIGKILL while clients write: nothing that was acknowledged is lost (B1, B14).
+ */
 import assert from "node:assert/strict";
 import { rm } from "node:fs/promises";
 import { after, before, test } from "node:test";

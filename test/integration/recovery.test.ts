@@ -1,4 +1,7 @@
-/** Real members with `--join` meet one disaster after the other, and `quoratectl recover` brings them back. */
+/**
+ * Real members with `--join` meet one disaster after the other, and `quoratectl recover` brings
+ * them back.
+ */
 import assert from "node:assert/strict";
 import { readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";

@@ -1,4 +1,6 @@
-/** A real router in front of real aggregators: what a sender is told, and what the receiver gets. */
+/**
+ * A real router in front of real aggregators: what a sender is told, and what the receiver gets.
+ */
 import assert from "node:assert/strict";
 import { randomInt } from "node:crypto";
 import { once } from "node:events";
@@ -125,7 +127,8 @@ test("a router loses nothing that it has confirmed, and refuses what a shard set
   };
   await write();
 
-  // A follower forwards a router's parts while it still copies the state, but can lead only once it is in sync.
+  // A follower forwards a router's parts while it still copies the state, but can lead only once it
+  // is in sync.
   for (const own of urls)
     await until(waitMillis, own, async () => (await fetch(`${own}/readyz`)).ok || undefined);
   // The lease of the leader outlasts the test, so the follower must notice its death by itself.

@@ -46,7 +46,10 @@ test("on etcd, aggregators follow the rules, and a replica continues the total o
     return own;
   };
   let orders = 0;
-  /** Sends to an instance until the receiver has a total of at least `least`, and returns all totals. */
+  /**
+   * Sends to an instance until the receiver has a total of at least `least`, and returns all
+   * totals.
+   */
   const totals = (url: string, least: number): Promise<readonly number[]> =>
     until(waitMillis, `a total of ${least}`, async () => {
       const atMillis = Date.now();

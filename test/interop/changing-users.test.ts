@@ -1,4 +1,7 @@
-/** A member refuses no request because somebody else's user has changed. etcdctl logs each refusal, also one that it retries. */
+/**
+ * A member refuses no request because somebody else's user has changed. etcdctl logs each refusal,
+ * also one that it retries.
+ */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

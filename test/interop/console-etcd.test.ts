@@ -1,4 +1,6 @@
-/** `quoratectl console` in front of a real etcd, whose older versions lack calls that a member has. */
+/**
+ * `quoratectl console` in front of a real etcd, whose older versions lack calls that a member has.
+ */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";

@@ -1,6 +1,6 @@
 /**
- * The page "Savings" in a real browser, with TLS and users. The tests build on each other, and all that
- * need an aggregator run in the minute before the first rule comes into force.
+ * The page "Savings" in a real browser, with TLS and users. The tests build on each other, and all
+ * that need an aggregator run in the minute before the first rule comes into force.
  */
 import assert from "node:assert/strict";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";

@@ -18,7 +18,9 @@ let client: Client;
 let agent: AgentProgram;
 let browser: Browser;
 let page: Page;
-/** What no page may cause: an error, a dialog, a breach of its content policy, a request elsewhere. */
+/**
+ * What no page may cause: an error, a dialog, a breach of its content policy, a request elsewhere.
+ */
 const faults: string[] = [];
 
 const origin = (): string => `http://${cluster.member(0).endpoint}`;

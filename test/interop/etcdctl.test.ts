@@ -1,4 +1,6 @@
-/** etcd's command line tool prints the same of etcd and of this store, on both of its transports. */
+/**
+ * etcd's command line tool prints the same of etcd and of this store, on both of its transports.
+ */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { connect } from "@quorate/client";

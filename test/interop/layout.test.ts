@@ -1,4 +1,6 @@
-/** The layout that `deploy` ships gives the right values, and the two wrong ones are objected to. */
+/**
+ * The layout that `deploy` ships gives the right values, and the two wrong ones are objected to.
+ */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { readFile } from "node:fs/promises";

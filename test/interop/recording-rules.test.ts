@@ -1,9 +1,9 @@
 /**
- * Prometheus judges the import of recording rules: it evaluates their expressions on the raw series, and
- * the aggregator must have the same value, or none, at the end of every window.
+ * Prometheus judges the import of recording rules: it evaluates their expressions on the raw
+ * series, and the aggregator must have the same value, or none, at the end of every window.
  *
- * The traffic is what senders have kept, and windows close by their time, so nothing depends on speed.
- * Pods restart, go and lack labels; scrapes fail; requests overtake each other.
+ * The traffic is what senders have kept, and windows close by their time, so nothing depends on
+ * speed. Pods restart, go and lack labels; scrapes fail; requests overtake each other.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -72,7 +72,8 @@ test(`recording rules give Prometheus' values, QUORATE_FUZZ_SEED=${seed}`, async
     rules: rulesOf(cases),
     flags: [`--remote-write-url=${results.url}/api/v1/write`, "--lateness=5s"],
   });
-  // Aggregation begins with the first whole window after the first sample, and must cover all that Prometheus gets.
+  // Aggregation begins with the first whole window after the first sample, and must cover all that
+  // Prometheus gets.
   const first = { labels: { __name__: "memory_bytes" }, atMillis: beginMillis - minute };
   await post(aggregator.url, [{ ...first, value: "stale" }], { cluster: "one" });
   await send(aggregator.url, raw.url);
@@ -152,7 +153,10 @@ function rulesOf(cases: readonly Case[]): object {
   return { rules: file.rules.map((rule, index) => ({ ...rule, ...cases[index]?.replicas })) };
 }
 
-/** One cluster has one scraper. The other has two, of which one dies; Prometheus gets its series once. */
+/**
+ * One cluster has one scraper. The other has two, of which one dies; Prometheus gets its series
+ * once.
+ */
 async function send(aggregatorUrl: string, prometheusUrl: string): Promise<void> {
   const random = new SeededRandom(BigInt(seed));
   const common = { beginMillis, services: { cart: 4, mail: 2 }, lifeScrapes: 30 };
@@ -178,7 +182,8 @@ async function send(aggregatorUrl: string, prometheusUrl: string): Promise<void>
   const all = pair.scrapeUntil(endMillis).map(({ atMillis, ...rest }) => {
     return { ...rest, atMillis: atMillis % windows.stepMillis === 0 ? atMillis + 2 : atMillis };
   });
-  // The replica that dies sees the end of series that end just then. Else they would be off for five minutes.
+  // The replica that dies sees the end of series that end just then. Else they would be off for
+  // five minutes.
   const lasts = new Set(new Map(all.map((each) => [JSON.stringify(each.labels), each])).values());
   const isEnd = (sample: (typeof all)[number]) => sample.value === "stale" || lasts.has(sample);
   for (let nowMillis = beginMillis; nowMillis < endMillis; nowMillis += 10 * second) {
@@ -204,8 +209,8 @@ async function post(url: string, samples: readonly Sample[], labels: Labels): Pr
 }
 
 /**
- * Without `dedupInterval`, the other replica is followed from its second scrape after the death. For one
- * range the rates are near the right ones: neither lost nor counted twice.
+ * Without `dedupInterval`, the other replica is followed from its second scrape after the death.
+ * For one range the rates are near the right ones: neither lost nor counted twice.
  */
 function isTakeover({ atMillis, found = 0, expected = 0 }: Point): boolean {
   const isNear = found > expected / 1.5 && found < expected * 1.5;
@@ -213,8 +218,9 @@ function isTakeover({ atMillis, found = 0, expected = 0 }: Point): boolean {
 }
 
 /**
- * Whether one of the counters behind a result begins late in the range, with a value that it gains in
- * 0.5 to 1.1 intervals. Prometheus 2 extrapolates that back to 0, and Prometheus 3 by half an interval.
+ * Whether one of the counters behind a result begins late in the range, with a value that it gains
+ * in 0.5 to 1.1 intervals. Prometheus 2 extrapolates that back to 0, and Prometheus 3 by half an
+ * interval.
  */
 function beginsNearZero(counters: Matrix, point: Point, rangeMillis: number): boolean {
   const startMillis = point.atMillis - rangeMillis;

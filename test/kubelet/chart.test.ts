@@ -1,4 +1,7 @@
-/** The chart's life on a real kubelet, from 0.5.0 on, once by Helm and once only rendered. See test/README.md. */
+/**
+ * The chart's life on a real kubelet, from 0.5.0 on, once by Helm and once only rendered. See
+ * test/README.md.
+ */
 import assert from "node:assert/strict";
 import { lookup } from "node:dns/promises";
 import { before, describe, type TestContext, test } from "node:test";
@@ -14,11 +17,17 @@ import * as clients from "./witnesses.ts";
 const { EARLIER_CHART = "", EARLIER_IMAGE = "", QUORATE_IMAGE = "" } = process.env;
 /** How long a witness may go without service while a majority of members has its data. */
 const pauseMaxMillis = 30_000;
-/** The time for all witnesses to be served after a step. Windows wait up to 70 s for a sender that was refused. */
+/**
+ * The time for all witnesses to be served after a step. Windows wait up to 70 s for a sender that
+ * was refused.
+ */
 const comebackSeconds = 90;
 /** The aggregator's default, by which results trail their samples. */
 const latenessMillis = 15_000;
-/** The pause in this step is the start of the node's only agent, which other releases' starts would slow down. */
+/**
+ * The pause in this step is the start of the node's only agent, which other releases' starts would
+ * slow down.
+ */
 const eviction = "all pods are evicted";
 /** Requests with which all releases fit on two cores. */
 const resources = { requests: { cpu: "20m", memory: "64Mi" } };
@@ -68,7 +77,10 @@ async function startWitnesses(operator: Operator, receiver: Receiver) {
   return { ledger, identity, discovery, metrics, agent, routers };
 }
 
-/** A workload's pods that have root's password or key, or the key of the authority that could make one. */
+/**
+ * A workload's pods that have root's password or key, or the key of the authority that could make
+ * one.
+ */
 async function findHoldersOfRoot(
   operator: Operator,
   workload = "quorate",
@@ -108,7 +120,10 @@ function lossesOf(plan: string): (write: clients.Write) => boolean {
 
 const turns: { readonly isAlone: boolean; readonly end: Promise<void> }[] = [];
 
-/** Lets the steps of both releases run side by side, except those that need the node's processors alone. */
+/**
+ * Lets the steps of both releases run side by side, except those that need the node's processors
+ * alone.
+ */
 function inTurn(isAlone: boolean, body: () => Promise<void>): Promise<void> {
   const earlier = turns.filter((turn) => isAlone || turn.isAlone).map(({ end }) => end);
   const end = Promise.allSettled(earlier).then(body);

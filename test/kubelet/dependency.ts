@@ -1,4 +1,7 @@
-/** A parent chart embeds ours with the manual's values. Its application is etcdctl, and its backups go to S3. */
+/**
+ * A parent chart embeds ours with the manual's values. Its application is etcdctl, and its backups
+ * go to S3.
+ */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -64,7 +67,10 @@ async function startS3(): Promise<void> {
   await eventually(90, "the bucket", () => run(mkdir.split(" ")));
 }
 
-/** The parent as it was: with a real etcd that has the names and the data directory of Bitnami's chart. */
+/**
+ * The parent as it was: with a real etcd that has the names and the data directory of Bitnami's
+ * chart.
+ */
 function writeFormerChart(chart: string): string {
   const metadata = { name: "shop-etcd" };
   const labels = { "app.kubernetes.io/name": "etcd" };

@@ -1,4 +1,6 @@
-/** One node of Kubernetes with its control plane, in the namespaces that namespaces.sh has prepared. */
+/**
+ * One node of Kubernetes with its control plane, in the namespaces that namespaces.sh has prepared.
+ */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { generateKeyPairSync, randomUUID } from "node:crypto";

@@ -1,4 +1,7 @@
-/** What an operator types: the commands of deploy/manual/kubernetes.md, and those that the doctor prints. */
+/**
+ * What an operator types: the commands of deploy/manual/kubernetes.md, and those that the doctor
+ * prints.
+ */
 import assert from "node:assert/strict";
 import { appendFileSync } from "node:fs";
 import type { Diagnosis } from "@quorate/operations/doctor";
@@ -111,7 +114,8 @@ export class Operator {
     );
     const claims = volumes.flatMap((volume) => names.map((name) => `${volume}-${name}`));
     await this.kubectl(`delete pvc ${claims.join(" ")} --wait=false`);
-    // kubectl 1.34 can mistake a successor for the deleted pod, and wait for ever (kubernetes#135562).
+    // kubectl 1.34 can mistake a successor for the deleted pod, and wait for ever
+    // (kubernetes#135562).
     await this.kubectl(`delete pod ${names.join(" ")} --grace-period=1 --wait=false`);
     await this.#awaitSuccessors(this.#members, pods);
   }

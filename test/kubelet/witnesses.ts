@@ -1,4 +1,7 @@
-/** Clients that work all the time, through the cluster's DNS and services, and note each broken promise. */
+/**
+ * Clients that work all the time, through the cluster's DNS and services, and note each broken
+ * promise.
+ */
 import assert from "node:assert/strict";
 import { Resolver } from "node:dns/promises";
 import { once } from "node:events";
@@ -103,7 +106,10 @@ export class Ledger extends Witness {
   }
 }
 
-/** Root asks each member. Those that serve are one cluster, which has users, until that is recovered. */
+/**
+ * Root asks each member. Those that serve are one cluster, which has users, until that is
+ * recovered.
+ */
 export class Identity extends Witness {
   readonly #clients: readonly Client[];
   /** The ids of the cluster and its recoveries, each with the time at which it was first seen. */
@@ -214,8 +220,8 @@ export class Discovery extends Witness {
   }
 
   /**
-   * Runs an outage of the store. As in Consul, agents accept registrations meanwhile, and the catalog gets
-   * them afterwards. So their time to spread begins when the outage ends.
+   * Runs an outage of the store. As in Consul, agents accept registrations meanwhile, and the
+   * catalog gets them afterwards. So their time to spread begins when the outage ends.
    */
   async withoutQuorum(outage: () => Promise<void>): Promise<void> {
     this.#hasQuorum = false;
@@ -263,7 +269,10 @@ export function send({ url, ca, token }: RouterAccess, samples: readonly Sample[
   );
 }
 
-/** A sender writes to the routers. The receiver gets each sample that passes through, and each result exactly. */
+/**
+ * A sender writes to the routers. The receiver gets each sample that passes through, and each
+ * result exactly.
+ */
 export class Metrics {
   readonly #receiver: Receiver;
   readonly #sender: Sender;
@@ -275,7 +284,10 @@ export class Metrics {
     this.#sender = new Sender([routers.url], this.#firstMillis, (_, all) => send(routers, all));
   }
 
-  /** Fails unless all samples up to `sentMillis` are confirmed, and all results up to `millis` have arrived. */
+  /**
+   * Fails unless all samples up to `sentMillis` are confirmed, and all results up to `millis` have
+   * arrived.
+   */
   assertServed(sentMillis: number, millis: number): void {
     assert.ok(this.#sender.hasSent(sentMillis), this.#sender.problems(sentMillis).join("\n"));
     assert.ok(this.#receiver.hasReached(this.#endOf(millis)), "results are missing");

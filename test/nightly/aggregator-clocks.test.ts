@@ -19,7 +19,9 @@ import { encodeSamples } from "../support/traffic/write-request.ts";
 
 const second = 1_000;
 const windowMillis = 4 * second;
-/** How far the aggregator's clock is ahead, in seconds, each for ten seconds; the last one stays. */
+/**
+ * How far the aggregator's clock is ahead, in seconds, each for ten seconds; the last one stays.
+ */
 const offsets = [0, 0, 3_600, 0, -3_600, 0, 30, -30, 120, 120, 120, 120];
 
 test(`no clock changes or stops results, QUORATE_FUZZ_SEED=${seed}`, async (context) => {

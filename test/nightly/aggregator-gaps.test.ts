@@ -1,6 +1,7 @@
 /**
- * A real Prometheus scrapes pods that fail requests and scrapes, and another gets the results. Each job has twelve
- * pods, of which three fail 32 % of their requests and miss some scrapes in a row, again and again.
+ * A real Prometheus scrapes pods that fail requests and scrapes, and another gets the results. Each
+ * job has twelve pods, of which three fail 32 % of their requests and miss some scrapes in a row,
+ * again and again.
  */
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -56,11 +57,12 @@ test("pods that miss 1 to 15 scrapes in a row hide none of their errors", async 
     })),
   });
 
-  // Errors are unknown until their pod is back. After seven minutes, each pod has returned from a whole gap.
+  // Errors are unknown until their pod is back. After seven minutes, each pod has returned from a
+  // whole gap.
   const lastMillis = illMillis + 13.5 * 60_000;
   await pause(lastMillis + 35_000 - Date.now());
-  // Companions are right from the start, up to the gaps that are still open. A result that is renamed
-  // has none, and shows spikes; it must only fire the alert.
+  // Companions are right from the start, up to the gaps that are still open. A result that is
+  // renamed has none, and shows spikes; it must only fire the alert.
   const names = ["renamed_total", "requests_total"];
   for (const minutes of [1, 5])
     for (const name of names)

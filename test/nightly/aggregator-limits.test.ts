@@ -1,4 +1,6 @@
-/** An aggregator with a heap of 512 MiB survives the hardest inputs, and refuses within a second. */
+/**
+ * An aggregator with a heap of 512 MiB survives the hardest inputs, and refuses within a second.
+ */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
@@ -66,7 +68,9 @@ for (const [format, path, type] of formats) {
   });
 }
 
-/** How long the event loop has run. Others wait as long, but this does not grow on a busy machine. */
+/**
+ * How long the event loop has run. Others wait as long, but this does not grow on a busy machine.
+ */
 function busyMillis(pid: number): number {
   const [nanos] = readFileSync(`/proc/${pid}/schedstat`, "utf8").split(" ");
   return Math.round(Number(nanos) / 1e6);

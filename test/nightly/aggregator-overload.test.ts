@@ -78,7 +78,8 @@ test("at three times its capacity a pair keeps its pace and its follower, and lo
   await using client = connect({ endpoints: leader.endpoints });
   const inSync = async () => await client.get("quorate-aggregator/shard-sets/0/in-sync");
 
-  // A sender with a backlog and two requests at a time shows what the pair can take, once it has compiled its code.
+  // A sender with a backlog and two requests at a time shows what the pair can take, once it has
+  // compiled its code.
   await using first = await startSender("peak", 60, 2);
   await pause(25_000);
   using slowLeader = throttle(leader.pid, cores);

@@ -1,7 +1,7 @@
 /**
  * Aggregators and routers of 0.5.0 are upgraded one process at a time, while a sender writes. Those
- * of earlier releases are all stopped first, as they are to go back. No acknowledged sample is lost,
- * and no total restarts.
+ * of earlier releases are all stopped first, as they are to go back. No acknowledged sample is
+ * lost, and no total restarts.
  */
 import assert from "node:assert/strict";
 import { rm } from "node:fs/promises";
@@ -36,7 +36,9 @@ const waitMillis = 90_000;
 /** How long each mix of the two releases runs. */
 const stepMillis = 2 * windowMillis;
 
-/** The lateness, a window, the wait for a process that has stopped, and a second for the delivery. */
+/**
+ * The lateness, a window, the wait for a process that has stopped, and a second for the delivery.
+ */
 const stallMillis = 8_000 + windowMillis + 10_000 + 1_000;
 
 /** An aggregator or a router, which keeps its flags from one release to the next. */

@@ -1,6 +1,7 @@
 /**
- * Replaces the authorities of a running cluster twice, with the commands that `init` prints: after its
- * folder is lost, and after it has leaked. A client writes all the time, and a sender after each host.
+ * Replaces the authorities of a running cluster twice, with the commands that `init` prints: after
+ * its folder is lost, and after it has leaked. A client writes all the time, and a sender after
+ * each host.
  */
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -67,7 +68,10 @@ function send(tokenFile = "sender/token"): Promise<string> {
     -d '{"tags":{"__name__":"up"},"timestamp":"'$(date +%s)'","value":1}'`);
 }
 
-/** Installs hosts one after the other, and waits for each restart as systemd does. @returns The restarts. */
+/**
+ * Installs hosts one after the other, and waits for each restart as systemd does.
+ * @returns The restarts.
+ */
 async function install(names: readonly string[]): Promise<readonly string[]> {
   const restarts: string[] = [];
   for (const host of names) {
@@ -91,7 +95,10 @@ function connectAs(folder: string, names = members, caFile = `${folder}/ca.crt`)
   return connectToStore({ endpoints, caFile: path(caFile), certFile, keyFile });
 }
 
-/** Writes through one lasting client, and through new connections, which show whom members trust now. */
+/**
+ * Writes through one lasting client, and through new connections, which show whom members trust
+ * now.
+ */
 async function write(): Promise<void> {
   await using lasting = connectAs("shop");
   for (; !writes.isOver; writes.count += 1) {

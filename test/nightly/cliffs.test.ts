@@ -1,4 +1,7 @@
-/** No ordinary variation of the samples takes the aggregator over 1.5 times the counted work for the same bytes. */
+/**
+ * No ordinary variation of the samples takes the aggregator over 1.5 times the counted work for the
+ * same bytes.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { compressSync } from "snappy";

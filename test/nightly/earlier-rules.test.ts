@@ -1,4 +1,7 @@
-/** An earlier release, which knows only M3's rules as M3 does, shares a store with aggregation rules. */
+/**
+ * An earlier release, which knows only M3's rules as M3 does, shares a store with aggregation
+ * rules.
+ */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { test } from "node:test";

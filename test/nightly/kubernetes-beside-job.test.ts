@@ -1,4 +1,7 @@
-/** Kubernetes shares a member that has a fifth of a core with a batch job, and is served no worse than by etcd. */
+/**
+ * Kubernetes shares a member that has a fifth of a core with a batch job, and is served no worse
+ * than by etcd.
+ */
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { readFileSync } from "node:fs";
@@ -80,7 +83,10 @@ async function play(command: readonly [string, ...string[]]) {
   return { share: served.length / calls.length, isLeading };
 }
 
-/** Starts 60 workers on the API server's host, each with its own connection, which list 2,000 keys again and again. */
+/**
+ * Starts 60 workers on the API server's host, each with its own connection, which list 2,000 keys
+ * again and again.
+ */
 async function startJob(endpoints: readonly string[]): Promise<AsyncDisposable> {
   const clients = Array.from({ length: 60 }, () =>
     connect({ endpoints, defaultDeadlineMillis: 60_000 }),

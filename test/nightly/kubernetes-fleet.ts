@@ -1,6 +1,7 @@
 /**
- * The series of a Kubernetes cluster with Istio. Those of the sidecars are made here, with Istio's default
- * labels and buckets. All others are copies of real `/metrics` pages, with the labels of kube-prometheus.
+ * The series of a Kubernetes cluster with Istio. Those of the sidecars are made here, with Istio's
+ * default labels and buckets. All others are copies of real `/metrics` pages, with the labels of
+ * kube-prometheus.
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -41,7 +42,8 @@ const istioHistograms = [
 
 /**
  * @param folder - Has the pages of the control plane, `node-exporter.txt`, and `cadvisor.txt` and
- *   `kube-state-metrics.txt` of a cluster with one node and about 20 pods. Each node gets a copy of those.
+ *   `kube-state-metrics.txt` of a cluster with one node and about 20 pods. Each node gets a copy of
+ *   those.
  */
 export function fleetOf(folder: string, size: FleetSize): Fleet {
   const types = new Set([
@@ -172,7 +174,10 @@ function workloadOf(side: string, service: number): Labels {
   );
 }
 
-/** Makes up series for each metric that some expressions name: those that each selector wants, in 12 pods. */
+/**
+ * Makes up series for each metric that some expressions name: those that each selector wants, in 12
+ * pods.
+ */
 export function fleetReadBy(expressions: readonly PlacedExpression[]): Fleet {
   const wanted = new Map<string, { labels: Set<string>; selections: Map<string, Labels> }>();
   for (const { use } of new Readers(expressions).all) {

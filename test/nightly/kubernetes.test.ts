@@ -1,4 +1,6 @@
-/** Helm and a real API server, with a member as its etcd, judge deploy/helm and deploy/kubernetes. */
+/**
+ * Helm and a real API server, with a member as its etcd, judge deploy/helm and deploy/kubernetes.
+ */
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -21,7 +23,10 @@ const skip =
   binaries === "" && "KUBERNETES_BINARIES names no folder with kube-apiserver, kubectl and helm";
 const { chartDirectory: chart, manifestsDirectory, exampleReceiver } = manifests;
 
-/** The configuration of kubectl and Helm. It is never the user's own, so they reach none of the user's clusters. */
+/**
+ * The configuration of kubectl and Helm. It is never the user's own, so they reach none of the
+ * user's clusters.
+ */
 let kubeconfig = "/dev/null";
 
 function run(program: "helm" | "kubectl", ...words: readonly string[]): Promise<ProgramEnd> {
@@ -264,7 +269,9 @@ describe("the chart", { skip }, () => {
   });
 });
 
-/** Starts an API server that listens on loopback, and has no node, webhook or other server to call. */
+/**
+ * Starts an API server that listens on loopback, and has no node, webhook or other server to call.
+ */
 async function stored(kinds: string): Promise<readonly manifests.Resource[]> {
   const list = await output("kubectl", "get", kinds, "--selector=owner!=helm", "--output=json");
   return (JSON.parse(list) as { items: manifests.Resource[] }).items;

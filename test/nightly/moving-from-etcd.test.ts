@@ -1,7 +1,8 @@
 /**
- * The move from etcd, on real programs (N1 to N3, S4). A snapshot of an etcd with users, certificates
- * and live registrations is restored into three prepared directories. A member is replaced, and
- * backups run during writes and auto-compaction. Every member and every backup must equal the model.
+ * The move from etcd, on real programs (N1 to N3, S4). A snapshot of an etcd with users,
+ * certificates and live registrations is restored into three prepared directories. A member is
+ * replaced, and backups run during writes and auto-compaction. Every member and every backup must
+ * equal the model.
  */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
@@ -197,7 +198,9 @@ async function fill(client: Client, model: Model): Promise<void> {
   await client.auth.authEnable({});
 }
 
-/** Overwrites and deletes the restored keys, oldest first, until the returned function is called. */
+/**
+ * Overwrites and deletes the restored keys, oldest first, until the returned function is called.
+ */
 function keepWriting(client: Client, model: Model): () => Promise<void> {
   let next = 0;
   const stop = new AbortController();
@@ -342,7 +345,10 @@ async function runEtcd(places: readonly [Place, ...Place[]], model: Model, file:
   return { registry, registrations, leases };
 }
 
-/** A client gives up its leases when its cluster is replaced, so each registration moves to a new one. */
+/**
+ * A client gives up its leases when its cluster is replaced, so each registration moves to a new
+ * one.
+ */
 async function noteNewLeases(client: Client, model: Model, leases: bigint[]): Promise<void> {
   const prefix = "/quorate/registry/";
   const rows = await until(waitMillis, "new leases", async () => {

@@ -1,15 +1,17 @@
 /**
- * What `quoratectl rules suggest` saves in a cluster of 200 pods whose readers are public dashboards and
- * alerts. Those belong to others, so `PUBLIC_METRICS` names a folder with them:
+ * What `quoratectl rules suggest` saves in a cluster of 200 pods whose readers are public
+ * dashboards and alerts. Those belong to others, so `PUBLIC_METRICS` names a folder with them:
  *
- * - `expressions/`: Node Exporter Full, kube-prometheus' dashboards and PrometheusRules, Istio's dashboards.
+ * - `expressions/`: Node Exporter Full, kube-prometheus' dashboards and PrometheusRules, Istio's
+ *   dashboards.
  * - `pages/`: see `kubernetes-fleet.ts`.
  *
- * `PUBLIC_MIXINS` names the folder `assets` of github.com/monitoring-mixins/website, which has the dashboards and
- * rules of many authors.
+ * `PUBLIC_MIXINS` names the folder `assets` of github.com/monitoring-mixins/website, which has the
+ * dashboards and rules of many authors.
  *
- * Then Prometheus judges the rules on a small part of that cluster. One server has the raw series, another
- * what the aggregator makes of them, and `quoratectl rules verify` runs every expression on both.
+ * Then Prometheus judges the rules on a small part of that cluster. One server has the raw series,
+ * another what the aggregator makes of them, and `quoratectl rules verify` runs every expression on
+ * both.
  */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -35,7 +37,10 @@ after(() => rmSync(scratch, { recursive: true }));
 const scrapeMillis = 15_000;
 const scrapeCount = 48;
 
-/** MetricsQL would need another server. Prometheus runs this, but it is nested too deeply for our parser. */
+/**
+ * MetricsQL would need another server. Prometheus runs this, but it is nested too deeply for our
+ * parser.
+ */
 const unparsable = (query: string): string => `${"(".repeat(600)}${query}${")".repeat(600)}`;
 const hiddenReaders = ["max(mails_waiting)", 'sum(rate(mails_total{pod=~"$pod"}[5m]))'];
 /** Rules that harm a public reader, or one of `hiddenReaders`. */
@@ -196,7 +201,8 @@ async function assertAgreement(
     names,
     expressions.filter(({ isLoggedOnce }) => isLoggedOnce !== true),
   );
-  // Where windows end, results have no delay, so nothing is allowed for. The data covers only minutes.
+  // Where windows end, results have no delay, so nothing is allowed for. The data covers only
+  // minutes.
   const shortened = texts.map((text) =>
     text
       .replace(/\[\$\{?__rate_interval\}?\]/g, "[1m]")
@@ -226,7 +232,9 @@ function throughout(paths: readonly string[]): readonly string[] {
   return ["--delay=75s", ...paths.map((path) => `--expressions=${path}`)];
 }
 
-/** Runs `rules verify` with each list of flags, over the raw series and what the rules make of them. */
+/**
+ * Runs `rules verify` with each list of flags, over the raw series and what the rules make of them.
+ */
 async function verify(
   context: TestContext,
   fleet: Fleet,
@@ -346,7 +354,8 @@ async function fill(
       ...aggregator.close(((scrape + 1) * scrapeMillis) / 1_000),
     };
     for (const key of Object.keys(aggregator.passed)) delete aggregator.passed[key];
-    // The rules begin at time 0, so inputs get staleness markers. As plain NaN, those would spoil sums.
+    // The rules begin at time 0, so inputs get staleness markers. As plain NaN, those would spoil
+    // sums.
     const values = Object.entries(sent).filter(([, value]) => value !== "stale");
     const results = values.map(([key, value]): Sample => {
       const [id = "", seconds] = key.split(" @");

@@ -1,6 +1,7 @@
 /**
- * OpenTelemetry's collector and vmagent send to an aggregator, with their default queues and retries. Each is
- * restarted, and later cut off. `rules verify` compares the receiver with a Prometheus that gets the same samples.
+ * OpenTelemetry's collector and vmagent send to an aggregator, with their default queues and
+ * retries. Each is restarted, and later cut off. `rules verify` compares the receiver with a
+ * Prometheus that gets the same samples.
  */
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -80,7 +81,10 @@ async function fileOf(directory: string, name: string, content: object): Promise
   return join(directory, name);
 }
 
-/** Lets the pods export to a collector. Prometheus 2 takes no OTLP, so it gets what the collector accepts from here. */
+/**
+ * Lets the pods export to a collector. Prometheus 2 takes no OTLP, so it gets what the collector
+ * accepts from here.
+ */
 async function exportTo({ address, rawUrl }: Place): Promise<void> {
   for (const { job, instance } of pods) {
     const atMillis = Date.now();

@@ -1,4 +1,6 @@
-/** A process of services and other users of the recipes; `recipes.test.ts` starts it and asks it. */
+/**
+ * A process of services and other users of the recipes; `recipes.test.ts` starts it and asks it.
+ */
 import { connect, type Client } from "@quorate/client";
 import { Holders, type HoldersOptions } from "../support/holders.ts";
 

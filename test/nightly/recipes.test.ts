@@ -1,6 +1,7 @@
 /**
  * A hundred services, with candidates, lock holders and watchers, through moved addresses and an
- * older copy of the store: everything is right again within one TTL and 5 s, and nobody was restarted (R2, R3).
+ * older copy of the store: everything is right again within one TTL and 5 s, and nobody was
+ * restarted (R2, R3).
  */
 import assert from "node:assert/strict";
 import { type ChildProcess, fork } from "node:child_process";

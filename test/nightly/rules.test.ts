@@ -1,6 +1,7 @@
 /**
- * A hundred thousand changes of metric rules, by four writers at once, on connections that break and
- * a store that is away now and then. The simulation does the same with whole clusters, and less often.
+ * A hundred thousand changes of metric rules, by four writers at once, on connections that break
+ * and a store that is away now and then. The simulation does the same with whole clusters, and less
+ * often.
  */
 import { test } from "node:test";
 

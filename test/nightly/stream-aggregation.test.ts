@@ -1,6 +1,7 @@
 /**
- * vmagent judges the import of its stream aggregation. Both get the same requests, one with its rules
- * and the other with what `rules import` makes of them, and their receivers must get the same samples.
+ * vmagent judges the import of its stream aggregation. Both get the same requests, one with its
+ * rules and the other with what `rules import` makes of them, and their receivers must get the same
+ * samples.
  *
  * vmagent puts a sample into the window in which it arrives. So the samples of each second are sent
  * early in that second, and a run in which that took too long is no verdict and is repeated. The
@@ -175,7 +176,8 @@ async function run(
   const expected = matrixOf(theirs.samples);
   const ticks = expected.get('__name__="tick:2s_count_samples"') ?? [];
   if ([...ticks].some(([, count]) => count !== windowMillis / slotMillis)) return undefined;
-  // This sender is behind, so the outputs that lack a sample wait for it, and follow later than `tick`.
+  // This sender is behind, so the outputs that lack a sample wait for it, and follow later than
+  // `tick`.
   const deadlineMillis = Date.now() + 60_000;
   for (; ; await pause(2_000)) {
     const found = atWindowEnds(matrixOf(ours.samples));
@@ -188,8 +190,8 @@ async function run(
 }
 
 /**
- * Whether the manual names a difference. Those change no `increase()` or `sum_over_time()` of vmagent's
- * results.
+ * Whether the manual names a difference. Those change no `increase()` or `sum_over_time()` of
+ * vmagent's results.
  */
 function isKnownDifference(point: Point, found: Matrix, expected: Matrix): boolean {
   const { labels, atMillis } = point;
@@ -210,7 +212,8 @@ function isKnownDifference(point: Point, found: Matrix, expected: Matrix): boole
   // It is 0 while a counter has had only NaN, and vmagent has not begun it.
   const hasBegun = [...(expected.get(labels)?.keys() ?? [])].some((at) => at <= atMillis);
   if (point.found === 0 && !hasBegun) return true;
-  // A total ends with its series, and has no result in a window without samples. vmagent repeats it.
+  // A total ends with its series, and has no result in a window without samples. vmagent repeats
+  // it.
   const isRepeated = (key: string): boolean =>
     Object.is(expected.get(key)?.get(atMillis), expected.get(key)?.get(atMillis - windowMillis));
   const [, last] = [...(found.get(labels) ?? [])].findLast(([at]) => at <= atMillis) ?? [];
@@ -221,15 +224,17 @@ function isKnownDifference(point: Point, found: Matrix, expected: Matrix): boole
   return (last === marker || isSilent) && isRepeated(labels);
 }
 
-/** Whether a series is an output that is a total. Pass-through series have a pod and their own name. */
+/**
+ * Whether a series is an output that is a total. Pass-through series have a pod and their own name.
+ */
 function isTotal(labels: string): boolean {
   const isOutput = labels.includes(":2s") || !labels.includes(',pod="');
   return isOutput && /_(total|total_prometheus|bucket)"/.test(labels);
 }
 
 /**
- * A total whose samples break off within a window has the time of the last one. Moves such results to
- * the end of their window, where vmagent has them.
+ * A total whose samples break off within a window has the time of the last one. Moves such results
+ * to the end of their window, where vmagent has them.
  */
 function atWindowEnds(matrix: Matrix): Matrix {
   return new Map(
@@ -262,7 +267,10 @@ function matrixOf(samples: readonly Sample[]): Matrix {
   return matrix;
 }
 
-/** One cluster has one scraper. The other has two, of which the one whose samples are the later dies. */
+/**
+ * One cluster has one scraper. The other has two, of which the one whose samples are the later
+ * dies.
+ */
 class Traffic {
   readonly #one: Scraper;
   readonly #pair: Scraper;
@@ -283,8 +291,8 @@ class Traffic {
   }
 
   /**
-   * Returns the samples before `endMillis`. Their timestamps are odd, so that none is on the edge of a
-   * window; among samples with one timestamp, the greatest is last.
+   * Returns the samples before `endMillis`. Their timestamps are odd, so that none is on the edge
+   * of a window; among samples with one timestamp, the greatest is last.
    */
   until(endMillis: number): readonly Sample[] {
     const scraped = [this.#one, this.#pair].flatMap((each) => each.scrapeUntil(endMillis));

@@ -5,7 +5,8 @@
  * 3 members, 2 aggregators, 120 pods ──scrape──► Prometheus ──► aggregators ──► Prometheus, the receiver
  * ```
  *
- * The Prometheus that scrapes has the raw series, and so says what the receiver would have given without rules.
+ * The Prometheus that scrapes has the raw series, and so says what the receiver would have given
+ * without rules.
  */
 import assert from "node:assert/strict";
 import { readFile, writeFile } from "node:fs/promises";
@@ -216,9 +217,9 @@ function rulesIn(text: string) {
 }
 
 /**
- * What reads no result must be equal. Results have a sample for each window, made of those before its end.
- * So they are compared with the raw series as a subquery samples them at the same instants. The service's
- * traffic is steady, so its rates are also compared as they are written.
+ * What reads no result must be equal. Results have a sample for each window, made of those before
+ * its end. So they are compared with the raw series as a subquery samples them at the same
+ * instants. The service's traffic is steady, so its rates are also compared as they are written.
  */
 async function compare(
   text: string,

@@ -1,4 +1,6 @@
-/** Follows "VictoriaMetrics and vmalert" in the manual, with Debian's package `victoria-metrics`. */
+/**
+ * Follows "VictoriaMetrics and vmalert" in the manual, with Debian's package `victoria-metrics`.
+ */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";

@@ -1,4 +1,7 @@
-/** The Debian package and the image. Needs root, lintian, debootstrap, systemd-nspawn, buildah and a mirror of Debian. */
+/**
+ * The Debian package and the image. Needs root, lintian, debootstrap, systemd-nspawn, buildah and a
+ * mirror of Debian.
+ */
 import assert from "node:assert/strict";
 import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,4 +1,7 @@
-/** The npm packages: the whole platform with each version of npm, and the client in each kind of program. */
+/**
+ * The npm packages: the whole platform with each version of npm, and the client in each kind of
+ * program.
+ */
 import assert from "node:assert/strict";
 import { readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

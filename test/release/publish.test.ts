@@ -1,4 +1,7 @@
-/** Publishes to registries on loopback, and uses what arrived. Needs Prometheus, docker-registry, buildah and Helm. */
+/**
+ * Publishes to registries on loopback, and uses what arrived. Needs Prometheus, docker-registry,
+ * buildah and Helm.
+ */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
@@ -226,7 +229,10 @@ test(
   },
 );
 
-/** Starts a registry that keeps Quorate's packages to itself, and reads all others from npm's usual registry. */
+/**
+ * Starts a registry that keeps Quorate's packages to itself, and reads all others from npm's usual
+ * registry.
+ */
 async function startVerdaccio(url: string): Promise<ChildProgram> {
   const folder = scratchFolder();
   const install = ["install", "--prefix=.", "--prefer-offline", "--no-audit", "verdaccio@6.10.4"];
@@ -276,7 +282,10 @@ async function startDockerRegistry(
   return program;
 }
 
-/** Starts a Prometheus that has scraped itself as 20 pods, and whose only alert reads a sum over them. */
+/**
+ * Starts a Prometheus that has scraped itself as 20 pods, and whose only alert reads a sum over
+ * them.
+ */
 async function startPrometheus(): Promise<Prometheus> {
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
   const file = join(scratchFolder(), "alerts.yaml");

@@ -1,4 +1,6 @@
-/** No way of failing gets past the runner, and none costs the other files of a process their turn. */
+/**
+ * No way of failing gets past the runner, and none costs the other files of a process their turn.
+ */
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

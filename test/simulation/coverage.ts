@@ -39,7 +39,9 @@ const promises: readonly string[] = [
   ...["election safety", "leader completeness", "log matching", "state machine safety", "votes"],
 ];
 
-/** The promises that no seed judges. Schedules do, except for M6 and V3, which need real processes. */
+/**
+ * The promises that no seed judges. Schedules do, except for M6 and V3, which need real processes.
+ */
 const beyondSeeds: readonly string[] = [
   ...["H7", "H10", "H11"],
   ...["K5", "K6", "K7", "M5", "M6", "M9", "R3", "V3", "V4"],
@@ -108,7 +110,10 @@ export class Coverage {
     return [...lines, `only other tests judge: ${beyondSeeds.join(", ")}`].join("\n");
   }
 
-  /** How many results of the aggregator had one right value, and how many only bounds; empty if there were none. */
+  /**
+   * How many results of the aggregator had one right value, and how many only bounds; empty if
+   * there were none.
+   */
   describeResults(): string {
     const countOf = (name: string): number => this.#counts.promises.get(name) ?? 0;
     const parts = Object.entries({ gauges: "R6", totals: "R8" }).flatMap(([what, promise]) => {

@@ -8,7 +8,10 @@ import { focuses } from "./plan/focus.ts";
 import { runPlan } from "./run-plan.ts";
 import { assertHolds } from "./schedules/play-schedules.ts";
 
-/** Makes tests of the seeds with routers, or of the others. A commit plays three of them, and the night all. */
+/**
+ * Makes tests of the seeds with routers, or of the others. A commit plays three of them, and the
+ * night all.
+ */
 export function playFailedSeeds({ hasRouters }: { readonly hasRouters: boolean }): void {
   const text = readFileSync(new URL("seeds.txt", import.meta.url), "utf8");
   const seeds = [...text.matchAll(/^(\d+) (?:--focus (\S+) )?(.+)$/gm)].filter(

@@ -117,7 +117,10 @@ export function whyNotConverged(world: World, core: readonly Machine[]): string 
   return "";
 }
 
-/** Whether all members that a removed one knows of are gone or have moved: nobody is left to tell it. */
+/**
+ * Whether all members that a removed one knows of are gone or have moved: nobody is left to tell
+ * it.
+ */
 function isForgottenByAll({ running }: Machine, present: readonly Machine[]): boolean {
   const known = running?.state.members.members;
   const isAt = (id: bigint, peerUrls: readonly string[]): boolean =>

@@ -1,4 +1,6 @@
-/** `npm run sim`: plays whole clusters on virtual time, each from a seed that decides everything. */
+/**
+ * `npm run sim`: plays whole clusters on virtual time, each from a seed that decides everything.
+ */
 import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";

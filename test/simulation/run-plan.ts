@@ -42,7 +42,9 @@ export interface RunFailure {
 
 /** What a run can be given beside its plan. */
 export interface RunOptions extends WorldOptions {
-  /** Plays beside the faults of the plan; the safety phase ends with it. @default its time passes */
+  /**
+   * Plays beside the faults of the plan; the safety phase ends with it. @default its time passes
+   */
   readonly script?: ((stage: Stage) => Promise<void>) | undefined;
   /** How long the script may take. @default five minutes */
   readonly withinMillis?: number | undefined;

@@ -1,8 +1,9 @@
 /**
  * Ends a process whose run takes no more steps (D12). A run that takes too many ends by itself.
  *
- * The scheduler lets the event loop turn every few thousand steps. Another thread counts the processor time since the
- * last turn, so neither a busy machine nor a stopped process looks like an endless loop.
+ * The scheduler lets the event loop turn every few thousand steps. Another thread counts the
+ * processor time since the last turn, so neither a busy machine nor a stopped process looks like an
+ * endless loop.
  */
 import { Worker } from "node:worker_threads";
 
@@ -25,7 +26,10 @@ export function startWatchdog(limitMillis: number = 120_000): void {
   new Worker(watcher, { eval: true, execArgv: [], workerData: { turns, limitMillis } }).unref();
 }
 
-/** Waits for a run. If that waits for what can never come, the process ends, although its parent is connected. */
+/**
+ * Waits for a run. If that waits for what can never come, the process ends, although its parent is
+ * connected.
+ */
 export async function orExit<Result>(run: Promise<Result>): Promise<Result> {
   process.channel?.unref();
   return await run.finally(() => process.channel?.ref());

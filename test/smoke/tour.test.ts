@@ -1,4 +1,7 @@
-/** The README's tour. Its block with curl and dig is left to the interop suite, and `programs.test.ts` makes the same calls. */
+/**
+ * The README's tour. Its block with curl and dig is left to the interop suite, and
+ * `programs.test.ts` makes the same calls.
+ */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { testBlocks } from "../documents/blocks.ts";

@@ -5,7 +5,10 @@ import type { Client } from "@quorate/client";
 import { until } from "../support/deadline.ts";
 import { waitMillis } from "./platform.ts";
 
-/** The kinds of rows below `/quorate/`. Whoever adds one gives it a life in `churn.ts` or `owners.ts`. */
+/**
+ * The kinds of rows below `/quorate/`. Whoever adds one gives it a life in `churn.ts` or
+ * `owners.ts`.
+ */
 const kinds = [
   /^(accepted-store|settled-deletions)$/,
   /^acl\/(version|bootstrapped|default-policy)$/,
@@ -16,7 +19,10 @@ const kinds = [
 ];
 
 const daySeconds = 24 * 3_600;
-/** What may outlive its subject: up to so many rows, or under a lease of so many seconds that nobody renews. */
+/**
+ * What may outlive its subject: up to so many rows, or under a lease of so many seconds that nobody
+ * renews.
+ */
 const histories: readonly { pattern: RegExp; rows?: number; seconds?: number }[] = [
   { pattern: /^\/quorate\/history\//, rows: 20_000 },
   // An agent that was cut off learns from it that an instance was removed.
@@ -24,7 +30,8 @@ const histories: readonly { pattern: RegExp; rows?: number; seconds?: number }[]
   { pattern: /^_kv\/default_env\/quorate-rules\/default\/changes\//, rows: 1_000 },
   // The doctor reports a killed instance by it.
   { pattern: /^quorate-aggregator\/(instances|routers)\/.*sigkill/, seconds: daySeconds },
-  // The next leader goes on from these: one row, and one for pass-through samples and for each length of windows.
+  // The next leader goes on from these: one row, and one for pass-through samples and for each
+  // length of windows.
   { pattern: /^quorate-aggregator\/shard-sets\/0\/(in-sync$|sent\/)/, rows: 3 },
 ];
 

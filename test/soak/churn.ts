@@ -12,7 +12,10 @@ export interface Target {
   readonly token: string;
 }
 
-/** One life of one thing: it comes, is used, and goes. Any {@link ways} counts in a row play all its ends. */
+/**
+ * One life of one thing: it comes, is used, and goes. Any {@link ways} counts in a row play all its
+ * ends.
+ */
 export type Life = (agent: Target, name: string, count: number) => Promise<void>;
 
 export const ways = 4;
@@ -35,8 +38,9 @@ export async function put(
 }
 
 /**
- * A blocking query whose client leaves. An aborted `fetch` would leave a new, unused connection in its pool.
- * `node:http` ends that with status 408 after a minute, which a request that takes it just then gets as its response.
+ * A blocking query whose client leaves. An aborted `fetch` would leave a new, unused connection in
+ * its pool. `node:http` ends that with status 408 after a minute, which a request that takes it
+ * just then gets as its response.
  */
 async function abandon({ url, token }: Target, path: string): Promise<void> {
   const request = get(`${url}/v1/${path}index=999999999999`, {
@@ -100,7 +104,10 @@ export const lives: Readonly<Record<string, Life>> = {
 
 /** Lives that are played less often. */
 export const rareLives: Readonly<Record<string, Life>> = {
-  /** A check of the node fails or is removed, which ends its session. That releases or deletes its key. */
+  /**
+   * A check of the node fails or is removed, which ends its session. That releases or deletes its
+   * key.
+   */
   async check(agent, Name, count) {
     await put(agent, "agent/check/register", { Name, TTL: "24h", Status: "passing" });
     const Behavior = count % 4 < 2 ? "delete" : "release";
@@ -111,7 +118,10 @@ export const rareLives: Readonly<Record<string, Life>> = {
     await put(agent, `agent/check/deregister/${Name}`);
     if (Behavior === "release") await put(agent, `kv/checked/${Name}`, {}, "DELETE");
   },
-  /** A job has a policy, a role and a token of its own. The token expires, is changed, or is deleted first or last. */
+  /**
+   * A job has a policy, a role and a token of its own. The token expires, is changed, or is deleted
+   * first or last.
+   */
   async job(agent, Name, count) {
     const create = async (kind: string, body: object) =>
       JSON.parse(await put(agent, `acl/${kind}`, body));

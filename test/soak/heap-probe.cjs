@@ -1,4 +1,5 @@
-// Reports the size of a program's heap, of which members have no metric. Every five minutes that is without garbage.
+// Reports the size of a program's heap, of which members have no metric. Every five minutes that is
+// without garbage.
 const { renameSync, writeFileSync } = require("node:fs");
 
 const file = process.env["HEAP_FILE"];

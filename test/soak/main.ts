@@ -1,6 +1,7 @@
 /**
- * `npm run soak [MINUTES]`: a cluster from `init` under two hours of churn of all that can end. In the last third,
- * the memory, descriptors and files of its programs, and the store's keys, leases, users and roles must be level.
+ * `npm run soak [MINUTES]`: a cluster from `init` under two hours of churn of all that can end. In
+ * the last third, the memory, descriptors and files of its programs, and the store's keys, leases,
+ * users and roles must be level.
  */
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, statSync } from "node:fs";
@@ -25,7 +26,8 @@ const { client } = platform;
 const agents = [await platform.startAgent("one"), await platform.startAgent("two")];
 for (const host of ["one", "two"] as const) await platform.startAggregator("aggregator", host);
 await platform.startAggregator("router", "one");
-// Aggregators count series more often at first, and each ticket for that leaves a lease for a minute.
+// Aggregators count series more often at first, and each ticket for that leaves a lease for a
+// minute.
 await sleep(150_000);
 const before = await takeCensus(client);
 
@@ -41,7 +43,8 @@ async function sample(count: number): Promise<void> {
   peakUsedBytes = Math.max(peakUsedBytes, dbSizeInUse);
   for (const [name, { pid }] of platform.lasting) {
     const own = join(platform.directory, name);
-    // A database's file never shrinks, and grows for hours under large values, as etcd's does. Its used part counts.
+    // A database's file never shrinks, and grows for hours under large values, as etcd's does. Its
+    // used part counts.
     const sizes = readdirSync(own, { recursive: true, encoding: "utf8" }).map((path) => {
       const size = statSync(join(own, path), { throwIfNoEntry: false })?.size ?? 0;
       if (!path.endsWith("snap/db")) return size;
@@ -69,7 +72,10 @@ async function sample(count: number): Promise<void> {
 }
 
 let failures = 0;
-/** Does something at an interval until the end. Unless it `overlaps`, it first waits for the last time. */
+/**
+ * Does something at an interval until the end. Unless it `overlaps`, it first waits for the last
+ * time.
+ */
 async function repeat(
   kind: string,
   seconds: number,

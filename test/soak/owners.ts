@@ -1,4 +1,7 @@
-/** What an operator creates and ends. A life plays all ways of ending in turn, and no two of a kind overlap. */
+/**
+ * What an operator creates and ends. A life plays all ways of ending in turn, and no two of a kind
+ * overlap.
+ */
 import assert from "node:assert/strict";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -22,8 +25,8 @@ const application = `
   await app.close();`;
 
 /**
- * Sends one scrape of 500 series, and retries as Prometheus does. Pods live for a minute, and every second one
- * ends with a marker. Jobs, and the names of metrics that pass through, change too.
+ * Sends one scrape of 500 series, and retries as Prometheus does. Pods live for a minute, and every
+ * second one ends with a marker. Jobs, and the names of metrics that pass through, change too.
  */
 export async function scrape(
   platform: Platform,
@@ -49,7 +52,10 @@ export async function scrape(
   );
 }
 
-/** A rule and a budget. The rule is large, so that the namespace's history reaches its bound within half an hour. */
+/**
+ * A rule and a budget. The rule is large, so that the namespace's history reaches its bound within
+ * half an hour.
+ */
 export const rules: Life = async (platform, name) => {
   const match = `bytes_total{zone!="${name.padEnd(1_000, "-")}"}`;
   const rule = {
@@ -64,7 +70,9 @@ export const rules: Life = async (platform, name) => {
 };
 
 export const owners: Readonly<Record<string, Life>> = {
-  /** The agent leaves or is killed, while its node has an instance, a check, a session and its key. */
+  /**
+   * The agent leaves or is killed, while its node has an instance, a check, a session and its key.
+   */
   async node(platform, name) {
     for (const signal of signals) {
       const ID = `${name}-${signal.toLowerCase()}`;

@@ -94,7 +94,10 @@ export class Platform implements AsyncDisposable {
     await this.ctl("rules", "apply", "-f", file, "--prune", "--propagation-delay=5s");
   }
 
-  /** The agent of the host `two` has no data directory. @param node - The name of one that will not stay. */
+  /**
+   * The agent of the host `two` has no data directory.
+   * @param node - The name of one that will not stay.
+   */
   async startAgent(host: Host, node?: string, ...flags: readonly string[]) {
     const child = this.#start("agent", host, node, `--node=${node ?? host}`, ...flags);
     const output = await child.errorOutput(/"serving".*\n/);

@@ -81,7 +81,10 @@ export class AggregatorProgram implements AsyncDisposable {
     await whenReady(this.#program, this.url);
   }
 
-  /** Starts another process with the same store, and waits until it takes samples. The caller must end it. */
+  /**
+   * Starts another process with the same store, and waits until it takes samples. The caller must
+   * end it.
+   */
   async startOther(id: string, url: string, flags: readonly string[]): Promise<ChildProgram> {
     const program = this.#spawn(id, url, flags);
     await whenReady(program, url).catch(async (error: unknown) => {

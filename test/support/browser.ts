@@ -21,7 +21,10 @@ export function launchBrowser(): Promise<Browser> {
   return chromium.launch({ executablePath, args });
 }
 
-/** Checks that the present view is accessible and that nothing is cut off: by day on a wide screen, and by night on a narrow one. */
+/**
+ * Checks that the present view is accessible and that nothing is cut off: by day on a wide screen,
+ * and by night on a narrow one.
+ */
 export async function checkView(page: Page): Promise<void> {
   await page.evaluate(`globalThis.axe ?? eval(${JSON.stringify(axe.source)}); 0`);
   for (const [colorScheme, width] of [
@@ -41,7 +44,10 @@ export async function checkView(page: Page): Promise<void> {
   }
 }
 
-/** Lists the elements whose content is wider than they are. A text may end in an ellipsis if a tooltip has all of it. */
+/**
+ * Lists the elements whose content is wider than they are. A text may end in an ellipsis if a
+ * tooltip has all of it.
+ */
 const cutOff = `[...document.querySelectorAll("body *:not(input, textarea, select)")]
   .filter((node) => node.checkVisibility() && node.scrollWidth > node.clientWidth + 1)
   .filter((node) => {
@@ -51,8 +57,8 @@ const cutOff = `[...document.querySelectorAll("body *:not(input, textarea, selec
   .map((node) => node.className + ": " + (node.ariaLabel ?? node.textContent.slice(0, 60)))`;
 
 /**
- * Replaces the text of the rule editor, as a user does. `fill` selects the text by script, and the editor can
- * drop such a selection when it gets the focus, so that the new text is appended.
+ * Replaces the text of the rule editor, as a user does. `fill` selects the text by script, and the
+ * editor can drop such a selection when it gets the focus, so that the new text is appended.
  */
 export async function replaceText(editor: Locator, text: string): Promise<void> {
   await editor.press("ControlOrMeta+A");

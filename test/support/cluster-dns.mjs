@@ -1,4 +1,5 @@
-// Given by `--import`: resolves host names by the JSON file CLUSTER_HOSTS alone, as it is at that moment.
+// Given by `--import`: resolves host names by the JSON file CLUSTER_HOSTS alone, as it is at that
+// moment.
 import dns from "node:dns";
 import { readFileSync } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";

@@ -21,8 +21,8 @@ export async function within<T>(millis: number, what: string, promise: Promise<T
 }
 
 /**
- * Polls until there is a result: for what nothing but a question tells. The pause is a tenth of the time
- * waited so far, so that a long wait leaves the cores to the programs.
+ * Polls until there is a result: for what nothing but a question tells. The pause is a tenth of the
+ * time waited so far, so that a long wait leaves the cores to the programs.
  */
 export function until<T>(
   millis: number,

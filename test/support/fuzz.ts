@@ -21,7 +21,9 @@ console.log(`QUORATE_FUZZ_SEED=${seed}`);
 /** Inputs and how many of them a usual run tries. */
 export interface Fuzz<Input> {
   readonly inputs: fc.Arbitrary<Input>;
-  /** Tried without QUORATE_FUZZ_SECONDS. Choose it so that the fuzzer takes a few seconds at most. */
+  /**
+   * Tried without QUORATE_FUZZ_SECONDS. Choose it so that the fuzzer takes a few seconds at most.
+   */
   readonly runs: number;
 }
 

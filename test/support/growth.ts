@@ -3,8 +3,8 @@
  *
  * Random inputs are short, so they never show a stack that overflows or a loop that starts over.
  * Inputs of extreme shapes do: one very long token, very deep nesting, very many tiny elements.
- * Each commit checks that three shapes are read or cleanly refused. Cost depends on the machine's load,
- * so only long runs, with QUORATE_FUZZ_SECONDS, compare it between two sizes, for all shapes.
+ * Each commit checks that three shapes are read or cleanly refused. Cost depends on the machine's
+ * load, so only long runs, with QUORATE_FUZZ_SECONDS, compare it between two sizes, for all shapes.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,7 +1,7 @@
 /**
- * Services, candidates, lock holders and watchers as users of the recipes write them: who loses what
- * it holds asks for it again, and who is told that its watch has ended reads anew. Nobody restarts
- * them. They live on the clock of their clients, real or simulated.
+ * Services, candidates, lock holders and watchers as users of the recipes write them: who loses
+ * what it holds asks for it again, and who is told that its watch has ended reads anew. Nobody
+ * restarts them. They live on the clock of their clients, real or simulated.
  */
 import { EtcdError, type Client } from "@quorate/client";
 import {
@@ -61,7 +61,8 @@ export class Holders implements AsyncDisposable {
   static async start(options: HoldersOptions): Promise<Holders> {
     const holders = new Holders(options);
     const { services, name: service, ttlSeconds } = options;
-    // No other process writes these rows. A displaced registration recovers, but has aborted its `lost`.
+    // No other process writes these rows. A displaced registration recovers, but has aborted its
+    // `lost`.
     const onEvent = ({ state, cause }: RegistrationEvent): void => {
       if (state === "displaced") holders.#end ??= cause;
     };
@@ -197,7 +198,9 @@ export class Holders implements AsyncDisposable {
     for await (const leader of election.observe()) this.#observed = leader;
   }
 
-  /** A watch fails if its first read does, as on a busy machine. Once it has begun, it must last. */
+  /**
+   * A watch fails if its first read does, as on a busy machine. Once it has begun, it must last.
+   */
   async #followRegistry(client: Client): Promise<void> {
     while (!client.closed.aborted) {
       const watch = new Registry(client).watch(this.#options.name);

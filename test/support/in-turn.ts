@@ -1,6 +1,7 @@
 /**
  * The cases to play of a test that repeats one behaviour in many combinations. The runner derives
- * `QUORATE_CASES` from the commit, so that each case has its turn. The nightly workflow sets it to `all`.
+ * `QUORATE_CASES` from the commit, so that each case has its turn. The nightly workflow sets it to
+ * `all`.
  *
  * @param count - How many cases a commit plays.
  */

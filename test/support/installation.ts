@@ -22,7 +22,10 @@ import { ClusterProcesses } from "./cluster-processes.ts";
 export interface Installation {
   readonly manager: "npm" | "pnpm";
   readonly scope: "local" | "global";
-  /** The sources with a git URL install the last commit, `release` what `npm run release` made, the others what is built. */
+  /**
+   * The sources with a git URL install the last commit, `release` what `npm run release` made, the
+   * others what is built.
+   */
   readonly source: "git URL" | "a packed git URL" | "release" | "one file" | "a file per package";
   /** The version of npm to install with. @default the one in the path */
   readonly npm?: string;

@@ -1,8 +1,8 @@
 /**
  * Clients that write and read while members suffer faults, and remember what they were told.
  *
- * Each member has a writer and a reader of its own. All run in one process: what was answered before
- * a call began is known exactly, and every later answer has to be at or above it (P1, P2).
+ * Each member has a writer and a reader of its own. All run in one process: what was answered
+ * before a call began is known exactly, and every later answer has to be at or above it (P1, P2).
  * `checkLoad` compares what they remember with the history that the members have in the end.
  */
 import { setTimeout as pause } from "node:timers/promises";

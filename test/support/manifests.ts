@@ -95,7 +95,10 @@ export function readManifests(): Resource[] {
   );
 }
 
-/** The first line of a rendered file. It has a hash of the chart, so that a stale file shows without Helm. */
+/**
+ * The first line of a rendered file. It has a hash of the chart, so that a stale file shows without
+ * Helm.
+ */
 export function renderedHeading(): string {
   const hash = createHash("sha256");
   for (const name of readdirSync(chartDirectory, { recursive: true, encoding: "utf8" }).sort()) {
@@ -105,7 +108,10 @@ export function renderedHeading(): string {
   return `# The output of deploy/helm (${hash.digest("hex").slice(0, 12)}); test/README.md says how to renew it.\n`;
 }
 
-/** Makes a folder a chart without templates, which has ours as its dependency `etcd`. Returns the folder. */
+/**
+ * Makes a folder a chart without templates, which has ours as its dependency `etcd`. Returns the
+ * folder.
+ */
 export function writeParentChart(folder: string): string {
   cpSync(chartDirectory, join(folder, "charts/quorate"), { recursive: true });
   const dependency = { name: "quorate", alias: "etcd", version: "*", condition: "etcd.enabled" };

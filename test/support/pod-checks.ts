@@ -15,7 +15,10 @@ const waitMillis = 120_000;
 /** The pod in which quoratectl acts as root. */
 export const admin = "quorate-admin-0";
 
-/** Repeats quoratectl in the admin pod until it succeeds with the expected output, as it may meet an election. */
+/**
+ * Repeats quoratectl in the admin pod until it succeeds with the expected output, as it may meet an
+ * election.
+ */
 export async function succeeds(pods: Pods, line: string, expected: RegExp = /^/): Promise<void> {
   let last = "";
   await until(waitMillis, line, async () => {
@@ -71,7 +74,9 @@ export async function checkDiscovery(pods: Pods): Promise<void> {
   assert.deepEqual(addresses, ["10.0.0.7"]);
 }
 
-/** Checks that sending a sample takes the token, and that the sample passes through to the receiver. */
+/**
+ * Checks that sending a sample takes the token, and that the sample passes through to the receiver.
+ */
 export async function checkSamples(
   pods: Pods,
   hosts: readonly string[],

@@ -45,7 +45,10 @@ const packageOfCommand: Texts = {
 };
 const waitMillis = 120_000;
 
-/** The pods of the namespace `quorate`. Each is named after its workload and a number, as `quorate-0`. */
+/**
+ * The pods of the namespace `quorate`. Each is named after its workload and a number, as
+ * `quorate-0`.
+ */
 export class Pods implements AsyncDisposable {
   readonly #directory = mkdtempSync(join(tmpdir(), "quorate-pods-"));
   readonly #pods = new Map<string, Pod>();
@@ -54,7 +57,10 @@ export class Pods implements AsyncDisposable {
   #resources: readonly Resource[] = [];
   #starts = 0;
 
-  /** The names of the pods that serve: all replicas of stateful sets, and each daemon set on one node. */
+  /**
+   * The names of the pods that serve: all replicas of stateful sets, and each daemon set on one
+   * node.
+   */
   get names(): readonly string[] {
     return this.#resources.flatMap(({ kind, metadata, spec }) =>
       spec?.template === undefined || kind === "Job" || kind === "Deployment"
@@ -181,7 +187,9 @@ export class Pods implements AsyncDisposable {
     return await send(this.#withPorts(url).replace(hostname, address), { ...request, ...tls });
   }
 
-  /** Waits until a probe succeeds. Like the kubelet, it neither verifies nor presents a certificate. */
+  /**
+   * Waits until a probe succeeds. Like the kubelet, it neither verifies nor presents a certificate.
+   */
   async passes(name: string, probe: Probe): Promise<void> {
     const { path, port, scheme } = this.#pod(name).container[probe]?.httpGet ?? assert.fail(probe);
     const url = `${scheme.toLowerCase()}://${this.address(name, port)}${path}`;
@@ -220,8 +228,8 @@ export class Pods implements AsyncDisposable {
   }
 
   /**
-   * Lets the services that select a pod resolve to it. A pod that is not ready has a name of its own
-   * only in its workload's headless service, and only if that says so.
+   * Lets the services that select a pod resolve to it. A pod that is not ready has a name of its
+   * own only in its workload's headless service, and only if that says so.
    */
   #publish(name: string, address: string, workload: NonNullable<Resource["spec"]>): void {
     for (const { kind, metadata, spec } of this.#resources) {

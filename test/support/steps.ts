@@ -1,6 +1,8 @@
 import type { TestContext } from "node:test";
 
-/** Runs subtests that share a cluster. After a failure it may be broken, so the rest are skipped. */
+/**
+ * Runs subtests that share a cluster. After a failure it may be broken, so the rest are skipped.
+ */
 export function stepsOf(
   t: TestContext,
 ): (name: string, body: () => Promise<void>) => Promise<void> {

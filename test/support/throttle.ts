@@ -1,4 +1,7 @@
-/** Limits the processor time of processes by stopping them, as the limit of a container does. Linux only. */
+/**
+ * Limits the processor time of processes by stopping them, as the limit of a container does. Linux
+ * only.
+ */
 import { readdirSync, readFileSync } from "node:fs";
 
 const lookMillis = 5;

@@ -84,7 +84,10 @@ export function pathOf(span: Span, spans: readonly Span[]): string {
   return parent === undefined ? own : `${pathOf(parent, spans)} > ${own}`;
 }
 
-/** The member, the agent and the aggregator in a folder of commands send the spans that the manual names. */
+/**
+ * The member, the agent and the aggregator in a folder of commands send the spans that the manual
+ * names.
+ */
 export async function assertTraces(commands: string): Promise<void> {
   using collector = await startCollector();
   const { spans, received } = collector;

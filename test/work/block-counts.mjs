@@ -1,4 +1,5 @@
-// Counts the work of this process: how often V8 has run each block of code, times the block's tokens.
+// Counts the work of this process: how often V8 has run each block of code, times the block's
+// tokens.
 import { readFileSync } from "node:fs";
 import { Session } from "node:inspector";
 import vm from "node:vm";

@@ -1,6 +1,7 @@
 /**
- * Real programs whose work is counted. They run one at a time, each until it is idle, on a clock that only
- * this class moves. So what arrives together and which timers fire does not depend on the machine.
+ * Real programs whose work is counted. They run one at a time, each until it is idle, on a clock
+ * that only this class moves. So what arrives together and which timers fire does not depend on the
+ * machine.
  *
  * @example
  * ```ts
@@ -51,7 +52,10 @@ export class CountedPrograms implements AsyncDisposable {
     return this.#nowMillis;
   }
 
-  /** @param command - A command of the checkout, or the absolute path of a script. It must stay one process. */
+  /**
+   * @param command - A command of the checkout, or the absolute path of a script. It must stay one
+   *   process.
+   */
   start(command: string, flags: readonly string[]): Program {
     const query = `millis=${this.#nowMillis}&seed=${this.#programs.length + 1}`;
     const probe = `--import=${new URL("probe.mjs", import.meta.url).href}?${query}`;
@@ -77,7 +81,9 @@ export class CountedPrograms implements AsyncDisposable {
     };
   }
 
-  /** Runs the programs until a request has ended. The clock moves only if it cannot end otherwise. */
+  /**
+   * Runs the programs until a request has ended. The clock moves only if it cannot end otherwise.
+   */
   async finish<Result>(request: Promise<Result>): Promise<Result> {
     let hasEnded = false;
     void Promise.allSettled([request]).then(() => (hasEnded = true));

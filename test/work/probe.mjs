@@ -1,5 +1,5 @@
-// Loaded before a program that `counted-programs.ts` starts. The process stands still until it gets an
-// order on descriptor 3. An order and its response are one line of JSON each.
+// Loaded before a program that `counted-programs.ts` starts. The process stands still until it gets
+// an order on descriptor 3. An order and its response are one line of JSON each.
 import { createHook } from "node:async_hooks";
 import fs from "node:fs";
 import { PerformanceObserver } from "node:perf_hooks";
@@ -26,7 +26,8 @@ function respond(response) {
 }
 
 /**
- * Lets the program run until it has nothing left to do at that time, and responds whether it did anything.
+ * Lets the program run until it has nothing left to do at that time, and responds whether it did
+ * anything.
  *
  * @param {number} untilMillis
  * @param {boolean} hasWorked
@@ -43,7 +44,8 @@ function run(untilMillis, hasWorked) {
   );
 }
 
-// What shares a sync would depend on the disk, and how often an observer is called on the garbage collector.
+// What shares a sync would depend on the disk, and how often an observer is called on the garbage
+// collector.
 Object.assign(fs, {
   fdatasync: (/** @type {number} */ _file, /** @type {(error: null) => void} */ done) =>
     setImmediate(done, null),

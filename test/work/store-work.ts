@@ -64,7 +64,9 @@ async function start(programs: CountedPrograms, size: number) {
   const leader = await findLeader(programs, await startStore(programs, size));
   await programs.pass(1_000);
   const connect = () => programs.finish(GrpcConnection.connect(leader, 5_000));
-  /** Counts `rounds` of `each` operations and the `millis` after them. A round before them warms up. */
+  /**
+   * Counts `rounds` of `each` operations and the `millis` after them. A round before them warms up.
+   */
   const count = async (
     rounds: number,
     each: number,

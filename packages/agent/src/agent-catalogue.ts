@@ -1,6 +1,6 @@
 /**
- * The metrics of `/metrics/instances`. The label `instance` is the target that `/sd` gives. The port
- * of `--metrics-address` has only the states, and there `instance` is the id.
+ * The metrics of `/metrics/instances`. The label `instance` is the target that `/sd` gives. The
+ * port of `--metrics-address` has only the states, and there `instance` is the id.
  */
 export const instanceCatalogue = {
   quorate_instance_info: {

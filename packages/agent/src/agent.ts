@@ -47,7 +47,9 @@ import { traceRoutes } from "./traced-routes.ts";
 
 /** What an agent gets from the program that runs it. */
 export interface AgentHost {
-  /** The result of `openDataDirectory`; needed if the options name a directory. The agent closes it. */
+  /**
+   * The result of `openDataDirectory`; needed if the options name a directory. The agent closes it.
+   */
   readonly directory?: NodeDirectory | undefined;
   /** Called when the node has left the catalog on request; the agent should be closed then. */
   readonly onLeft?: () => void;
@@ -157,7 +159,8 @@ export class Agent {
   }
 
   /**
-   * Listens at once, and resolves when the catalog has been read, however long the store is unavailable.
+   * Listens at once, and resolves when the catalog has been read, however long the store is
+   * unavailable.
    *
    * @returns The addresses in use.
    * @throws For a missing `--config-dir`, an address for HTTP or DNS that is in use, and a
@@ -188,7 +191,8 @@ export class Agent {
       this.#catalog.standIn(ownInstanceOf(this.#options, this.#ports));
       this.#problem = undefined;
     };
-    // Without a quorum the node cannot register, but the agent can serve the catalog that a member has sent.
+    // Without a quorum the node cannot register, but the agent can serve the catalog that a member
+    // has sent.
     if (this.#catalog.isStale) void this.#api.startReading().then(serve);
     await this.#local.start();
     this.#catalog.standIn(ownInstanceOf(this.#options, this.#ports));
@@ -206,7 +210,10 @@ export class Agent {
     if (this.#local.isOwner || this.#hasStarted) await this.#files?.reload();
   }
 
-  /** Stops. Unless it is to leave, its instances stay in the catalog, for an agent that starts in time. */
+  /**
+   * Stops. Unless it is to leave, its instances stay in the catalog, for an agent that starts in
+   * time.
+   */
   async close(): Promise<void> {
     if (this.#options.leaveOnTerminate === true && this.#hasStarted && !this.#local.isClosed)
       await this.#local.leave().catch((error: unknown) => {

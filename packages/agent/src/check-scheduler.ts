@@ -27,7 +27,9 @@ interface Run {
   excusedCount: number;
 }
 
-/** A new check gets its first result within this time; the others are spread over their intervals. */
+/**
+ * A new check gets its first result within this time; the others are spread over their intervals.
+ */
 const firstProbeMillis = 500;
 /** A probe that could not be made is tried again within this time. */
 const retryMillis = 2_000;
@@ -114,7 +116,8 @@ export class CheckScheduler {
   #count(run: Run, { status: found, output }: ProbeResult): void {
     const present = (run.last ?? this.#storedResult(run.id))?.status;
     if (present === undefined && this.#local.catalog.ageMillis === Infinity) {
-      // The store may have any status from before a restart, so the result must overcome its opposite.
+      // The store may have any status from before a restart, so the result must overcome its
+      // opposite.
       const opposite = found === "critical" ? "passing" : "critical";
       if (run.thresholds.add(found, opposite) === found) this.#report(run, found, output);
     } else this.#report(run, run.thresholds.add(found, present), output);

@@ -15,7 +15,8 @@ export async function openDataDirectory({
     files: new NodeFileSystem(),
     random: new NodeRandom(),
     findPlace: async (path) => {
-      // A clone boots with another id. Containers share it, but not the inode of a copied directory.
+      // A clone boots with another id. Containers share it, but not the inode of a copied
+      // directory.
       const boot = await readFile("/proc/sys/kernel/random/boot_id", "utf8").catch(
         () => advertiseAddress,
       );

@@ -14,18 +14,21 @@ import {
   readServiceFiles,
 } from "./service-files.ts";
 
-/** Polling also notices what `fs.watch` does not: swapped symbolic links, and network file systems. */
+/**
+ * Polling also notices what `fs.watch` does not: swapped symbolic links, and network file systems.
+ */
 const pollMillis = 1_000;
 
 /**
  * Keeps a node's registrations in sync with the files of a directory.
  *
- * An empty file is treated as having its last content. If a file has been empty since the start, any earlier
- * registration may have come from it, so all of those are kept. The first poll that finds a file missing
- * changes nothing, because an editor may be replacing the file.
+ * An empty file is treated as having its last content. If a file has been empty since the start,
+ * any earlier registration may have come from it, so all of those are kept. The first poll that
+ * finds a file missing changes nothing, because an editor may be replacing the file.
  *
- * A file that becomes invalid keeps all files from being applied. But a file that has been invalid since the
- * start is skipped like an empty one, so that the agent can start and the other files can still change.
+ * A file that becomes invalid keeps all files from being applied. But a file that has been invalid
+ * since the start is skipped like an empty one, so that the agent can start and the other files can
+ * still change.
  */
 export class FileRegistrations {
   /** Why the files are not in effect; undefined if they are. */
@@ -118,7 +121,8 @@ export class FileRegistrations {
   /**
    * Applies the files even if they have not changed, which restores whatever has been deregistered.
    *
-   * @throws HttpError 400 if one is invalid, or, after the others are applied, if one is empty or left out.
+   * @throws HttpError 400 if one is invalid, or, after the others are applied, if one is empty or
+   *   left out.
    */
   async reload(): Promise<void> {
     const refuse = (problem: unknown): never => {
@@ -180,7 +184,9 @@ export class FileRegistrations {
     });
   }
 
-  /** With `enable_tag_override`, tags that were set in the catalog stay until the file's own change. */
+  /**
+   * With `enable_tag_override`, tags that were set in the catalog stay until the file's own change.
+   */
   #tagsOf({ id, tags, enableTagOverride }: ServiceDefinition): readonly string[] {
     if (!enableTagOverride) return tags;
     const former = this.#applied?.services.find(({ definition }) => definition.id === id);

@@ -1,6 +1,7 @@
 /**
- * Each instance's health and metadata as series. They are apart from `/metrics`, since they are the same
- * on every agent: Prometheus scrapes all agents for their own metrics, but one or two for these.
+ * Each instance's health and metadata as series. They are apart from `/metrics`, since they are the
+ * same on every agent: Prometheus scrapes all agents for their own metrics, but one or two for
+ * these.
  */
 import type { Caller } from "@quorate/consul-api";
 import { finds } from "@quorate/consul-api/internal";
@@ -26,7 +27,10 @@ const maxAgeMillis = 30_000;
 export const instancesPerStep = 200;
 const known = new WeakMap<Instance, Samples>();
 
-/** Serves the series of the instances that the caller may read. It takes `service` and `tag`, as `/sd`. */
+/**
+ * Serves the series of the instances that the caller may read. It takes `service` and `tag`, as
+ * `/sd`.
+ */
 export async function serveInstanceSeries(
   catalog: Catalog,
   { request, response, query }: Call,

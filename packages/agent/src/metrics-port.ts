@@ -1,4 +1,6 @@
-/** The port of `--metrics-address`. It is open to the network without TLS, and takes no credentials. */
+/**
+ * The port of `--metrics-address`. It is open to the network without TLS, and takes no credentials.
+ */
 import {
   anyone,
   type Call,

@@ -14,7 +14,9 @@ const rewriteMillis = 3_600_000;
 /** An agent that ends waits no longer than this for the store. */
 const endMillis = 1_000;
 
-/** Keeps an agent's report for the doctor in the store, or tells a member that the store refuses it. */
+/**
+ * Keeps an agent's report for the doctor in the store, or tells a member that the store refuses it.
+ */
 export class Reporter {
   readonly #options: AgentOptions;
   readonly #client: Client;
@@ -103,7 +105,10 @@ export class Reporter {
     this.#written = { value, atMillis };
   }
 
-  /** Renews the lease in this loop, which spares a slow store a keep-alive stream and retried renewals. */
+  /**
+   * Renews the lease in this loop, which spares a slow store a keep-alive stream and retried
+   * renewals.
+   */
   async #keepLease(signal: AbortSignal): Promise<bigint> {
     const { lease: leases, runtime } = this.#client;
     const held = this.#lease;

@@ -21,10 +21,14 @@ export interface ExaminedParts {
 }
 
 const incidentMillis = 10 * 60_000;
-/** A start or a write that takes longer is a problem. A start may wait 15 s for its predecessor's lease. */
+/**
+ * A start or a write that takes longer is a problem. A start may wait 15 s for its predecessor's
+ * lease.
+ */
 const patienceMillis = 30_000;
 /**
- * The interval between permission tests, which repeat until one passes and whenever the agent has a problem.
+ * The interval between permission tests, which repeat until one passes and whenever the agent has a
+ * problem.
  */
 const permissionsMillis = 10_000;
 const writtenParts = ["catalog/", "registry/", "consul/sessions/"];
@@ -71,7 +75,8 @@ export class SelfExamination {
     const isBehind = local.unsyncedCount > 0 || local.catalog.ageMillis > patienceMillis / 2;
     const isAmiss = isStarting || isBehind || api.problem !== undefined;
     if (!isAmiss) this.#wellMillis = this.#now();
-    // An agent starts without touching the sessions, so only a test shows that it has permission for them.
+    // An agent starts without touching the sessions, so only a test shows that it has permission
+    // for them.
     const isInDoubt = isAmiss || this.#denied?.length !== 0;
     if (isInDoubt && this.#now() - this.#testedMillis >= permissionsMillis) {
       this.#denied = await this.#findDenied(signal);
@@ -119,7 +124,9 @@ export class SelfExamination {
     return services.length > 0 && !isShown;
   }
 
-  /** The store checks the permissions for both branches of a transaction, so these change nothing. */
+  /**
+   * The store checks the permissions for both branches of a transaction, so these change nothing.
+   */
   async #findDenied(signal: AbortSignal): Promise<readonly string[]> {
     const { client } = this.#parts.local.catalog;
     const denied: string[] = [];

@@ -1,6 +1,7 @@
 /**
- * The keys of service files, as Consul spells them. The API ignores unknown keys, which newer clients
- * send. In a file such a key is a typing error, and a service whose check is lost always passes.
+ * The keys of service files, as Consul spells them. The API ignores unknown keys, which newer
+ * clients send. In a file such a key is a typing error, and a service whose check is lost always
+ * passes.
  */
 import { nearestName } from "@quorate/encoding";
 import { toFields } from "@quorate/platform";

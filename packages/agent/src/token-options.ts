@@ -5,7 +5,9 @@ import { decodeSecret, type Logger, messageOf } from "@quorate/platform";
 import { Reloadable } from "@quorate/platform/internal";
 import type { AgentOptions } from "./options.ts";
 
-/** How an agent checks tokens, by its flags and files. @throws If the default token cannot be read. */
+/**
+ * How an agent checks tokens, by its flags and files. @throws If the default token cannot be read.
+ */
 export function tokenOptionsOf(options: AgentOptions, logger: Logger): ConsulApiOptions {
   const { dataDir, defaultTokenFile, user, certFile } = options;
   // An agent with a directory serves its host before it has reached the store, which would tell it.

@@ -1,4 +1,7 @@
-/** Tests that each cause of trouble reaches the report for the doctor. The store and the time are simulated. */
+/**
+ * Tests that each cause of trouble reaches the report for the doctor. The store and the time are
+ * simulated.
+ */
 import assert from "node:assert/strict";
 import { createSocket } from "node:dgram";
 import { once } from "node:events";

@@ -51,7 +51,10 @@ import {
 import { Status } from "./status.ts";
 import { statusFor } from "./status-access.ts";
 
-/** The stand-in receiver when results are only scraped. It accepts every flush, so that none stays queued. */
+/**
+ * The stand-in receiver when results are only scraped. It accepts every flush, so that none stays
+ * queued.
+ */
 const nobody: ResultReceiver = { name: "nobody", send: () => Promise.resolve() };
 
 const notFound =
@@ -144,8 +147,8 @@ export class AggregatorProcess {
   }
 
   /**
-   * Starts listening. Samples are accepted once the state is restored and the rules are read from etcd
-   * or Quorate; until then, senders are asked to retry.
+   * Starts listening. Samples are accepted once the state is restored and the rules are read from
+   * etcd or Quorate; until then, senders are asked to retry.
    *
    * @returns The URL at which the instance can be reached.
    */

@@ -57,7 +57,9 @@ export function capacityOf(maxSeries: number, room: Room, held: Held = typical):
   });
 }
 
-/** The bytes that are left for series. Few series bring little load, and so need less than the base. */
+/**
+ * The bytes that are left for series. Few series bring little load, and so need less than the base.
+ */
 function spareOf(limitBytes: number): number {
   return Math.max(limitBytes - baseBytes, limitBytes / 20);
 }

@@ -32,7 +32,8 @@ export function collectMetrics(
   const { state, queue } = log ?? {};
   const aggregation = state?.aggregation;
   i.quorate_aggregator_is_ready.set(replica.isReady ? 1 : 0);
-  // Drop the old label value: a new placement may have changed or removed this instance's shard set.
+  // Drop the old label value: a new placement may have changed or removed this instance's shard
+  // set.
   i.quorate_aggregator_is_leader.clear();
   i.quorate_aggregator_in_sync_replicas.clear();
   if (shardSet !== undefined && shardSetNumber !== undefined) {

@@ -5,7 +5,10 @@ import type { aggregatorCatalogue } from "./aggregator-metrics.ts";
 const metricsMax = 50;
 const groupsMax = 100;
 
-/** Updates the metrics of active series and explosions. Without current counts, they have no samples. */
+/**
+ * Updates the metrics of active series and explosions. Without current counts, they have no
+ * samples.
+ */
 export function collectCountMetrics(
   i: Instruments<typeof aggregatorCatalogue>,
   counts: SeriesCounts | undefined,

@@ -249,7 +249,10 @@ Let Prometheus write to one URL in front of them, or to a router.
   },
 });
 
-/** The settings that only instances which aggregate obey. Those with a default cannot be told from unset ones. */
+/**
+ * The settings that only instances which aggregate obey. Those with a default cannot be told from
+ * unset ones.
+ */
 const flagsOfInstances = {
   remoteWriteUrl: "remote-write-url",
   remoteWrite: "remote-write",

@@ -32,7 +32,8 @@ export interface ProcessDependencies {
   readonly files: FileSystem;
   readonly logger: Logger;
   /**
-   * Whether to run a warm-up of half a second before becoming ready, so that V8 compiles the hot code.
+   * Whether to run a warm-up of half a second before becoming ready, so that V8 compiles the hot
+   * code.
    * @default false
    */
   readonly warmsUp?: boolean;
@@ -42,7 +43,9 @@ export interface ProcessDependencies {
   readonly taps?: SeriesTaps;
   /** A worker's router counts series together with its instance, which starts and closes this. */
   readonly counting?: Counting;
-  /** Carries the rules of a worker that starts without the store from its instance to its router. */
+  /**
+   * Carries the rules of a worker that starts without the store from its instance to its router.
+   */
   readonly recalled?: Deferred<Config>;
   /** A worker's router shares the guard of its instance, which starts and closes it. */
   readonly storeGuard?: StoreGuard;
@@ -109,7 +112,10 @@ export function routeTables(
   ];
 }
 
-/** The URLs of the other workers of this machine, or else of the other routers. @throws The store's error. */
+/**
+ * The URLs of the other workers of this machine, or else of the other routers.
+ * @throws The store's error.
+ */
 export async function otherEntrances(
   client: Client,
   { id, prefix, fixedPlacement }: ProgramOptions,
@@ -128,15 +134,16 @@ export async function listen(listener: HttpListener, options: ProgramOptions): P
 }
 
 /**
- * The TLS options for requests to instances. Their certificates may come from the CAs of `--cacert`, or
- * from those of `--tls-client-ca-file` or else of Node.
+ * The TLS options for requests to instances. Their certificates may come from the CAs of
+ * `--cacert`, or from those of `--tls-client-ca-file` or else of Node.
  */
 export async function instanceTls(
   listener: HttpListener,
   { caFile }: ProgramOptions,
 ): Promise<readonly ConnectionOptions[]> {
   const own = listener.peerTls ?? {};
-  // The file is read each time, since it may be replaced. If it is missing meanwhile, the other CAs remain.
+  // The file is read each time, since it may be replaced. If it is missing meanwhile, the other CAs
+  // remain.
   const ca = caFile && (await readFile(caFile).catch(() => undefined));
   return ca ? [{ ...own, ca, allowPartialTrustChain: true }, own] : [own];
 }

@@ -109,7 +109,8 @@ export class RouterProcess {
     const tables = routeTables(own, options, {
       client,
       registry: metrics ?? registry,
-      // All routers would fail together for a shard set, so only workers report one: their machine has a replica.
+      // All routers would fail together for a shard set, so only workers report one: their machine
+      // has a replica.
       problem: () =>
         this.#storeGuard.problem ?? router.problem ?? (options.fixedPlacement && workersProblem()),
     });

@@ -1,6 +1,7 @@
 /**
- * Who may read which parts of `/status`. Anyone may read its numbers and states. Texts that may quote
- * tenants, senders, labels, rules or a receiver's response need the permission that the instance's state needs.
+ * Who may read which parts of `/status`. Anyone may read its numbers and states. Texts that may
+ * quote tenants, senders, labels, rules or a receiver's response need the permission that the
+ * instance's state needs.
  */
 import type { IncomingMessage } from "node:http";
 import type { Access } from "@quorate/http";
@@ -17,7 +18,9 @@ export interface StatusAccess {
 
 const hidden = "(hidden: needs credentials; see the instance's log)";
 
-/** The status as the caller may see it. If the store cannot say who the caller is, texts are hidden. */
+/**
+ * The status as the caller may see it. If the store cannot say who the caller is, texts are hidden.
+ */
 export async function statusFor(
   request: IncomingMessage,
   status: AggregatorStatus,

@@ -130,7 +130,10 @@ export class Status {
     return room && capacityOf(this.#options.maxSeries, room(), held);
   }
 
-  /** The senders that are behind, unless our overload is the cause; undefined unless this instance leads. */
+  /**
+   * The senders that are behind, unless our overload is the cause; undefined unless this instance
+   * leads.
+   */
   lateSenders(): AggregatorStatus["lateSenders"] {
     const { leadership, senders, log } = this.#sources.replica;
     return (
@@ -138,7 +141,10 @@ export class Status {
     );
   }
 
-  /** The status of each receiver. Receivers whose redacted URLs are equal get a number to tell them apart. */
+  /**
+   * The status of each receiver. Receivers whose redacted URLs are equal get a number to tell them
+   * apart.
+   */
   receivers(): readonly (RemoteWriterStatus & Pick<ReceiverStatus, "freshness">)[] {
     const { leadership } = this.#sources.replica;
     const all = this.#sources.writers.map(({ name, status }) => ({

@@ -1,6 +1,6 @@
 /**
- * One worker of an aggregator with `--workers`. It is both a router and an instance, so that reading requests
- * is spread over the cores too:
+ * One worker of an aggregator with `--workers`. It is both a router and an instance, so that
+ * reading requests is spread over the cores too:
  *
  * ```text
  * senders ─► :7206, shared ─┬─► worker 1: router ─┬─► instance on :7207

@@ -1,4 +1,7 @@
-/** Whole instances on a simulated clock: pods have gaps while leaders change, states are copied and shards move. */
+/**
+ * Whole instances on a simulated clock: pods have gaps while leaders change, states are copied and
+ * shards move.
+ */
 import assert from "node:assert/strict";
 import { addInstances, PlacementStore, removeInstances } from "@quorate/placement";
 import { sleep } from "@quorate/platform";
@@ -23,10 +26,14 @@ const gapSecondsMax = 8;
 
 type Point = readonly [atMillis: number, value: number | "stale"];
 
-/** Two pods for each total, a sender that writes to every instance, and a receiver that keeps all it gets. */
+/**
+ * Two pods for each total, a sender that writes to every instance, and a receiver that keeps all it
+ * gets.
+ */
 class Day {
   readonly world = new Replicas();
-  // A new owner counts a series from the first sample that it gets, so no gap lasts as long as the lead.
+  // A new owner counts a series from the first sample that it gets, so no gap lasts as long as the
+  // lead.
   readonly placements = new PlacementStore(this.world.client, {
     windowMillis: 2_000,
     leadMillis: 12_000,
@@ -100,8 +107,9 @@ class Day {
     const random = this.#random;
     for (; seconds > 0; seconds--) {
       const at = Math.floor(this.world.client.runtime.clock.wallMillis() / 1_000);
-      // A known limit: two owners close the last window before a move at slightly different times, and a
-      // backlog that arrives in between counts twice or never. So none arrives as that window's lateness ends.
+      // A known limit: two owners close the last window before a move at slightly different times,
+      // and a backlog that arrives in between counts twice or never. So none arrives as that
+      // window's lateness ends.
       const isClosing = [...this.instances.values()].some(({ replica, options }) =>
         replica.log?.state.ownership.cutoffsMillis.includes(1_000 * at - options.latenessMillis),
       );
@@ -216,7 +224,10 @@ const courses = {
   },
 };
 
-/** Checks that each increase counts once, that samples are in order, companions end, and replicas agree. */
+/**
+ * Checks that each increase counts once, that samples are in order, companions end, and replicas
+ * agree.
+ */
 export async function playDay(course: keyof typeof courses, seed: number): Promise<void> {
   const day = new Day(seed);
   await day.world.setRules(rules);

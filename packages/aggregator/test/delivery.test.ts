@@ -60,7 +60,10 @@ async function createPair() {
     }
   };
   const gotOf = (tenant: string, name: string) => got.get(tenant + key(name)) ?? [];
-  /** The timestamps of a tenant's pass-through samples and of its results, in the order of their arrival. */
+  /**
+   * The timestamps of a tenant's pass-through samples and of its results, in the order of their
+   * arrival.
+   */
   const timesOf = (tenant: string) => ["up", "x_total"].map((name) => gotOf(tenant, name));
   await feed(30);
   return { world, a, b, faults, waiting, feed, timesOf, gotOf };

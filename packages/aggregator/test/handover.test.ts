@@ -45,7 +45,10 @@ test("a total that moves begins with a 0 only where its reset would not show, or
   let scrapes = 0;
   let rare = 0;
   let moveMillis = Infinity;
-  /** Scrapes once in the middle of each window. The rare counter rises only in the first window after a move. */
+  /**
+   * Scrapes once in the middle of each window. The rare counter rises only in the first window
+   * after a move.
+   */
   const run = async (windows: number) => {
     for (const end = scrapes + windows; scrapes < end; scrapes++) {
       await world.scheduler.advanceAndDrain(
@@ -67,7 +70,10 @@ test("a total that moves begins with a 0 only where its reset would not show, or
       await world.settle(Promise.all([...instances.values()].map((each) => each.write(samples))));
     }
   };
-  /** Moves shards. @returns Each different course of a metric's totals, from the cut-over to one window later. */
+  /**
+   * Moves shards.
+   * @returns Each different course of a metric's totals, from the cut-over to one window later.
+   */
   const move = async (edit: PlacementEdit) => {
     const { placement } = await world.settle(placements.change(edit));
     const shards = placement.instances.flatMap((instance) => instance.shards);

@@ -35,7 +35,10 @@ const step = fc.record({
   padding: fc.constantFrom(1, 2_000),
   /** What metadata says that `size` is: a counter or a gauge. */
   type: fc.constantFrom(undefined, undefined, 1, 2),
-  /** The request comes after some seconds, or right after the leader's next entries, such as those of a closing. */
+  /**
+   * The request comes after some seconds, or right after the leader's next entries, such as those
+   * of a closing.
+   */
   wait: fc.constantFrom(1, 4, "entry", "entry"),
   follower: fc.constantFrom(...["follows", "follows", "lags", "saves", "restarts", "is replaced"]),
 });
@@ -96,7 +99,8 @@ fuzz(
     assert.deepEqual(await queueOf(follower), await queueOf(log));
     assert.deepEqual(placesOf(follower), placesOf(log));
 
-    // Each now closes the open windows by itself. Which new outputs get the last places depends on the order of rows.
+    // Each now closes the open windows by itself. Which new outputs get the last places depends on
+    // the order of rows.
     for (const each of [log, follower]) mock.method(each.state.budgets, "admit", () => undefined);
     await Promise.all([lead(log), lead(follower)]);
     await scheduler.advanceAndDrain(40_000);

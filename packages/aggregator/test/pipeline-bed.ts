@@ -24,7 +24,10 @@ interface BedOptions extends Partial<Settings> {
   readonly tracer?: Tracer;
 }
 
-/** Logs and their leaders on a simulated clock. There is no store and no receiver, so results stay in the queue. */
+/**
+ * Logs and their leaders on a simulated clock. There is no store and no receiver, so results stay
+ * in the queue.
+ */
 export function createBed({ rules, wallMillis, placement, tracer, ...given }: BedOptions) {
   const scheduler = new SimScheduler();
   const clock = new SimClock(scheduler, { wallMillis });

@@ -181,7 +181,8 @@ test("recovery ends before a torn record, and applies nothing that follows the g
     await (await disk.open(journal, "write")).truncate(disk.contents(journal).length - 3);
   assert.deepEqual(standOf(await recover(tear)), before);
 
-  // The next process writes another file, as the mending of a journal does before its checkpoint is complete.
+  // The next process writes another file, as the mending of a journal does before its checkpoint is
+  // complete.
   const disk = files.clone(new SeededRandom(1n));
   const next = await open(disk);
   next.append(next.term, { kind: "sent", receiver: "r", windowMillis: 10_000, endMillis: 1 });

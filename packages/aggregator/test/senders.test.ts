@@ -1,4 +1,7 @@
-/** What the leader's records of entrances and senders make of their messages, as seen in the closing of windows. */
+/**
+ * What the leader's records of entrances and senders make of their messages, as seen in the closing
+ * of windows.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { closingOf } from "../src/decide/closing.ts";
@@ -30,8 +33,9 @@ function createLeader(wrongBy = 0, backoff?: Backoff) {
   };
   const seen = { closedMillis: -Infinity, reason: "", early: 0 };
   /**
-   * Advances time. Each sender writes a sample a second that is ahead by its number, and each entrance states how long
-   * it has held a request. @returns By how many seconds closing was behind the true time: at least, and in the end.
+   * Advances time. Each sender writes a sample a second that is ahead by its number, and each
+   * entrance states how long it has held a request.
+   * @returns By how many seconds closing was behind the true time: at least, and in the end.
    */
   const run = (seconds: number, senders: Course, entrances = sound) => {
     const lags = Array.from({ length: seconds }, (_, second) => {

@@ -1,6 +1,6 @@
 /**
- * The key that an operator writes to accept a store as it is. Members report its value to programs that may
- * not read it. If a backup carries the key into another cluster, it is ignored there.
+ * The key that an operator writes to accept a store as it is. Members report its value to programs
+ * that may not read it. If a backup carries the key into another cluster, it is ignored there.
  */
 export const acceptedStoreKey = "/quorate/accepted-store";
 

@@ -1,6 +1,7 @@
 /**
- * The names of the parts of the catalog that `quoratepb.Catalog` serves. A part with an instance also has its
- * node and the states of their checks. Names of services and nodes are compared without case.
+ * The names of the parts of the catalog that `quoratepb.Catalog` serves. A part with an instance
+ * also has its node and the states of their checks. Names of services and nodes are compared
+ * without case.
  */
 export const catalogParts = {
   whole: "whole",
@@ -27,8 +28,8 @@ export const deputyCount = 2;
 export const maxProbeLeases = 256;
 
 /**
- * An IPv6 address has many spellings, and may map an IPv4 address. Its last 32 bits are the same in all
- * forms.
+ * An IPv6 address has many spellings, and may map an IPv4 address. Its last 32 bits are the same in
+ * all forms.
  */
 function lastBitsOf(address: string): string {
   if (!address.includes(":")) return address;

@@ -25,7 +25,10 @@ export function kvRowKey(root: string, kind: KvRowKind, name: string): string {
   return `${root}${kind}/${name}`;
 }
 
-/** The keys below {@link aclRootOf} by which writers of ACLs and the leader keep out of each other's way. */
+/**
+ * The keys below {@link aclRootOf} by which writers of ACLs and the leader keep out of each other's
+ * way.
+ */
 export const aclKeys = {
   /** Every change writes this row. */
   version: (root: string): string => `${root}version`,
@@ -35,12 +38,18 @@ export const aclKeys = {
   grant: (root: string, hash: string): string => `${root}grants/${hash}`,
 };
 
-/** The number of hexadecimal digits in the hash of a grant. An accessor id is as long, but has dashes. */
+/**
+ * The number of hexadecimal digits in the hash of a grant. An accessor id is as long, but has
+ * dashes.
+ */
 export const grantHashLength = 36;
 
 const namePrefix = "token:";
 
-/** The name of a token's user, or of a grant's role. Its colon keeps any `NAME:PASSWORD` from naming it. */
+/**
+ * The name of a token's user, or of a grant's role. Its colon keeps any `NAME:PASSWORD` from naming
+ * it.
+ */
 export function aclNameOf(root: string, idOrHash: string): string {
   return `${namePrefix}${root}${idOrHash}`;
 }

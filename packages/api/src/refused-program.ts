@@ -1,7 +1,7 @@
 /**
- * A program that the store refuses cannot leave a key for the doctor. It tells a member instead, by the one
- * call that needs no user: it signs in with an empty password and a name that describes it. The attempt
- * fails, also on etcd. A member of Quorate shows it in its metrics for a while.
+ * A program that the store refuses cannot leave a key for the doctor. It tells a member instead, by
+ * the one call that needs no user: it signs in with an empty password and a name that describes it.
+ * The attempt fails, also on etcd. A member of Quorate shows it in its metrics for a while.
  */
 
 /** What a refused program says of itself. Nobody has verified it. */
@@ -11,7 +11,8 @@ export interface RefusedProgram {
   /** The program's node or id. */
   readonly name: string;
   /**
-   * `sign-in`, `permission`, or `store` if the program refuses the store; `none` retracts an announcement.
+   * `sign-in`, `permission`, or `store` if the program refuses the store; `none` retracts an
+   * announcement.
    */
   readonly reason: string;
 }

@@ -1,7 +1,7 @@
 /**
- * The words by which released programs tell each other something that has no code on the wire. Earlier releases
- * write them and look for them, so they never change, and only this file turns a sentence of ours into a code.
- * Anything new gets a field instead.
+ * The words by which released programs tell each other something that has no code on the wire.
+ * Earlier releases write them and look for them, so they never change, and only this file turns a
+ * sentence of ours into a code. Anything new gets a field instead.
  */
 export const releasedWords = {
   /** Words in the error of a member with `--require-users`. */
@@ -10,9 +10,15 @@ export const releasedWords = {
   overloaded: "more slowly",
   /** Words in an aggregator's response to a path that its release lacks. */
   "unknown-path": "There is nothing here",
-  /** The problem that release 0.3.0 shows for stored readers in parts, of which it sees no expression. */
+  /**
+   * The problem that release 0.3.0 shows for stored readers in parts, of which it sees no
+   * expression.
+   */
   "readers-in-parts": "the stored readers are too many for this release; upgrade it",
-  /** Words in the first line of a list of arriving series, before the URLs that have the other parts. */
+  /**
+   * Words in the first line of a list of arriving series, before the URLs that have the other
+   * parts.
+   */
   "other-entrances": ", also at ",
 } as const;
 

@@ -31,7 +31,9 @@ import { type LeadOptions, type LockOptions, Owners, type Work } from "./owners.
 
 /** Options of {@link App.close}. Its `deadlineMillis` is 10,000 by default. */
 export interface CloseOptions extends CallOptions {
-  /** The server to drain, if it did not exist yet when `join` was called. @default that of `join` */
+  /**
+   * The server to drain, if it did not exist yet when `join` was called. @default that of `join`
+   */
   readonly server?: ServiceServer;
 }
 
@@ -41,9 +43,11 @@ const defaultMillis = 10_000;
 const noticeMillis = 1_000;
 
 /**
- * Connects to the store with the settings of the environment, and registers the service if there is one.
+ * Connects to the store with the settings of the environment, and registers the service if there is
+ * one.
  *
- * @throws InvalidOptionsError; the store's error if it refuses the client, or is not reached within the deadline.
+ * @throws InvalidOptionsError; the store's error if it refuses the client, or is not reached within
+ *   the deadline.
  * @example
  * ```ts
  * import { join } from "quorate-client";
@@ -98,23 +102,27 @@ export class App implements AsyncDisposable {
   }
 
   /**
-   * Works like the global `fetch`, with the name of a service as the host, and balances over its healthy
-   * instances.
+   * Works like the global `fetch`, with the name of a service as the host, and balances over its
+   * healthy instances.
    *
-   * If an instance fails, the request is retried on another: always if no connection was established, and
-   * otherwise only for GET, HEAD and OPTIONS. The function can be passed around without `bind`.
+   * If an instance fails, the request is retried on another: always if no connection was
+   * established, and otherwise only for GET, HEAD and OPTIONS. The function can be passed around
+   * without `bind`.
    * @throws NoInstanceError if the service has no available instance; what `fetch` throws.
    */
   readonly fetch = (input: string | URL | Request, init?: FetchOptions): Promise<Response> =>
     this.#caller.fetch(input, init ?? {});
 
   /**
-   * Acquires a lock, waiting through store outages, then runs the work and releases the lock. Not re-entrant.
+   * Acquires a lock, waiting through store outages, then runs the work and releases the lock. Not
+   * re-entrant.
    *
-   * @param options - `deadlineMillis` limits only the wait; `signal` also aborts the signal of the work.
+   * @param options - `deadlineMillis` limits only the wait; `signal` also aborts the signal of the
+   *   work.
    * @returns The result of the work.
    * @throws What the work throws; OwnershipLostError if the lock was lost before the work ended;
-   *   WaitCancelledError, whose `holder` says who had the lock, and is undefined if the store did not respond.
+   *   WaitCancelledError, whose `holder` says who had the lock, and is undefined if the store did
+   *   not respond.
    */
   withLock<Result>(name: string, work: Work<Result>, options: LockOptions = {}): Promise<Result> {
     const { service, id } = this.#registration?.instance ?? {};
@@ -123,10 +131,11 @@ export class App implements AsyncDisposable {
   }
 
   /**
-   * Campaigns, runs the work when elected, and campaigns again after every loss, once the work has ended.
+   * Campaigns, runs the work when elected, and campaigns again after every loss, once the work has
+   * ended.
    *
-   * The application remains the leader when the work returns. If the work throws, the error is logged and
-   * another candidate may lead.
+   * The application remains the leader when the work returns. If the work throws, the error is
+   * logged and another candidate may lead.
    * @returns A promise that resolves when the application closes, or the signal aborts.
    * @throws An error of the first campaign that a retry cannot fix, such as a missing permission.
    */
@@ -135,7 +144,10 @@ export class App implements AsyncDisposable {
     return this.#owners.lead(name, work, { ...options, value });
   }
 
-  /** Follows the metric rules until the application closes. @returns The matcher, once it has read them. */
+  /**
+   * Follows the metric rules until the application closes.
+   * @returns The matcher, once it has read them.
+   */
   async followRules(options: MatcherOptions = {}): Promise<Matcher> {
     const matcher = new Matcher(this.client, options);
     this.#matchers.add(matcher);
@@ -150,8 +162,9 @@ export class App implements AsyncDisposable {
   }
 
   /**
-   * Deregisters and resigns, drains the server, stops the work under locks, and disconnects. It returns
-   * within the deadline even without a store; any remaining keys then expire with their TTL. Idempotent.
+   * Deregisters and resigns, drains the server, stops the work under locks, and disconnects. It
+   * returns within the deadline even without a store; any remaining keys then expire with their
+   * TTL. Idempotent.
    */
   async close(options: CloseOptions = {}): Promise<void> {
     checkOptions("close", options, { ...callOptionNames, server: true });
@@ -235,7 +248,8 @@ export class App implements AsyncDisposable {
   }
 
   /**
-   * Each call to the store may use a quarter of the deadline, and the server may drain for three quarters.
+   * Each call to the store may use a quarter of the deadline, and the server may drain for three
+   * quarters.
    */
   async #close(options: CloseOptions): Promise<void> {
     const { deadlineMillis = defaultMillis, signal, server = this.#options.server } = options;
@@ -246,7 +260,8 @@ export class App implements AsyncDisposable {
     using drained = new LinkedSignal(drainDeadline.signal, signal);
     const limits = { deadlineMillis: deadlineMillis / 4, signal: over.signal };
     this.#owners.resign();
-    // Callers then close their connections themselves, and none sends a request on one that the server closes.
+    // Callers then close their connections themselves, and none sends a request on one that the
+    // server closes.
     server?.prependListener("request", (_request, response: object) =>
       Reflect.set(response, "shouldKeepAlive", false),
     );
@@ -260,8 +275,9 @@ export class App implements AsyncDisposable {
   }
 
   /**
-   * A worker's address stays in use, so a caller may be sending a request on any of its idle connections.
-   * Those are left to end by their next response or their keep-alive timeout; the `close` of HTTP would cut them.
+   * A worker's address stays in use, so a caller may be sending a request on any of its idle
+   * connections. Those are left to end by their next response or their keep-alive timeout; the
+   * `close` of HTTP would cut them.
    */
   async #drain(server: ServiceServer, idleMillis: number, signal: AbortSignal): Promise<void> {
     const { timers } = this.client.runtime;
@@ -286,7 +302,9 @@ export class App implements AsyncDisposable {
   }
 }
 
-/** The workers of `node:cluster`, and so those of PM2, share a port. Each is an instance of its own. */
+/**
+ * The workers of `node:cluster`, and so those of PM2, share a port. Each is an instance of its own.
+ */
 async function isWorker(): Promise<boolean> {
   return process.send !== undefined && (await import("node:cluster")).default.isWorker;
 }

@@ -45,7 +45,9 @@ const closedCodes = new Set(["UND_ERR_SOCKET", "ECONNRESET", "EPIPE"]);
 /** The statuses with which an instance, or a proxy before it, says that it cannot serve. */
 const failingStatuses = new Set([502, 503, 504]);
 
-/** Balances requests over the instances in a catalog that holds only the services that are called. */
+/**
+ * Balances requests over the instances in a catalog that holds only the services that are called.
+ */
 export class Caller implements Disposable {
   readonly #client: Client;
   readonly #metrics: AppMetrics;
@@ -77,8 +79,8 @@ export class Caller implements Disposable {
   }
 
   /**
-   * Follows redirects itself. Otherwise a refused connection would not prove that the request had no effect,
-   * nor which address has failed.
+   * Follows redirects itself. Otherwise a refused connection would not prove that the request had
+   * no effect, nor which address has failed.
    */
   async fetch(input: string | URL | Request, given: FetchOptions): Promise<Response> {
     const { tags = [] } = given;
@@ -195,7 +197,8 @@ export class Caller implements Disposable {
         if (!isNetwork || hasStream(init)) throw error;
         const other = this.#pickOther(picker, service, tags, tried.add(hostPortOf(instance)));
         const isSafe = safeMethods.has(init.method?.toUpperCase() ?? "GET");
-        // A connection that was closed may have been that of one worker among several on the same port.
+        // A connection that was closed may have been that of one worker among several on the same
+        // port.
         const mayStay = other === undefined && closedCodes.has(String(codeOf(cause)));
         if (
           isUnsent(cause)

@@ -1,7 +1,9 @@
 /** An application's metrics, recorded in its own registry. */
 import type { JoinOptions } from "./options.ts";
 
-/** Each metric with its labels. Lock names are not a label, because their cardinality is unbounded. */
+/**
+ * Each metric with its labels. Lock names are not a label, because their cardinality is unbounded.
+ */
 export const appCatalogue: Readonly<
   Record<MetricName, { readonly help: string; readonly labelNames: readonly string[] }>
 > = {
@@ -70,7 +72,10 @@ export class AppMetrics {
   }
 }
 
-/** A counter or a gauge, as registries read them. Which package the application's registry is from is unknown. */
+/**
+ * A counter or a gauge, as registries read them. Which package the application's registry is from
+ * is unknown.
+ */
 class Metric {
   name: string;
   readonly help: string;

@@ -25,7 +25,9 @@ export type ServiceServer = Server &
 
 /** Options of {@link join}. Its `deadlineMillis` is 10,000 by default. */
 export interface JoinOptions extends CallOptions {
-  /** The name to register under. It needs `port` or `server`. @default none: nothing is registered */
+  /**
+   * The name to register under. It needs `port` or `server`. @default none: nothing is registered
+   */
   readonly service?: string;
   /** The port at which others reach the service. @default that of `server` */
   readonly port?: number;
@@ -36,15 +38,24 @@ export interface JoinOptions extends CallOptions {
    * @default QUORATE_APP_ADDRESS, the server's address, or the host's first IPv4 address
    */
   readonly address?: string;
-  /** Distinguishes this instance from others of the service. @default `address:port`, and in a worker of `node:cluster` its process id */
+  /**
+   * Distinguishes this instance from others of the service.
+   * @default `address:port`, and in a worker of `node:cluster` its process id
+   */
   readonly id?: string;
   /** Labels of the instance. @default none */
   readonly tags?: readonly string[];
   /** Free text by key. @default none */
   readonly metadata?: Readonly<Record<string, string>>;
-  /** The zone of this process. `fetch` prefers instances in it, and the instance has it as metadata. @default none */
+  /**
+   * The zone of this process. `fetch` prefers instances in it, and the instance has it as metadata.
+   * @default none
+   */
   readonly zone?: string | undefined;
-  /** The instance is not registered while this throws, returns false or takes a third of the TTL. @default always healthy */
+  /**
+   * The instance is not registered while this throws, returns false or takes a third of the TTL.
+   * @default always healthy
+   */
   readonly health?: (signal: AbortSignal) => unknown;
   /** How long the registration, locks and leaderships outlive the process. @default 10 */
   readonly ttlSeconds?: number;
@@ -52,11 +63,17 @@ export interface JoinOptions extends CallOptions {
   readonly calls?: readonly string[];
   /** The file with the endpoints and credentials. @default QUORATE_APP_PROFILE */
   readonly profile?: string;
-  /** The members of the store. @default QUORATE_APP_ENDPOINTS, those of the profile, or 127.0.0.1:2379 */
+  /**
+   * The members of the store.
+   * @default QUORATE_APP_ENDPOINTS, those of the profile, or 127.0.0.1:2379
+   */
   readonly endpoints?: string | readonly string[];
   /** A client to use in place of those settings. It stays open. @default a new one */
   readonly client?: Client;
-  /** A registry of `prom-client` or `@prometheus-io/client`, in which metrics are recorded. @default none */
+  /**
+   * A registry of `prom-client` or `@prometheus-io/client`, in which metrics are recorded.
+   * @default none
+   */
   readonly metrics?: {
     getSingleMetric(name: string): unknown;
     registerMetric(metric: object): void;
@@ -92,8 +109,8 @@ const optionNames: OptionNames<JoinOptions> = {
 const prefix = "QUORATE_APP_";
 const plain = text({ help: "" });
 /**
- * The settings of a profile and of the environment. The last three are for `quoratectl`, which shares the
- * file.
+ * The settings of a profile and of the environment. The last three are for `quoratectl`, which
+ * shares the file.
  */
 const settings = {
   ...storeSettings,

@@ -1,9 +1,10 @@
 /**
- * Runs work under a lock or a leadership. All of them share one session, which is replaced when it is lost.
+ * Runs work under a lock or a leadership. All of them share one session, which is replaced when it
+ * is lost.
  *
- * The store may grant a lock or leadership to the next task while the previous owner's work is still
- * stopping. Work in this process waits for it to stop. Work in other processes cannot, and relies on the
- * fencing token.
+ * The store may grant a lock or leadership to the next task while the previous owner's work is
+ * still stopping. Work in this process waits for it to stop. Work in other processes cannot, and
+ * relies on the fencing token.
  */
 import {
   type CallOptions,
@@ -38,7 +39,9 @@ import type { AppMetrics } from "./metrics.ts";
 
 /** What work gets while it holds a lock or leads. */
 export interface Owned {
-  /** Aborts when the work must stop: the lock or the leadership is lost, or the application closes. */
+  /**
+   * Aborts when the work must stop: the lock or the leadership is lost, or the application closes.
+   */
   readonly signal: AbortSignal;
   /** The fencing token, which is greater than that of every earlier owner. */
   readonly token: number;
@@ -55,7 +58,10 @@ export interface LockOptions extends CallOptions {
   readonly deadlineMillis?: number;
   /** Cancels the whole call: it ends the wait, and later aborts the work's signal. @default none */
   readonly signal?: AbortSignal;
-  /** Gives up at once if somebody has the lock. `deadlineMillis` is then 10,000 by default. @default false */
+  /**
+   * Gives up at once if somebody has the lock. `deadlineMillis` is then 10,000 by default.
+   * @default false
+   */
   readonly ifFree?: boolean;
 }
 
@@ -63,7 +69,10 @@ export interface LockOptions extends CallOptions {
 export interface LeadOptions {
   /** Ends the campaign and the work. @default none */
   readonly signal?: AbortSignal;
-  /** What observers of the election see. @default the instance's id, or the host's name and the process id */
+  /**
+   * What observers of the election see.
+   * @default the instance's id, or the host's name and the process id
+   */
   readonly value?: string;
 }
 
@@ -99,7 +108,10 @@ export class Owners {
   readonly #elections = new Set<string>();
   #session: Session | undefined;
   #opening: Promise<Session> | undefined;
-  /** The codes of the errors that were logged since the last success. An outage fails every waiting task. */
+  /**
+   * The codes of the errors that were logged since the last success. An outage fails every waiting
+   * task.
+   */
   readonly #warned = new Set<unknown>();
 
   constructor(client: Client, ttlSeconds: number, logger: Logger, metrics: AppMetrics) {
@@ -136,7 +148,8 @@ export class Owners {
       this.#metrics.add("quorate_client_locks_total", {});
       this.#metrics.add("quorate_client_lock_wait_seconds_total", {}, seconds);
       const result = await work(ownedOf(lock, new LinkedSignal(lock.lost, ended.signal).signal));
-      // Another holder may have run at the same time, so the result must not be reported as a success.
+      // Another holder may have run at the same time, so the result must not be reported as a
+      // success.
       if (!lock.isHeld()) throw lock.lost.reason;
       return result;
     };
@@ -221,7 +234,8 @@ export class Owners {
       });
     const run = async (leadership: Ownership): Promise<void> => {
       isAdmitted = true;
-      // Deliberately not disposed: the release must still abort whatever failed work has left running.
+      // Deliberately not disposed: the release must still abort whatever failed work has left
+      // running.
       const stop = new LinkedSignal(leadership.lost, signal);
       const show = (flag: number) =>
         this.#metrics.set("quorate_client_leader", { election: name }, flag);
@@ -229,7 +243,8 @@ export class Owners {
       show(1);
       try {
         await work(ownedOf(leadership, stop.signal));
-        // Stay the leader after the work returns, since it may only have started something, such as a timer.
+        // Stay the leader after the work returns, since it may only have started something, such as
+        // a timer.
         while (await sleep(timers, foreverMillis, stop.signal));
       } catch (error) {
         if (!stop.aborted) throw error;
@@ -250,8 +265,8 @@ export class Owners {
   }
 
   /**
-   * Acquires the lock or leadership, retrying through outages and lost sessions, runs the job and releases
-   * it.
+   * Acquires the lock or leadership, retrying through outages and lost sessions, runs the job and
+   * releases it.
    */
   async #own<Result>(job: Job<Result>): Promise<Result> {
     const { name, kind, signal } = job;

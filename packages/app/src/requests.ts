@@ -1,4 +1,7 @@
-/** The parts of the Fetch standard that a balancing `fetch` has to do itself: reading a `Request`, and redirects. */
+/**
+ * The parts of the Fetch standard that a balancing `fetch` has to do itself: reading a `Request`,
+ * and redirects.
+ */
 import { isErrored } from "node:stream";
 import { codeOf } from "@quorate/platform";
 
@@ -16,12 +19,15 @@ const bodyHeaders = ["encoding", "language", "length", "location", "type"].map(
 const credentialHeaders = ["authorization", "cookie", "host", "proxy-authorization"];
 const maxRedirects = 20;
 
-/** Keeps each `Request` alive with its signal, which would stop following the caller's once it is collected. */
+/**
+ * Keeps each `Request` alive with its signal, which would stop following the caller's once it is
+ * collected.
+ */
 const requestsBySignal = new WeakMap<AbortSignal, Request>();
 
 /**
- * Turns a `Request` into options that can be sent more than once. A body that was not given as a stream is read
- * into memory, and so keeps its length.
+ * Turns a `Request` into options that can be sent more than once. A body that was not given as a
+ * stream is read into memory, and so keeps its length.
  */
 export async function optionsOf(
   input: string | URL | Request,
@@ -59,8 +65,8 @@ export function hasStream({ body }: RequestInit): boolean {
 }
 
 /**
- * Whether `fetch` has failed because of the request itself: it cannot be sent with these headers, or
- * its body has broken off, as an upload does whose user leaves.
+ * Whether `fetch` has failed because of the request itself: it cannot be sent with these headers,
+ * or its body has broken off, as an upload does whose user leaves.
  */
 export function isOwnFault(init: RequestInit, cause: unknown): boolean {
   if (unsendableCodes.has(String(codeOf(cause)))) return true;

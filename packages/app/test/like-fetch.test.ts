@@ -1,4 +1,7 @@
-/** Runs each situation through `app.fetch` and through the global `fetch`, whose outcomes must be the same. */
+/**
+ * Runs each situation through `app.fetch` and through the global `fetch`, whose outcomes must be
+ * the same.
+ */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { once } from "node:events";

@@ -183,8 +183,8 @@ export class Client implements AsyncDisposable {
   }
 
   /**
-   * How long reads have lately taken, in milliseconds; 0 before the first. Add it to fixed time limits
-   * that must also hold for a distant store.
+   * How long reads have lately taken, in milliseconds; 0 before the first. Add it to fixed time
+   * limits that must also hold for a distant store.
    */
   get responseMillis(): number {
     return this.#core.transport.responseTimes.usualMillis;
@@ -420,8 +420,8 @@ export class Client implements AsyncDisposable {
   }
 
   /**
-   * Returns a client like that of {@link Client.withToken}, which signs in as another user, and again
-   * when it has to.
+   * Returns a client like that of {@link Client.withToken}, which signs in as another user, and
+   * again when it has to.
    */
   withUser(auth: AuthOptions): Client {
     const { token: _token, endpointSyncMillis: _sync, ...kept } = this.#core.options;
@@ -434,7 +434,8 @@ export class Client implements AsyncDisposable {
   }
 
   /**
-   * Replaces the endpoints. Connections to those that stay are kept; watches and renewals move on from the others.
+   * Replaces the endpoints. Connections to those that stay are kept; watches and renewals move on
+   * from the others.
    *
    * @throws {@link InvalidOptionsError} if there is none, or one is malformed.
    */

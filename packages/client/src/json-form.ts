@@ -1,6 +1,7 @@
 /**
- * Lets `JSON.stringify` take an object with ids of 64 bits, which it would refuse. They become decimal
- * texts, and bytes become base64, as in etcd's JSON API. Nothing else sees the added method.
+ * Lets `JSON.stringify` take an object with ids of 64 bits, which it would refuse. They become
+ * decimal texts, and bytes become base64, as in etcd's JSON API. Nothing else sees the added
+ * method.
  *
  * @returns The same object.
  * @internal

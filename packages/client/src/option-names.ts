@@ -70,7 +70,11 @@ export function checkOptions(doing: string, options: unknown, names: object, pat
     throw new InvalidArgumentError(`Cannot ${doing}: ${problems.join("; ")}`);
 }
 
-/** Refuses a value that is set and is none of the choices. @throws {@link InvalidArgumentError} @internal */
+/**
+ * Refuses a value that is set and is none of the choices.
+ * @throws {@link InvalidArgumentError}
+ * @internal
+ */
 export function checkChoice(
   doing: string,
   name: string,

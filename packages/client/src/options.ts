@@ -61,7 +61,9 @@ export interface ClientOptions {
   /** OpenTelemetry tracer: one span for each call. @default none */
   readonly tracer?: Tracer;
   /**
-   * Whether a permission error names the keys and the command that grants access. @default false @internal
+   * Whether a permission error names the keys and the command that grants access.
+   * @default false
+   * @internal
    */
   readonly explainsRefusals?: boolean;
   /** Replaceable time and randomness. @default those of the process */

@@ -3,7 +3,9 @@ import { readFile } from "node:fs/promises";
 import { type PlainSettings, plainSettings } from "@quorate/platform/internal";
 import type { StoreConnection } from "./store-connection.ts";
 
-/** What an agent, an aggregator or a router tells the doctor of its installation. It has no secrets. */
+/**
+ * What an agent, an aggregator or a router tells the doctor of its installation. It has no secrets.
+ */
 export interface ProgramReport {
   readonly version: string;
   readonly nodeVersion: string;
@@ -16,7 +18,9 @@ interface ReportedOptions extends Partial<StoreConnection> {
   readonly listenTls?: { readonly certFile: string; readonly clientCaFile?: string | undefined };
 }
 
-/** Returns a function that describes a program, with its certificate files as they are at each call. */
+/**
+ * Returns a function that describes a program, with its certificate files as they are at each call.
+ */
 export function programReporter(
   version: string,
   options: ReportedOptions,

@@ -13,7 +13,8 @@ export interface Runtime {
   readonly logger: Logger | undefined;
   readonly tracer: Tracer | undefined;
   /**
-   * Tells a channel that all connections are slow, so that it keeps one whose ping is late. @default never
+   * Tells a channel that all connections are slow, so that it keeps one whose ping is late.
+   * @default never
    */
   readonly isStoreSlow?: () => boolean;
 }

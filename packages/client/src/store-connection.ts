@@ -62,7 +62,10 @@ function tlsOf({ caFile, certFile, keyFile }: Partial<StoreConnection>): TlsOpti
   return tls;
 }
 
-/** Reads now, and again for each call. The last value stays while a new one is equal, unreadable or invalid. */
+/**
+ * Reads now, and again for each call. The last value stays while a new one is equal, unreadable or
+ * invalid.
+ */
 function following<Value>(readValue: () => Value, check?: (value: Value) => void): () => Value {
   let last = readValue();
   return () => {

@@ -17,7 +17,10 @@ import { connectTo, Refusal, ScriptedServer } from "./scripted-server.ts";
 const { auth, history, kv, lease, watch } = services;
 const patient = { defaultDeadlineMillis: 60_000, readAttemptMillis: 60_000, connectMillis: 60_000 };
 
-/** A cluster of one server, whose state a test can change. It refuses as many writes as it is told to. */
+/**
+ * A cluster of one server, whose state a test can change. It refuses as many writes as it is told
+ * to.
+ */
 async function startCluster(clusterId: bigint, revision: number, generation = 0) {
   const stated = { generation, vouchedMillis: 0, isOpenOnPurpose: false, isEtcd: false };
   const state = { clusterId, revision, count: 1, hasUsers: false, refusals: 0, ...stated };

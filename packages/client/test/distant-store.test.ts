@@ -135,7 +135,9 @@ function start(given: Partial<Network>, options: Partial<ClientOptions> = {}, se
   return { client, network, counts, pass, settle, interrupt };
 }
 
-/** Delays with TLS, and a second between the client and a follower, and between that and the others. */
+/**
+ * Delays with TLS, and a second between the client and a follower, and between that and the others.
+ */
 const distant = { connectMillis: 3_000, roundTripMillis: 1_000, responseMillis: 4_000 };
 const clusters = ["a:1", "a:1,b:1,c:1,d:1,e:1"];
 

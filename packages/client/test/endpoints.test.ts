@@ -240,7 +240,8 @@ test("An attempt to connect that hangs is replaced, although retries use up the 
   const timers = new SimTimers(scheduler);
   const outageMillis = 30_000;
   let dials = 0;
-  // Like grpc-js behind a Service whose pods are deleted: it neither gives up, nor tells how far it got.
+  // Like grpc-js behind a Service whose pods are deleted: it neither gives up, nor tells how far it
+  // got.
   const createChannel = (): Channel => {
     dials += 1;
     const isUp = clock.monotonicMillis() >= outageMillis;

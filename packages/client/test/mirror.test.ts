@@ -110,7 +110,10 @@ test("a pair that cannot be parsed is named, and its revision is held back whole
   assert.equal(mirror.rows.size, 3);
 });
 
-/** Changes of the keys below `a/`: `2=x` writes `a/2`, `-2` deletes it, and `.` changes another range. */
+/**
+ * Changes of the keys below `a/`: `2=x` writes `a/2`, `-2` deletes it, and `.` changes another
+ * range.
+ */
 const histories = [
   ["a lost value", "1=lost", ". ."],
   ["a lost value before the mirror's read", "1=lost", ". .", "late"],

@@ -1,8 +1,8 @@
 /**
  * The response types of the routes below `/console/api/`. Timestamps are Unix milliseconds.
  *
- * A key is written as text. `\xNN` stands for a byte that is not part of a visible character, and `\\`
- * for a backslash.
+ * A key is written as text. `\xNN` stands for a byte that is not part of a visible character, and
+ * `\\` for a backslash.
  */
 import type { RouterSummary } from "@quorate/operations/aggregators";
 import type { DryRunResult, suggest } from "@quorate/operations/advice";
@@ -40,7 +40,9 @@ export interface CatalogState {
   readonly leftOut: string | undefined;
 }
 
-/** The services of a large catalog, listed from their keys while the values are still being read. */
+/**
+ * The services of a large catalog, listed from their keys while the values are still being read.
+ */
 export interface ServiceNames extends Page<{ readonly name: string; readonly instances: number }> {
   /** The number of instances of all services. */
   readonly unreadInstances: number;
@@ -160,7 +162,9 @@ export interface Queue {
 
 /** A session in a {@link Queue}. */
 export interface QueueEntry {
-  /** `may hold`: the entry holds if the queue is a semaphore, which the keys alone do not reveal. */
+  /**
+   * `may hold`: the entry holds if the queue is a semaphore, which the keys alone do not reveal.
+   */
   readonly role: "holds" | "may hold" | "waits";
   /** Who is behind the entry, as far as its value or the other keys of its lease tell. */
   readonly holder?: string | undefined;
@@ -202,7 +206,10 @@ export interface KeyEntry {
 export interface KeyVersion {
   /** The value in base64. */
   readonly value: string;
-  /** The entry as Consul's clients see it, if it has flags or was ever locked. Its value is in base64 too. */
+  /**
+   * The entry as Consul's clients see it, if it has flags or was ever locked. Its value is in
+   * base64 too.
+   */
   readonly consul?:
     | { readonly value: string; readonly flags: string; readonly session: string | undefined }
     | undefined;
@@ -254,7 +261,9 @@ export interface RuleChange {
 export type { DryRunResult, MetricDetails, SeriesExplanation } from "@quorate/operations/advice";
 export type { AppliedFile, ChangedRule } from "@quorate/operations/rules";
 
-/** A report as text. @deprecated No route responds with it any more: the page renders typed results. */
+/**
+ * A report as text. @deprecated No route responds with it any more: the page renders typed results.
+ */
 export interface Printed {
   readonly output: string;
   readonly notes: string;
@@ -267,12 +276,17 @@ export interface Costs {
   readonly fromMillis: number;
   readonly untilMillis: number;
   readonly isListening: boolean;
-  /** The URLs that a sender's `remote_write` needs: that of a router, or else those of all aggregators. */
+  /**
+   * The URLs that a sender's `remote_write` needs: that of a router, or else those of all
+   * aggregators.
+   */
   readonly writeUrls?: readonly string[];
   readonly series: number;
   /** Why the sample of series is incomplete. */
   readonly problem?: string | undefined;
-  /** The metrics with the most series, whoever reads them. Empty if the request says `metrics=none`. */
+  /**
+   * The metrics with the most series, whoever reads them. Empty if the request says `metrics=none`.
+   */
   readonly metrics: readonly {
     readonly name: string;
     readonly series: number;
@@ -398,7 +412,9 @@ export interface SuggestionView {
 
 /** What applying a text would do. */
 export interface PreviewedRules extends AppliedFile {
-  /** A hash of the stored readers that were considered. Applying fails if they have changed since. */
+  /**
+   * A hash of the stored readers that were considered. Applying fails if they have changed since.
+   */
   readonly readersHash: string;
 }
 
@@ -494,7 +510,10 @@ export interface PolicyView {
   readonly modRevision: number;
 }
 
-/** One change of tokens or policies. An empty id creates one; else `modRevision` is that which was seen. */
+/**
+ * One change of tokens or policies. An empty id creates one; else `modRevision` is that which was
+ * seen.
+ */
 export type TokenChange = { readonly id: string; readonly modRevision: number } & (
   | ({ readonly action: "put-token"; readonly ttlMillis: number } & Pick<
       TokenView,
@@ -542,8 +561,8 @@ export interface ClusterIdentity {
 }
 
 /**
- * A member. One that is `not reached` runs, but the console cannot read its metrics. While they are late,
- * but may still come, it is `slow to respond`.
+ * A member. One that is `not reached` runs, but the console cannot read its metrics. While they are
+ * late, but may still come, it is `slow to respond`.
  */
 export interface MemberView {
   readonly id: string;

@@ -138,7 +138,10 @@ export class ConsulApi {
     this.#isReady = this.#isReadable = true;
   }
 
-  /** Serves reads of a catalog that has started without a quorum, before the node can start. @internal */
+  /**
+   * Serves reads of a catalog that has started without a quorum, before the node can start.
+   * @internal
+   */
   async startReading(): Promise<void> {
     await this.#readTokens();
     this.#isReadable = true;
@@ -157,14 +160,16 @@ export class ConsulApi {
   }
 
   /**
-   * What a client gets for an `HttpError` of 503. Consul responds with 500 when it has no leader, and Patroni
-   * and Go's client retry no other status. 503 is left for the requests on which 500 does harm.
+   * What a client gets for an `HttpError` of 503. Consul responds with 500 when it has no leader,
+   * and Patroni and Go's client retry no other status. 503 is left for the requests on which 500
+   * does harm.
    */
   #statusWhenUnavailable(request: IncomingMessage): 500 | 503 {
     const { path, query } = targetOf(request);
     // Consul serves these without its servers, so clients interpret a 500 as a lost registration.
     if (path.startsWith("/v1/agent/")) return 503;
-    // After a 500, the holder of a lock or semaphore would keep it for as many retries as its program has set.
+    // After a 500, the holder of a lock or semaphore would keep it for as many retries as its
+    // program has set.
     const mayBeHolder =
       request.method === "GET" &&
       path.startsWith("/v1/kv/") &&

@@ -1,4 +1,6 @@
-/** Bodies as Consul reads them: names in any case and with or without underscores, null for absent. */
+/**
+ * Bodies as Consul reads them: names in any case and with or without underscores, null for absent.
+ */
 import type { IncomingMessage } from "node:http";
 import { toText } from "@quorate/client";
 import { HttpError, jsonLimitProblem, readBody } from "@quorate/http";
@@ -8,7 +10,10 @@ import { z } from "zod";
 /** Limits of a body, other than a value of the key-value store. */
 export const bodyLimits = { maxBytes: 524_288, maxDepth: 16, maxValues: 10_000 } as const;
 
-/** An object with these fields, which are named in lower case. Others are ignored: newer clients send more. */
+/**
+ * An object with these fields, which are named in lower case. Others are ignored: newer clients
+ * send more.
+ */
 export function fields<Shape extends z.ZodRawShape>(
   shape: Shape,
 ): z.ZodType<z.output<z.ZodObject<Shape>>> {

@@ -34,8 +34,8 @@ const maxPatterns = 8;
 const maxPatternLength = 512;
 const maxProgramSize = 5_000;
 /**
- * Most matching steps for one filter: about a second at worst. A pattern of 30 instructions gets through
- * 100,000 different names.
+ * Most matching steps for one filter: about a second at worst. A pattern of 30 instructions gets
+ * through 100,000 different names.
  */
 const maxSteps = 50_000_000;
 /** Fields that are maps, whose keys are the user's. */

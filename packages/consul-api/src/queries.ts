@@ -154,7 +154,9 @@ export class Queries {
     if (group.waiters.size === 0) group.unsubscribe();
   }
 
-  /** @param late - Those whose time is over. Without them, all respond if the result has changed. */
+  /**
+   * @param late - Those whose time is over. Without them, all respond if the result has changed.
+   */
   async #respond(group: Group, late?: readonly ServerResponse[]): Promise<void> {
     let result: Result;
     try {
@@ -235,7 +237,10 @@ function toResult(
   return { index, status, body, prepared: new PreparedResponse(status, headers, body) };
 }
 
-/** The bytes that a result takes in the cache, without the compressed body, which is at most as large. */
+/**
+ * The bytes that a result takes in the cache, without the compressed body, which is at most as
+ * large.
+ */
 function sizeOf(name: string, { body }: Result): number {
   return 800 + name.length + body.length;
 }

@@ -140,7 +140,8 @@ type CheckBody = z.output<typeof checkBody>;
 /**
  * Reads a service.
  *
- * @param isExternal - Whether it is written to the catalog directly, perhaps as a Consul returned it.
+ * @param isExternal - Whether it is written to the catalog directly, perhaps as a Consul returned
+ *   it.
  * @throws HttpError 400
  */
 export function parseService(

@@ -180,7 +180,9 @@ const exampleCheck: Check = {
 };
 const locality = { region: "", zone: "" };
 const common = { address: "", taggedAddresses: {}, meta: {}, locality, checks: [] };
-/** Fields of Consul that are always empty here. Responses leave them out, but filters may name them. */
+/**
+ * Fields of Consul that are always empty here. Responses leave them out, but filters may name them.
+ */
 const unusedScopes = { Namespace: "", Partition: "", PeerName: "" };
 const unusedServiceFields = {
   ...unusedScopes,

@@ -1,12 +1,12 @@
 /**
- * Finds the caller of each request. A token is the secret of one of Consul's tokens, or `name:password`
- * of a user of the store.
+ * Finds the caller of each request. A token is the secret of one of Consul's tokens, or
+ * `name:password` of a user of the store.
  *
- * Reads come from the agent's memory, so the store cannot check them. The agent follows the rows of the
- * tokens that it has been sent. It reads a user's roles with that user's credentials, and keeps them until
- * users or roles change. While the store is unavailable, cached permissions stay valid, as with Consul's
- * `extend-cache`. If the store responds but refuses the agent, that would never end by itself, and so
- * everybody is refused.
+ * Reads come from the agent's memory, so the store cannot check them. The agent follows the rows of
+ * the tokens that it has been sent. It reads a user's roles with that user's credentials, and keeps
+ * them until users or roles change. While the store is unavailable, cached permissions stay valid,
+ * as with Consul's `extend-cache`. If the store responds but refuses the agent, that would never
+ * end by itself, and so everybody is refused.
  */
 import { isUtf8 } from "node:buffer";
 import type { IncomingMessage } from "node:http";
@@ -38,11 +38,13 @@ export interface TokenOptions {
   /** Policies of other datacenters do not count. @default "dc1" */
   readonly datacenter?: string;
   /**
-   * The token of callers that send none; a function is called every two seconds. @default the anonymous
-   * token
+   * The token of callers that send none; a function is called every two seconds.
+   * @default the anonymous token
    */
   readonly defaultToken?: string | (() => string) | undefined;
-  /** Switches enforcement on. @default `deny` if the store has users, else what other agents have */
+  /**
+   * Switches enforcement on. @default `deny` if the store has users, else what other agents have
+   */
   readonly defaultPolicy?: DefaultPolicy | undefined;
   /** Whether listing keys needs the permission `list`. @default false */
   readonly hasKeyListPolicy?: boolean | undefined;
@@ -61,7 +63,10 @@ interface Known {
 }
 
 const pollMillis = 2_000;
-/** The interval between comparisons of the rows with the store. Every second one also checks for users. */
+/**
+ * The interval between comparisons of the rows with the store. Every second one also checks for
+ * users.
+ */
 const restMillis = 16_000;
 const maxCallers = 10_000;
 
@@ -97,7 +102,9 @@ export class Tokens {
   #dueMillis = 0;
   #comparisons = 0;
 
-  /** @param isStale - Whether no quorum can be found. Missing rows are then read from any member. */
+  /**
+   * @param isStale - Whether no quorum can be found. Missing rows are then read from any member.
+   */
   constructor(
     client: Client,
     layout: Layout,
@@ -156,14 +163,20 @@ export class Tokens {
     return this.#revision !== undefined;
   }
 
-  /** The default policy in force; undefined if only the store's users, or nothing, switch enforcement on. */
+  /**
+   * The default policy in force; undefined if only the store's users, or nothing, switch
+   * enforcement on.
+   */
   get defaultPolicy(): DefaultPolicy | undefined {
     const shared = this.rows.defaultPolicy;
     // A row from the time before the users must not open an agent that they have closed.
     return this.#options.defaultPolicy ?? (this.hasUsers && shared === "allow" ? "deny" : shared);
   }
 
-  /** Resolves when it knows the default token and whether the store has users; follows both until the signal aborts. */
+  /**
+   * Resolves when it knows the default token and whether the store has users; follows both until
+   * the signal aborts.
+   */
   async start(signal: AbortSignal): Promise<void> {
     const { timers } = this.#client.runtime;
     onAbort(signal, () => this.rows.mirror.close());
@@ -182,7 +195,10 @@ export class Tokens {
     })();
   }
 
-  /** Asks the store now, for a request that must not act on older knowledge. @throws Errors of the store. */
+  /**
+   * Asks the store now, for a request that must not act on older knowledge.
+   * @throws Errors of the store.
+   */
   async refresh(signal?: AbortSignal, isStale = false): Promise<void> {
     const revision = await askAuthRevision(this.#client, signal);
     if (revision !== this.#revision) this.#users.clear();
@@ -251,8 +267,8 @@ export class Tokens {
     const { defaultToken: given = "" } = this.#options;
     const defaultToken = typeof given === "string" ? given : given();
     const isDue = this.#isDue || defaultToken !== this.#defaultToken;
-    // Users cannot be watched. Poll for them if some callers are users, or if enabling them would close the
-    // agent.
+    // Users cannot be watched. Poll for them if some callers are users, or if enabling them would
+    // close the agent.
     const needsUsers = this.hasUsers ? this.#users.size > 0 : this.defaultPolicy !== "deny";
     try {
       const asksUsers = isDue && (this.#dueMillis === 0 || ++this.#comparisons % 2 === 0);
@@ -264,7 +280,8 @@ export class Tokens {
         this.#dueMillis = clock.monotonicMillis() + restMillis;
         this.rows.mirror.forgetUnused();
       }
-      // Fetching also keeps these tokens' rows in memory, where they must be complete when an outage starts.
+      // Fetching also keeps these tokens' rows in memory, where they must be complete when an
+      // outage starts.
       const secrets = [defaultToken || anonymousSecret, ...this.#known.keys()];
       await Promise.all(secrets.map((secret) => this.#fetch(secret)));
     } catch (error) {
@@ -326,7 +343,10 @@ export class Tokens {
     return this.rows.read(() => this.#find(secret));
   }
 
-  /** The caller of one of Consul's tokens. It stays the same object while its permissions do. @throws NotHeld */
+  /**
+   * The caller of one of Consul's tokens. It stays the same object while its permissions do.
+   * @throws NotHeld
+   */
   #find(secret: string): Caller | undefined {
     const { rows, defaultPolicy } = this;
     if (!this.#isFollowing) return undefined;

@@ -14,7 +14,8 @@ import { runProgram } from "./program/program.ts";
 const interruption = new AbortController();
 for (const signal of ["SIGINT", "SIGTERM"] as const) {
   process.on(signal, () => {
-    // A command that forwards signals to a child program has its own listener, and handles them itself.
+    // A command that forwards signals to a child program has its own listener, and handles them
+    // itself.
     if (process.listenerCount(signal) > 1) return;
     // A command that has to clean up listens for the abort. A second Ctrl-C exits at once.
     const isHandled = getEventListeners(interruption.signal, "abort").length > 0;

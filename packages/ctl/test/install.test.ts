@@ -1,4 +1,7 @@
-/** `quoratectl install` with stand-ins for the programs that it calls. The manual's tests run it with real members. */
+/**
+ * `quoratectl install` with stand-ins for the programs that it calls. The manual's tests run it
+ * with real members.
+ */
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,4 +1,6 @@
-/** What the commands for keys do beyond etcdctl, with which `interop/etcdctl.test.ts` compares them. */
+/**
+ * What the commands for keys do beyond etcdctl, with which `interop/etcdctl.test.ts` compares them.
+ */
 import assert from "node:assert/strict";
 import { readFile, stat } from "node:fs/promises";
 import { join } from "node:path";

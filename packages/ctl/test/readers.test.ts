@@ -1,4 +1,7 @@
-/** `quoratectl rules readers`, with a mock that gives the responses of Grafana's and Prometheus' APIs. */
+/**
+ * `quoratectl rules readers`, with a mock that gives the responses of Grafana's and Prometheus'
+ * APIs.
+ */
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";

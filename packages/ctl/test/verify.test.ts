@@ -1,4 +1,7 @@
-/** `quoratectl rules verify` on two mocks; `interop` has the verdicts, and rule-tools the comparison. */
+/**
+ * `quoratectl rules verify` on two mocks; `interop` has the verdicts, and rule-tools the
+ * comparison.
+ */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";

@@ -1,7 +1,8 @@
 /**
  * The look-ups that DNS needs and the catalog lacks. Each table is built when it is first used
  * after a change of registrations, in linear time. A change of an instance's health rebuilds none.
- * The tables are made of what is in memory, so each look-up first needs the part that has its result.
+ * The tables are made of what is in memory, so each look-up first needs the part that has its
+ * result.
  */
 import { isIP } from "node:net";
 import type { Catalog, Node } from "@quorate/registry";

@@ -42,7 +42,10 @@ export const emptyOwner: Owner = new Owner(() => []);
 
 interface InstanceRecords {
   readonly hosts: readonly Host[];
-  /** The target of the instance's SRV record; undefined if its main address cannot be put into a record. */
+  /**
+   * The target of the instance's SRV record; undefined if its main address cannot be put into a
+   * record.
+   */
   readonly target: Target | undefined;
   /** The SRV record with the default port. */
   srv?: WireRecord;
@@ -53,7 +56,10 @@ interface ServiceRecords {
   readonly spellings: readonly string[];
   /** The names of its instances' ports, in lower case. */
   readonly ports: ReadonlySet<string>;
-  /** The owners of records, by read permission and port, then by tag; the empty tag has all instances. */
+  /**
+   * The owners of records, by read permission and port, then by tag; the empty tag has all
+   * instances.
+   */
   readonly owners: Map<string, ReadonlyMap<string, Owner>>;
 }
 
@@ -89,7 +95,8 @@ export class CatalogRecords {
   /**
    * The names of a service, by tag in lower case; none if no instance is available.
    *
-   * @param only - `port`: the name of a port, in lower case, that instances must have and SRV gives.
+   * @param only - `port`: the name of a port, in lower case, that instances must have and SRV
+   *   gives.
    * @returns Undefined if none of its instances may be read.
    */
   ofService(

@@ -12,7 +12,9 @@ import { traceResponder } from "./traced-responder.ts";
 const bindAttempts = 20;
 /** Beyond this many unsent responses, queries are dropped; their clients ask again. */
 const sendQueueMax = 1_024;
-/** The UDP receive buffer, which holds bursts while the process is busy. The kernel may grant less. */
+/**
+ * The UDP receive buffer, which holds bursts while the process is busy. The kernel may grant less.
+ */
 const receiveBufferBytes = 2 ** 20;
 
 /**

@@ -1,4 +1,6 @@
-/** Completes a result whose last alias leaves the zone. Stub resolvers do not follow it themselves. */
+/**
+ * Completes a result whose last alias leaves the zone. Stub resolvers do not follow it themselves.
+ */
 import { decode, encode, RECURSION_DESIRED, TRUNCATED_RESPONSE } from "dns-packet";
 import { types } from "./query.ts";
 import { toHost, toRecordSet, type WireRecord } from "./records.ts";

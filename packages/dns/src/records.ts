@@ -52,7 +52,9 @@ export function toTarget(name: string, address?: WireRecord): Target {
   return { name, nameBytes: Buffer.byteLength(name) + 2, address: address?.bytes };
 }
 
-/** @returns Undefined for what is neither an IP address nor a host name, such as a socket's path. */
+/**
+ * @returns Undefined for what is neither an IP address nor a host name, such as a socket's path.
+ */
 export function toHost(given: string, ttl: number): Host | undefined {
   const address = unmapped(given);
   const family = address.includes("%") ? 0 : isIP(address);
@@ -67,7 +69,9 @@ export function toHost(given: string, ttl: number): Host | undefined {
   return { type: "CNAME", record, name };
 }
 
-/** The IPv4 address in one such as `::ffff:10.0.0.7`, which dual-stack sockets report. Others stay. */
+/**
+ * The IPv4 address in one such as `::ffff:10.0.0.7`, which dual-stack sockets report. Others stay.
+ */
 export function unmapped(address: string): string {
   if (!/:ffff:/i.test(address) || address.includes("%") || isIP(address) !== 6) return address;
   const usual = new SocketAddress({ address, family: "ipv6" }).address;

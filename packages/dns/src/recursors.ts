@@ -43,7 +43,8 @@ export class Recursors {
   }
 
   /**
-   * Sends a query as it is, but with a random id and from a new port, which makes a response hard to forge.
+   * Sends a query as it is, but with a random id and from a new port, which makes a response hard
+   * to forge.
    *
    * @param questionEnd - The offset at which its only question ends.
    * @returns The response, with the id of the query. Undefined if no recursor has an answer, or

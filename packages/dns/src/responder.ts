@@ -9,7 +9,9 @@ import { Zone, type ZoneOptions } from "./zone.ts";
 
 /** Options of a `DnsServer`. */
 export interface DnsOptions extends ZoneOptions {
-  /** Servers that get the queries for other zones, in this order. @default none; those are refused */
+  /**
+   * Servers that get the queries for other zones, in this order. @default none; those are refused
+   */
   readonly recursors?: readonly Recursor[] | undefined;
   /** Queries that may wait for recursors; further ones get SERVFAIL. @default 512 */
   readonly maxForwardedQueries?: number | undefined;
@@ -20,8 +22,8 @@ export interface DnsOptions extends ZoneOptions {
   /** Called for each response, as for a counter. It must not throw. */
   readonly onResponse?: ((rcode: Rcode) => void) | undefined;
   /**
-   * Called for a response that may leave its client without an address: `denied` for lack of a permission,
-   * `truncated`, or an `alias` to an outside name without recursors. It must not throw.
+   * Called for a response that may leave its client without an address: `denied` for lack of a
+   * permission, `truncated`, or an `alias` to an outside name without recursors. It must not throw.
    */
   readonly onShortfall?: ((kind: "denied" | "truncated" | "alias") => void) | undefined;
   readonly logger?: Logger | undefined;
@@ -30,8 +32,8 @@ export interface DnsOptions extends ZoneOptions {
 /**
  * From a query to its response, or to undefined if it gets none now. It never throws.
  *
- * @param defer - Is called at once if the response has to wait for a recursor or for a part of the catalog.
- *   Without it, nothing is waited for.
+ * @param defer - Is called at once if the response has to wait for a recursor or for a part of the
+ *   catalog. Without it, nothing is waited for.
  */
 export type Responder = (
   packet: Buffer,
@@ -80,7 +82,8 @@ export function createResponder(
     return response;
   };
   const failed = (error: unknown, { question }: Query): Result => {
-    // Most addresses are not the catalog's, so an outage of the store must not end the host's reverse look-ups.
+    // Most addresses are not the catalog's, so an outage of the store must not end the host's
+    // reverse look-ups.
     if (error instanceof CatalogError && question?.labels.at(-1) === "arpa" && recursors)
       return { rcode: "REFUSED", isOutside: true };
     if (!(error instanceof CatalogError))

@@ -108,8 +108,8 @@ export class ResponseWriter {
   }
 
   /**
-   * Writes the answers and their additional records. @returns Whether all answers fit, or a sample that
-   * is enough.
+   * Writes the answers and their additional records.
+   * @returns Whether all answers fit, or a sample that is enough.
    */
   #writeAnswers(
     { aliases = [], answers = noRecords }: Result,

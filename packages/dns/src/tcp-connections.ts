@@ -15,7 +15,9 @@ const queriesPerTurn = 32;
 export class TcpConnections {
   readonly #respond: Responder;
   readonly #timers: Timers;
-  /** The open connections with their idle timers; the one that has been idle longest comes first. */
+  /**
+   * The open connections with their idle timers; the one that has been idle longest comes first.
+   */
   readonly #open = new Map<Duplex, Timer>();
   /** How many queries of a connection wait for recursors. */
   readonly #deferred = new WeakMap<Duplex, number>();

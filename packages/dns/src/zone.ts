@@ -1,8 +1,9 @@
 /**
  * Which names exist, and which of their records answer a question (RFC 1034 §4.3.2).
  *
- * Which parts of the catalog a name needs depends on what is found, as with an alias. So look-ups are
- * generators: they yield the name of a part before they read it, and resume when the part is in memory.
+ * Which parts of the catalog a name needs depends on what is found, as with an alias. So look-ups
+ * are generators: they yield the name of a part before they read it, and resume when the part is in
+ * memory.
  */
 import { catalogParts } from "@quorate/registry/internal";
 import { CatalogIndex, type CatalogReader } from "./catalog-index.ts";
@@ -109,7 +110,10 @@ export class Zone {
       );
   }
 
-  /** @param labels - In lower case. @returns A promise only if a part of the catalog has to be read first. */
+  /**
+   * @param labels - In lower case.
+   * @returns A promise only if a part of the catalog has to be read first.
+   */
   resolve(labels: readonly string[], type: number): Result | Promise<Result> {
     const isInZone = this.#contains(labels);
     const address = isInZone ? undefined : addressOfReverseName(labels);

@@ -5,7 +5,10 @@ const slabSize = 8192;
 /** Larger arrays are not cut from a slab: they would waste its rest. */
 const slabbedSizeMax = 2048;
 let slab = new ArrayBuffer(0);
-/** The offset of the first free byte of `slab`; "full" at first, so that nothing is allocated at import. */
+/**
+ * The offset of the first free byte of `slab`; "full" at first, so that nothing is allocated at
+ * import.
+ */
 let slabOffset = slabSize;
 
 /**

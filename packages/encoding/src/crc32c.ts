@@ -16,7 +16,10 @@ export function crc32c(bytes: Uint8Array, crc: number = 0): number {
   return ~update(bytes, ~crc) >>> 0;
 }
 
-/** Computes with signed numbers only: V8 drops its optimized loop each time that it meets a larger one. */
+/**
+ * Computes with signed numbers only: V8 drops its optimized loop each time that it meets a larger
+ * one.
+ */
 function update(bytes: Uint8Array, begun: number): number {
   const t = tables;
   const end = bytes.length;

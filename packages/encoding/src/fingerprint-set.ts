@@ -1,8 +1,8 @@
 /**
  * Remembers which byte strings or texts it has seen, in 16 to 32 bytes each, however long they are.
  *
- * It keeps 64 bits of a hash. Among a million keys, two are taken for one with a probability of 3 in 10^8.
- * The hash is not made to withstand keys that are chosen to collide.
+ * It keeps 64 bits of a hash. Among a million keys, two are taken for one with a probability of 3
+ * in 10^8. The hash is not made to withstand keys that are chosen to collide.
  */
 export class FingerprintSet {
   /** Pairs of halves; the first half of a fingerprint is never 0. */

@@ -299,7 +299,9 @@ export class Reader {
   }
 }
 
-/** Reads `[begin, end)` as UTF-8. O(length). @throws {@link DecodeError} unless it is well-formed. */
+/**
+ * Reads `[begin, end)` as UTF-8. O(length). @throws {@link DecodeError} unless it is well-formed.
+ */
 export function readUtf8(bytes: Uint8Array, begin: number, end: number): string {
   const text = parseUtf8(bytes, begin, end);
   if (typeof text === "number") throw new DecodeError("string is not UTF-8", text);

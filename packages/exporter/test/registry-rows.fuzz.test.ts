@@ -1,4 +1,7 @@
-/** Any client may write rows of the registry: none crashes a reader or takes more than linear time (S11). */
+/**
+ * Any client may write rows of the registry: none crashes a reader or takes more than linear time
+ * (S11).
+ */
 import assert from "node:assert/strict";
 import { parseInstance } from "@quorate/client";
 import { damage, fuzz, fuzzDamage } from "../../../test/support/fuzz.ts";

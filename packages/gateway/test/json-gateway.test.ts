@@ -171,7 +171,9 @@ test("a call ends when its client leaves, and when the time is up that it gave",
   });
 });
 
-/** Sends messages over a WebSocket. @returns What comes until it closes, and the code of its end. */
+/**
+ * Sends messages over a WebSocket. @returns What comes until it closes, and the code of its end.
+ */
 async function converse(
   url: string,
   messages: readonly (string | Uint8Array)[],

@@ -14,12 +14,14 @@ export interface WaitingHandshake {
 /**
  * Begins TLS handshakes, for a limited time in each turn of the event loop. Each takes several
  * milliseconds, and after an outage hundreds of clients connect at once: in one turn, their
- * handshakes would cost a leader its leadership. Hosts take turns, so that one that opens thousands of
- * connections delays only its own.
+ * handshakes would cost a leader its leadership. Hosts take turns, so that one that opens thousands
+ * of connections delays only its own.
  */
 export class HandshakeQueue {
   readonly #nowMillis: () => number;
-  /** Each host's handshakes, with the times at which they were added. The first host is served next. */
+  /**
+   * Each host's handshakes, with the times at which they were added. The first host is served next.
+   */
   readonly #hosts = new Map<string, Map<WaitingHandshake, number>>();
   #isScheduled = false;
   #hasAccepted = false;
@@ -30,9 +32,9 @@ export class HandshakeQueue {
   }
 
   /**
-   * Records a new connection. Node accepts only one per turn, so more may wait in the kernel, where we can
-   * neither measure their delay nor see which were abandoned. Handshakes pause until all of them are
-   * accepted.
+   * Records a new connection. Node accepts only one per turn, so more may wait in the kernel, where
+   * we can neither measure their delay nor see which were abandoned. Handshakes pause until all of
+   * them are accepted.
    */
   noteAccepted(): void {
     this.#hasAccepted = true;

@@ -1,7 +1,8 @@
 const maxStrikes = 2;
 
 /**
- * Limits the HTTP/2 pings of one connection, by the rule of grpc-go's server with `PermitWithoutStream`.
+ * Limits the HTTP/2 pings of one connection, by the rule of grpc-go's server with
+ * `PermitWithoutStream`.
  *
  * A ping that comes too soon after the previous one is a strike, and the third strike ends the
  * connection. When the server sends headers or data, the next ping is free and the strikes

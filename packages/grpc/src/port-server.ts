@@ -75,7 +75,10 @@ export type RefusedReason =
 
 const defaultFirstBytesTimeoutMillis = 10_000;
 const defaultMaxConnections = 16_384;
-/** The listen backlog. With Node's default of 511, a fleet that connects at once loses its first packets. */
+/**
+ * The listen backlog. With Node's default of 511, a fleet that connects at once loses its first
+ * packets.
+ */
 const backlog = 4_096;
 const defaultTcpKeepaliveMillis = 30_000;
 /** A client sends no more than this before the server has responded to its hello. */
@@ -84,9 +87,9 @@ const maxHelloBytes = 65_536;
 /**
  * One port for all protocols: the first bytes of a connection decide which server gets it.
  *
- * HTTP/2 with prior knowledge, and TLS with `h2` as the only protocol, go to the RPC server. Clients
- * that offer HTTP/1 as well, as curl, browsers and Prometheus do, want no RPC. Everything else counts
- * as HTTP/1, whose server responds to garbage with 400.
+ * HTTP/2 with prior knowledge, and TLS with `h2` as the only protocol, go to the RPC server.
+ * Clients that offer HTTP/1 as well, as curl, browsers and Prometheus do, want no RPC. Everything
+ * else counts as HTTP/1, whose server responds to garbage with 400.
  */
 export class PortServer {
   readonly #options: PortServerOptions;
@@ -131,7 +134,8 @@ export class PortServer {
   /**
    * Starts listening.
    *
-   * @param reserved - A server that listens at the address already, and its connections, which nobody has read.
+   * @param reserved - A server that listens at the address already, and its connections, which
+   *   nobody has read.
    * @returns The address, with the port that was chosen for 0.
    * @throws {@link ListenError} with one sentence that explains the problem.
    */
@@ -177,7 +181,9 @@ export class PortServer {
     this.#tlsServer?.setSecureContext(tls);
   }
 
-  /** @internal How long a connection has waited for its TLS handshake; 0 from the second call on. */
+  /**
+   * @internal How long a connection has waited for its TLS handshake; 0 from the second call on.
+   */
   takeWaitedMillis(peer: string): number {
     const millis = this.#waitedMillis.get(peer) ?? 0;
     this.#waitedMillis.delete(peer);
@@ -233,7 +239,8 @@ export class PortServer {
       isHandedOver = true;
       clearTimeout(timer);
     };
-    // The socket is read while it is queued, so that it closes without a handshake if the client gives up.
+    // The socket is read while it is queued, so that it closes without a handshake if the client
+    // gives up.
     const handshake: WaitingHandshake = {
       host: socket.remoteAddress ?? "",
       begin: (waitedMillis) => {

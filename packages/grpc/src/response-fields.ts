@@ -40,8 +40,8 @@ export function trailersOf(
 }
 
 /**
- * The last failure for each status code. An overloaded server sends the same failure to every client, and a
- * frozen list is encoded only once.
+ * The last failure for each status code. An overloaded server sends the same failure to every
+ * client, and a frozen list is encoded only once.
  */
 const lastFailures = new Map<StatusCode, { message: string; fields: readonly HeaderField[] }>();
 

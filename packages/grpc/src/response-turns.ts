@@ -13,7 +13,8 @@ export interface TurnWaiter {
 
 /**
  * Lets the large responses of one connection take turns. Their handlers wait before they compose
- * them, so a client that asks for much at once costs 1 MiB and one response, however slowly it reads.
+ * them, so a client that asks for much at once costs 1 MiB and one response, however slowly it
+ * reads.
  */
 export class ResponseTurns {
   readonly #stallMillis: number;
@@ -22,7 +23,9 @@ export class ResponseTurns {
   #hasProgress = false;
   #timer: NodeJS.Timeout | undefined;
 
-  /** @param stallMillis - The calls that wait are ended if the client reads nothing for this long. */
+  /**
+   * @param stallMillis - The calls that wait are ended if the client reads nothing for this long.
+   */
   constructor(stallMillis: number) {
     this.#stallMillis = stallMillis;
   }

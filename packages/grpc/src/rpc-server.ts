@@ -144,6 +144,8 @@ export interface BidiStream extends RpcStream {
 export interface RpcStatus {
   readonly code: StatusCode;
   readonly message: string;
-  /** An encoded `google.rpc.Status`, for `grpc-status-details-bin`. Only `Http2RpcServer` sends it. */
+  /**
+   * An encoded `google.rpc.Status`, for `grpc-status-details-bin`. Only `Http2RpcServer` sends it.
+   */
   readonly details?: Uint8Array;
 }

@@ -1,7 +1,10 @@
 import { InvalidOptionsError } from "./errors.ts";
 import type { RpcObserver } from "./rpc-server.ts";
 
-/** Settings of an RPC server, for both transports. Options that etcd has as flags have the names of the flags. */
+/**
+ * Settings of an RPC server, for both transports. Options that etcd has as flags have the names of
+ * the flags.
+ */
 export interface GrpcServerOptions {
   /**
    * Largest request message. Checked against its length prefix before any of it is stored, and
@@ -69,7 +72,8 @@ export interface GrpcServerDependencies {
   onHandlerError(path: string, error: unknown): void;
   readonly observer?: RpcObserver;
   /**
-   * Called with the time that data from sockets have waited to be handled. `GrpcJsServer` cannot measure it.
+   * Called with the time that data from sockets have waited to be handled. `GrpcJsServer` cannot
+   * measure it.
    */
   readonly onDelay?: (millis: number) => void;
 }

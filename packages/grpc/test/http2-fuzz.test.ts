@@ -13,7 +13,8 @@ async function rounds(
   count: number,
   round: (random: Random, server: TestServer) => Promise<void>,
 ): Promise<void> {
-  // Some clients never acknowledge the server's settings, and a busy machine must not end their rounds.
+  // Some clients never acknowledge the server's settings, and a busy machine must not end their
+  // rounds.
   const options = { answerTimeoutMillis: 60_000 };
   await TestServer.run(async (server) => {
     const crowd = 16;

@@ -522,7 +522,10 @@ describe("Http2RpcServer: responses that wait for the client", () => {
     });
   });
 
-  /** Opens calls whose handlers wait for their turn. @returns Their ids, and how many have responded. */
+  /**
+   * Opens calls whose handlers wait for their turn.
+   * @returns Their ids, and how many have responded.
+   */
   const answerInTurns = async (server: TestServer, client: RawClient) => {
     const ids = Array.from({ length: 2 * count }, () => client.newStream());
     client.send(...ids.map((id) => call(id, paths.hold)));

@@ -19,8 +19,8 @@ export interface ConnectionLimits {
 interface Group {
   count: number;
   /**
-   * The connections that may be closed, the longest idle first. One that waits for a response is left
-   * out meanwhile.
+   * The connections that may be closed, the longest idle first. One that waits for a response is
+   * left out meanwhile.
    */
   readonly candidates: Set<Connection>;
 }
@@ -36,7 +36,10 @@ interface Connection {
   seenBytes: number;
 }
 
-/** The open connections of a listener, within their limits. Each call takes constant time on average. */
+/**
+ * The open connections of a listener, within their limits. Each call takes constant time on
+ * average.
+ */
 export class BoundedConnections {
   readonly #limits: ConnectionLimits;
   readonly #all: Group = { count: 0, candidates: new Set() };
@@ -89,7 +92,9 @@ export class BoundedConnections {
     connection.response = response;
   }
 
-  /** A connection that was used since the last look gets a second chance, as a page of memory does. */
+  /**
+   * A connection that was used since the last look gets a second chance, as a page of memory does.
+   */
   #closeIdlest({ candidates }: Group): boolean {
     for (const connection of candidates) {
       const { socket, response, groups } = connection;

@@ -57,8 +57,8 @@ export function guardOf(settings: GuardSettings): GuardOptions {
 }
 
 /**
- * The guard of a site for browsers. Unlike {@link guardOf} it never accepts an unknown name, because a
- * page that has rebound its name sends its GET requests without an `Origin`.
+ * The guard of a site for browsers. Unlike {@link guardOf} it never accepts an unknown name,
+ * because a page that has rebound its name sends its GET requests without an `Origin`.
  *
  * @param ownHosts - Besides `localhost` and the name of this machine; as names or URLs.
  */
@@ -83,7 +83,9 @@ export const securityHeaders: readonly (readonly [string, string])[] = Object.en
   "Cache-Control": "no-store",
 });
 
-/** The last `Host` header that each guard has accepted without an `Origin`. Most requests repeat it. */
+/**
+ * The last `Host` header that each guard has accepted without an `Origin`. Most requests repeat it.
+ */
 const usualHosts = new WeakMap<GuardOptions, string>();
 
 /**
@@ -135,7 +137,9 @@ export function setSecurityHeaders(response: ServerResponse): void {
   for (const [name, value] of securityHeaders) response.setHeader(name, value);
 }
 
-/** Whether {@link admitRequest} would admit a request, and do nothing but set the common headers. */
+/**
+ * Whether {@link admitRequest} would admit a request, and do nothing but set the common headers.
+ */
 export function isPlainRequest(options: GuardOptions, request: IncomingMessage): boolean {
   const { host = "", origin } = request.headers;
   if (origin !== undefined || request.method === "OPTIONS" || options.corsOrigins.includes("*"))
@@ -143,7 +147,9 @@ export function isPlainRequest(options: GuardOptions, request: IncomingMessage):
   return request.socket instanceof TLSSocket || isHostAllowed(options, host, origin);
 }
 
-/** {@link isPlainRequest} for one with this `Host`, without `Origin` and TLS, that is no preflight. */
+/**
+ * {@link isPlainRequest} for one with this `Host`, without `Origin` and TLS, that is no preflight.
+ */
 export function isPlainHost(options: GuardOptions, host: string): boolean {
   return !options.corsOrigins.includes("*") && isHostAllowed(options, host, undefined);
 }

@@ -5,7 +5,9 @@ export class HttpError extends Error {
   /** Whether the server is at fault, so that the error is logged. */
   readonly isFailure: boolean;
 
-  /** @param options - `isFailure` is false for a caller's mistake that a protocol gives the status 500. */
+  /**
+   * @param options - `isFailure` is false for a caller's mistake that a protocol gives the status 500.
+   */
   constructor(status: number, message: string, options: { readonly isFailure?: boolean } = {}) {
     super(message);
     this.isFailure = options.isFailure ?? status === 500;

@@ -36,8 +36,9 @@ export class HttpListener {
     logger: Logger = noopLogger,
     tls?: ListenTls,
   ) {
-    // With Node's five seconds, a client that calls at that interval would often find its connection reset.
-    // Node's limit for a head, 16 KiB, would refuse a heartbeat with a stack trace as its note.
+    // With Node's five seconds, a client that calls at that interval would often find its
+    // connection reset. Node's limit for a head, 16 KiB, would refuse a heartbeat with a stack
+    // trace as its note.
     const http = createServer({ keepAliveTimeout: 600_000, maxHeaderSize: 128 * 1024 }, handler);
     this.scheme = tls === undefined ? "http" : "https";
     this.#http = http;
@@ -65,7 +66,10 @@ export class HttpListener {
     this.#port.once("listening", () => http.emit("listening"));
   }
 
-  /** TLS options for calls to other instances with the same settings: this certificate, and these CAs. */
+  /**
+   * TLS options for calls to other instances with the same settings: this certificate, and these
+   * CAs.
+   */
   get peerTls(): ConnectionOptions | undefined {
     return this.#certificates?.client;
   }

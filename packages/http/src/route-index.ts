@@ -46,7 +46,9 @@ export class RouteIndex {
       );
   }
 
-  /** The first route with this method and path. HEAD gets the route of GET, unless one names HEAD. */
+  /**
+   * The first route with this method and path. HEAD gets the route of GET, unless one names HEAD.
+   */
   // Hot: once for every request.
   find(method: string, given: string): Match | undefined {
     const path = this.#withoutFinalSlash(given);

@@ -115,7 +115,9 @@ export function routesOf(
   );
 }
 
-/** Ends a request with an error. The text of an unexpected one goes to the log, never to the caller. */
+/**
+ * Ends a request with an error. The text of an unexpected one goes to the log, never to the caller.
+ */
 export function fail(
   { describe, respondWithError = respondWithLine }: Omit<RouteTable, "routes">,
   { request, response, path }: Pick<Call, "request" | "response" | "path">,

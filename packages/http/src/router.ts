@@ -27,7 +27,9 @@ export interface Router {
   (request: IncomingMessage, response: ServerResponse, next?: () => void): void;
   /** All routes, with their whole paths. */
   readonly routes: readonly Route[];
-  /** The shortcuts of the routes, behind the guard, for `HttpListener`; undefined if none has one. */
+  /**
+   * The shortcuts of the routes, behind the guard, for `HttpListener`; undefined if none has one.
+   */
   readonly shortcut?: Shortcut | undefined;
 }
 
@@ -43,10 +45,12 @@ interface Routing {
 /**
  * Serves tables of routes behind the guard.
  *
- * - The first route whose method and path fit gets a request. HEAD is served as GET, without a body.
+ * - The first route whose method and path fit gets a request. HEAD is served as GET, without a
+ *   body.
  * - A final slash is ignored, unless a route has the path with it.
  * - A path that has only other methods gets 405 with `Allow`.
- * - An unknown path gets 404 from the first table whose root it is below, or else from the first table.
+ * - An unknown path gets 404 from the first table whose root it is below, or else from the first
+ *   table.
  */
 export function createRouter(tables: readonly RouteTable[], options: RouterOptions): Router {
   const routes = routesOf(tables);

@@ -1,15 +1,16 @@
 /**
  * Responds to the simplest requests without `node:http`, whose streams cost more than a heartbeat.
  *
- * `node:http` keeps the connection, with its limits and timeouts. This only stands between the socket
- * and its parser, and holds back a request if all of these are true:
+ * `node:http` keeps the connection, with its limits and timeouts. This only stands between the
+ * socket and its parser, and holds back a request if all of these are true:
  *
  * - The chunk is exactly one request, without a body, in the strict form of `parseFields`.
- * - `node:http` has responded to at least one request of the connection, and to all that it was given.
+ * - `node:http` has responded to at least one request of the connection, and to all that it was
+ *   given.
  * - The shortcut has a response at once.
  *
- * To know where requests begin, it follows the lengths of those it passes on. At the first chunk that
- * it does not fully understand, it leaves the connection for good.
+ * To know where requests begin, it follows the lengths of those it passes on. At the first chunk
+ * that it does not fully understand, it leaves the connection for good.
  */
 import type { Server } from "node:http";
 import type { Socket } from "node:net";
@@ -43,8 +44,8 @@ const fieldLine = /^([\w-]+): ([!-~](?:[ -~]*[!-~])?)?$/;
 const unusualNames = ["transfer-encoding", "upgrade", "expect", "proxy-connection"];
 
 /**
- * Lets a shortcut respond to simple requests before `node:http` parses them. Call it before the server
- * listens.
+ * Lets a shortcut respond to simple requests before `node:http` parses them. Call it before the
+ * server listens.
  */
 export function addShortcut(server: Server, shortcut: Shortcut): void {
   const connections = new WeakMap<Socket, Connection>();
@@ -132,8 +133,8 @@ class Connection {
 }
 
 /**
- * Parses header lines; undefined unless each name comes once, with a value in ASCII, and the connection
- * stays open.
+ * Parses header lines; undefined unless each name comes once, with a value in ASCII, and the
+ * connection stays open.
  */
 function parseFields(text: string): Fields | undefined {
   const values = new Map<string, string>();

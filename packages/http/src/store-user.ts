@@ -51,8 +51,8 @@ export function storeUser<Client extends StoreClient<Client>>(
 }
 
 /**
- * The store's token for a caller; undefined if the caller is anonymous, as all are to a store without
- * users.
+ * The store's token for a caller; undefined if the caller is anonymous, as all are to a store
+ * without users.
  */
 async function tokenOf(
   own: StoreClient<unknown>,

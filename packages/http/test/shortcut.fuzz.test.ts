@@ -1,4 +1,6 @@
-/** A server with shortcuts must send the same bytes as `node:http` alone, and have the same effects. */
+/**
+ * A server with shortcuts must send the same bytes as `node:http` alone, and have the same effects.
+ */
 import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import { Duplex } from "node:stream";

@@ -11,7 +11,10 @@ import {
 import { historyOf, type Draw } from "./random-history.ts";
 import { timeline, type RegisterOperation } from "./timeline.ts";
 
-/** Makes a history like that of a real workload: five clients on one register, with some results lost. */
+/**
+ * Makes a history like that of a real workload: five clients on one register, with some results
+ * lost.
+ */
 function longHistory(options: {
   readonly operations: number;
   readonly lostShare: number;

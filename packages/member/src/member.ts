@@ -64,7 +64,9 @@ import { ProposalRouter } from "./proposals/proposal-router.ts";
 import { ListenedRead, ReadQueue, type QueuedRead, type ReadListener } from "./reads/read-queue.ts";
 import { RequestSpans } from "./request-spans.ts";
 
-/** One replica of the store: consensus, log, state and leases, on injected time, disk and network. */
+/**
+ * One replica of the store: consensus, log, state and leases, on injected time, disk and network.
+ */
 export class Member {
   readonly state: StateMachine;
   readonly leases: LeaseRouter;
@@ -117,7 +119,8 @@ export class Member {
       read: (read) => this.read(read),
       readUrgent: (read) => this.readUrgent(read),
       remoteLeader: () => (this.leader === memberId ? undefined : this.leader),
-      // `isLeader` changes with the next Ready, but a message of a new leader changes the term at once.
+      // `isLeader` changes with the next Ready, but a message of a new leader changes the term at
+      // once.
       leadingTerm: () => (this.isLeader && raft.leader === memberId ? raft.term : undefined),
       isRestoring: () => this.isRestoring,
       isQuarantined: () => this.isQuarantined,
@@ -203,7 +206,8 @@ export class Member {
       this.#logCompactor,
       this.#directory,
       this.#joining,
-      // Before the router: a new connection begins with the history, then what the peer has promised.
+      // Before the router: a new connection begins with the history, then what the peer has
+      // promised.
       this.#divergenceCheck,
       staleDataCheck,
       this.#router,
@@ -293,7 +297,9 @@ export class Member {
     return this.#divergenceCheck.diverged;
   }
 
-  /** The last terms of this member's log, for comparing it with that of a member that is no peer. */
+  /**
+   * The last terms of this member's log, for comparing it with that of a member that is no peer.
+   */
   get recentHistory(): string {
     return this.#divergenceCheck.recentHistory;
   }

@@ -34,7 +34,9 @@ import {
   type StorageOptions,
 } from "./storage.ts";
 
-/** The settings of a member that concern its files. Undefined: the default of the log or the store. */
+/**
+ * The settings of a member that concern its files. Undefined: the default of the log or the store.
+ */
 export interface NodeStorageOptions extends Omit<StorageOptions, "bootstrap"> {
   readonly walSegmentBytes?: number | undefined;
   readonly bootstrapDefragmentBytes?: number;

@@ -39,8 +39,8 @@ export class PeerReceiver implements PeerHandler, MemberPart {
   /** This member has found out that its disk lost something: it does no more harm until it ends. */
   #isStale = false;
   /**
-   * Peer events that are deferred while the term history is being read, since no peer can be checked without
-   * it.
+   * Peer events that are deferred while the term history is being read, since no peer can be
+   * checked without it.
    */
   #held: (() => void)[] | undefined;
 

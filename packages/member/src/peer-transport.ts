@@ -43,7 +43,10 @@ export interface PeerTransport {
   send(to: MemberId, kind: FrameKind, chunks: readonly Uint8Array[]): boolean;
   /** Connects to new peers and disconnects from those no longer listed. */
   setPeers(peers: readonly PeerAddress[]): void;
-  /** The time since which a peer has been connected, in monotonic milliseconds; undefined when it is not. */
+  /**
+   * The time since which a peer has been connected, in monotonic milliseconds; undefined when it is
+   * not.
+   */
   connectedSince(memberId: MemberId): number | undefined;
   /**
    * Streams a snapshot to a peer on a connection of its own, with back-pressure.

@@ -146,7 +146,9 @@ export async function openStorage(
 /** The directory, inside a data directory, in which a restore builds the member. */
 export const restoringName = "restoring";
 
-/** The socket in a data directory at which its process accepts the requests of `quoratectl recover`. */
+/**
+ * The socket in a data directory at which its process accepts the requests of `quoratectl recover`.
+ */
 export const recoverySocketName = "recovery.sock";
 
 /** A member that started on what a restore has left would begin an empty cluster. */

@@ -53,7 +53,10 @@ function term3From(index: number): Partial<DataReport> {
   return { history: history.encode(), lastTerm: 3, voters: 5 };
 }
 
-/** The process "x", whose peer URLs lead to these reports. `events` gets its orders to them, and its warnings. */
+/**
+ * The process "x", whose peer URLs lead to these reports. `events` gets its orders to them, and its
+ * warnings.
+ */
 async function processBeside(
   peers: Record<string, Report>,
   events: string[] = [],

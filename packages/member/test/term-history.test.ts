@@ -7,7 +7,9 @@ import { FrameKind } from "../src/frame-kind.ts";
 import { isUnusableData, LastCopyError } from "../src/internal.ts";
 import { SimCluster } from "./support/sim-cluster.ts";
 
-/** A log such as "1 2 2a": each word is a term and the data of an entry, and "-" is a compacted one. */
+/**
+ * A log such as "1 2 2a": each word is a term and the data of an entry, and "-" is a compacted one.
+ */
 function historyOf(log: string, uncommitted = 0): TermHistory {
   const entries = log.split(" ").flatMap((word, at): Entry[] => {
     if (word === "-") return [];

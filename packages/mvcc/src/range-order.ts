@@ -37,7 +37,9 @@ export function pairOrderOf(target: SortTarget, isDescending: boolean): PairOrde
   }
 }
 
-/** Whether the answer is the pairs of the range as the index has them: in key order, none dropped. */
+/**
+ * Whether the answer is the pairs of the range as the index has them: in key order, none dropped.
+ */
 export function isInKeyOrder(query: RangeQuery): boolean {
   const isSortedByKey = (query.sortTarget ?? "key") === "key" && query.sortOrder !== "descend";
   return isSortedByKey && !hasFilters(query);

@@ -49,8 +49,8 @@ export interface RangeResult {
  * Reads a range piece by piece at one pinned revision.
  *
  * Some answers need preparation: the pairs have to be sorted, or the keys of an old revision
- * counted. `step` does that in slices; whatever is left of it is done at once by the first call that
- * needs it.
+ * counted. `step` does that in slices; whatever is left of it is done at once by the first call
+ * that needs it.
  *
  *     while (!cursor.step(1000)) await nextTurn();
  *     while (!cursor.isDone) send(cursor.next(1000));

@@ -148,7 +148,8 @@ export class SortedCursor implements RangeCursor {
     const { main, sub, create, version } = found;
     const row = this.#target === "value" ? this.#source.reader.row(main, sub) : undefined;
     const value = row === undefined ? undefined : decodeStored(row).value;
-    // Rows that are kept count twice, as in a response. A sort that took all room would leave none for other requests.
+    // Rows that are kept count twice, as in a response. A sort that took all room would leave none
+    // for other requests.
     const copyBytes = this.#pairs.size < this.#limit ? (row?.length ?? 0) : 0;
     this.#budget?.take(row?.length ?? key.length, copyBytes);
     this.#pairs.add({ key, main, sub, create, version, row, value });

@@ -48,7 +48,10 @@ export class StoreTxn implements WriteTxn {
    * list.
    */
   #events: WatchEvent[] = noEvents;
-  /** Whether its events were dropped for lack of memory, so that watchers must read them from the store. */
+  /**
+   * Whether its events were dropped for lack of memory, so that watchers must read them from the
+   * store.
+   */
   hasDroppedEvents = false;
   readonly #host: TxnHost;
   #revision: Revision;

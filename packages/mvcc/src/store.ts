@@ -306,8 +306,8 @@ export class MvccStore implements TxnHost, RangeSource, LogSource, HashSource {
   }
 
   /**
-   * Opens a snapshot of the backend. A removal would make the file grow meanwhile by every page that
-   * it changes, so it waits: for two minutes at most, and not for one snapshot after another.
+   * Opens a snapshot of the backend. A removal would make the file grow meanwhile by every page
+   * that it changes, so it waits: for two minutes at most, and not for one snapshot after another.
    */
   async openSnapshot(): Promise<OpenSnapshot> {
     const snapshot = await this.backend.openSnapshot();

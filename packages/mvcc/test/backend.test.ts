@@ -315,7 +315,9 @@ class ComparedBackend {
     }
   }
 
-  /** Compares the rows by scan and one by one, as reads of single rows may be served from memory. */
+  /**
+   * Compares the rows by scan and one by one, as reads of single rows may be served from memory.
+   */
   #compare(after: string): void {
     const found: string[] = [];
     for (const bucket of bucketNames) {

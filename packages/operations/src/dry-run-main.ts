@@ -1,4 +1,7 @@
-/** The child process that computes one dry run of the HTTP API. `api/dry-runner.ts` starts and ends it. */
+/**
+ * The child process that computes one dry run of the HTTP API. `api/dry-runner.ts` starts and ends
+ * it.
+ */
 import { HttpError } from "@quorate/http";
 import { decodeText, messageOf } from "@quorate/platform";
 import { parse as parseYaml } from "yaml";

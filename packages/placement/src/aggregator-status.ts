@@ -3,8 +3,8 @@ import type { MatcherStatus } from "@quorate/rule-store";
 import type { Explosion } from "./series-counts.ts";
 
 /**
- * The JSON body of an aggregator instance's `GET /status`. The aggregator writes it; `quoratectl`, the
- * doctor and the console read it.
+ * The JSON body of an aggregator instance's `GET /status`. The aggregator writes it; `quoratectl`,
+ * the doctor and the console read it.
  *
  * An optional field is absent while the instance starts, or in the response of an earlier release.
  */
@@ -23,7 +23,10 @@ export interface AggregatorStatus {
   readonly lostStateMillis?: number | undefined;
   /** Why windows wait beyond the lateness. Only the leader has it. */
   readonly windowsWaitFor?: string | undefined;
-  /** The senders whose samples arrive late, so that the results that they feed wait. Only the leader has it. */
+  /**
+   * The senders whose samples arrive late, so that the results that they feed wait. Only the leader
+   * has it.
+   */
   readonly lateSenders?:
     | readonly { readonly sender: string; readonly behindSeconds: number }[]
     | undefined;
@@ -31,7 +34,10 @@ export interface AggregatorStatus {
   readonly newestSampleAgeSeconds?: number | undefined;
   /** Why the instance cannot use the store, and therefore accepts no samples. */
   readonly storeProblem?: string | undefined;
-  /** How long the store has been silent, while the instance accepts samples with the rules from before. */
+  /**
+   * How long the store has been silent, while the instance accepts samples with the rules from
+   * before.
+   */
   readonly oldRulesSeconds?: number | undefined;
   /** Why the instance neither leads nor gets the leader's log. */
   readonly startProblem?: string | undefined;
@@ -127,7 +133,9 @@ export interface LeftOutStatus {
 
 /** How an instance stands between its senders and receivers. */
 export interface LayoutStatus {
-  /** Whether a receiver lacks the series that no rule names, only because `--originals` is unset. */
+  /**
+   * Whether a receiver lacks the series that no rule names, only because `--originals` is unset.
+   */
   readonly dropsByDefault: boolean;
   readonly loops: readonly LoopStatus[];
 }
@@ -151,7 +159,10 @@ export type AggregatorState =
   | "leader"
   | "follower";
 
-/** The progress of all windows of one length. Times are in ISO 8601, and null before the first window. */
+/**
+ * The progress of all windows of one length. Times are in ISO 8601, and null before the first
+ * window.
+ */
 export interface WindowStatus {
   /** The length of the windows, such as `1m`. */
   readonly window: string;
@@ -164,11 +175,19 @@ export interface WindowStatus {
 /** How fresh one kind of data is at a receiver. */
 export interface FreshnessStatus {
   readonly kind: "results" | "pass-through";
-  /** The age of the newest sample that it has accepted from this leader; absent before the first. */
+  /**
+   * The age of the newest sample that it has accepted from this leader; absent before the first.
+   */
   readonly ageSeconds?: number | undefined;
-  /** The timestamp of the newest sample that the receiver accepted, so that any clock can tell its age. */
+  /**
+   * The timestamp of the newest sample that the receiver accepted, so that any clock can tell its
+   * age.
+   */
   readonly newestMillis?: number | undefined;
-  /** The expected age of that sample, given the windows, the lateness, and the time with nothing to send. */
+  /**
+   * The expected age of that sample, given the windows, the lateness, and the time with nothing to
+   * send.
+   */
   readonly usualAgeSeconds?: number | undefined;
   /** How long it has lacked samples of any tenant, beyond the lateness; 0 if none are due. */
   readonly overdueSeconds: number;

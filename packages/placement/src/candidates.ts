@@ -1,7 +1,8 @@
 /**
- * Keeps a placement readable for the instances that run. Instances of earlier releases cannot read one that
- * keeps histograms whole, and would go on with the shards that they had. Each running instance is a
- * candidate in its shard set's election, and marks the value of its key if it can read such a placement.
+ * Keeps a placement readable for the instances that run. Instances of earlier releases cannot read
+ * one that keeps histograms whole, and would go on with the shards that they had. Each running
+ * instance is a candidate in its shard set's election, and marks the value of its key if it can
+ * read such a placement.
  */
 import type { KeyValue } from "@quorate/client";
 import { parseFields } from "@quorate/platform";
@@ -9,7 +10,10 @@ import { InvalidPlacementError } from "./errors.ts";
 import type { Placement } from "./placement.ts";
 import { otherWorkersProblem } from "./workers.ts";
 
-/** The value of an instance's key in the election of its shard set. @param replica - The name of its log. */
+/**
+ * The value of an instance's key in the election of its shard set.
+ * @param replica - The name of its log.
+ */
 export function encodeCandidate(id: string, url: string, replica?: string): string {
   return JSON.stringify({ id, url, wholeHistograms: true, replica });
 }
@@ -19,8 +23,10 @@ export function encodeCandidate(id: string, url: string, replica?: string): stri
  *
  * @param keys - The keys of all shard sets.
  * @param isNew - Whether the placement is being created.
- * @returns The placement; a new one is sharded by series while an instance of an earlier release runs.
- * @throws {@link InvalidPlacementError} if an existing placement has an instance that may be of an earlier release.
+ * @returns The placement; a new one is sharded by series while an instance of an earlier release
+ *   runs.
+ * @throws {@link InvalidPlacementError} if an existing placement has an instance that may be of an
+ *   earlier release.
  */
 export function fitToCandidates(
   placement: Placement,
@@ -51,8 +57,8 @@ export function fitToCandidates(
 }
 
 /**
- * Checks that each shard set of a first placement inherits the open windows and unsent results, unless none
- * of its instances runs yet.
+ * Checks that each shard set of a first placement inherits the open windows and unsent results,
+ * unless none of its instances runs yet.
  *
  * @param keys - The keys of shard set 0, which all instances form until then.
  * @throws {@link InvalidPlacementError}

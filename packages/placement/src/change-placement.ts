@@ -23,7 +23,9 @@ export interface SwitchOptions {
   readonly nowMillis: number;
   /** The longest window of the rules. A switch is at a multiple of it. @default the placement's */
   readonly windowMillis?: number;
-  /** The least time until the switch, in which instances must learn of the change. @default 10000 */
+  /**
+   * The least time until the switch, in which instances must learn of the change. @default 10000
+   */
   readonly leadMillis?: number;
 }
 
@@ -32,7 +34,10 @@ export const defaultLeadMillis = 10_000;
 
 type Member = Omit<Instance, "shards">;
 
-/** A change in progress: the placement before it, the time of its switch, and the members being edited. */
+/**
+ * A change in progress: the placement before it, the time of its switch, and the members being
+ * edited.
+ */
 interface Draft {
   readonly placement: Placement;
   readonly atMillis: number;
@@ -106,8 +111,8 @@ export function removeInstances(
 }
 
 /**
- * Replaces instances one for one: each new instance gets the shards of an old one at the next switch. An
- * instance that was replaced and still has shards can come back.
+ * Replaces instances one for one: each new instance gets the shards of an old one at the next
+ * switch. An instance that was replaced and still has shards can come back.
  *
  * @throws {@link InvalidPlacementError}; {@link InstanceNotPlacedError}
  */
@@ -146,8 +151,9 @@ export function replaceInstances(
 }
 
 /**
- * Puts all series of a histogram into one shard from the next switch on, as in a new placement. Most
- * series of histograms then change their shard. Does nothing if that is already planned or done.
+ * Puts all series of a histogram into one shard from the next switch on, as in a new placement.
+ * Most series of histograms then change their shard. Does nothing if that is already planned or
+ * done.
  */
 export function upgradePlacement(placement: Placement, options: SwitchOptions): Placement {
   const draft = start(placement, options);
@@ -160,7 +166,8 @@ function start(given: Placement, options: SwitchOptions): Draft {
   const hasMoves = settled.instances.some(({ shards }) =>
     shards.some(({ cutoverMillis, cutoffMillis }) => cutoverMillis + (cutoffMillis ?? 0) > 0),
   );
-  // Do not shorten the window while shards are moving: a former owner may still have to send a long one.
+  // Do not shorten the window while shards are moving: a former owner may still have to send a long
+  // one.
   const leastMillis = hasMoves || (settled.wholeHistogramsMillis ?? 0) > 0 ? given.windowMillis : 0;
   const windowMillis = Math.max(leastMillis, options.windowMillis ?? given.windowMillis);
   const placement = { ...settled, windowMillis };

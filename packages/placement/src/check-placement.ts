@@ -9,7 +9,10 @@ const maxWeight = 1_000_000;
 
 type Settings = Pick<Placement, "shardCount" | "replicas" | "windowMillis">;
 
-/** Validates a placement. @returns Its problems, as sentences without a full stop; empty if it is valid. */
+/**
+ * Validates a placement.
+ * @returns Its problems, as sentences without a full stop; empty if it is valid.
+ */
 export function placementProblems(placement: Placement): readonly string[] {
   const problems = [...settingProblems(placement), ...instanceProblems(placement)];
   if (problems.length > 0) return problems;

@@ -83,7 +83,9 @@ export class PlacementConflictError extends PlacementError {
   }
 }
 
-/** The store did not say whether it made the change, which may still happen. `cause` is its error. */
+/**
+ * The store did not say whether it made the change, which may still happen. `cause` is its error.
+ */
 export class PlacementChangeUnknownError extends PlacementError {
   override readonly name = "PlacementChangeUnknownError";
   override readonly code = "outcome-unknown";

@@ -4,8 +4,8 @@ import type { Instance } from "./placement.ts";
  * Forms shard sets of instances with the same weight and different isolation groups.
  *
  * Neighbours in the list are put together if that is valid. Otherwise the instances are sorted by
- * isolation group and dealt out in turn. Then no set gets two of one group, unless that group has more
- * instances than there are sets:
+ * isolation group and dealt out in turn. Then no set gets two of one group, unless that group has
+ * more instances than there are sets:
  *
  *   rack 1: a, b    rack 2: c, d    becomes a + c, b + d
  *

@@ -9,7 +9,10 @@ export function formatRanges(ids: readonly number[]): string {
   return ranges.map(([first, last]) => (first === last ? `${first}` : `${first}-${last}`)).join();
 }
 
-/** Parses the output of {@link formatRanges}; undefined for any other text, or an id of `limit` or more. */
+/**
+ * Parses the output of {@link formatRanges}; undefined for any other text, or an id of `limit` or
+ * more.
+ */
 export function parseRanges(text: string, limit: number): readonly number[] | undefined {
   const ids: number[] = [];
   for (const range of text.split(",")) {

@@ -1,10 +1,10 @@
 /**
  * Converts between a placement and its layout at one point in time.
  *
- * A placement lists times for each shard of each instance. A change is easier to make on a layout, which
- * only says who is in which shard set and which set owns which shard. So a change reads the layout in
- * force just before its switch, computes the wanted one, and writes the difference back as times. Moves
- * planned for the switch or later are replaced; earlier ones stay:
+ * A placement lists times for each shard of each instance. A change is easier to make on a layout,
+ * which only says who is in which shard set and which set owns which shard. So a change reads the
+ * layout in force just before its switch, computes the wanted one, and writes the difference back
+ * as times. Moves planned for the switch or later are replaced; earlier ones stay:
  *
  *   switch 12:05, planned at 12:03    shard 7 from set 1 to set 2
  *   switch 12:05, planned at 12:04    shard 7 stays on set 1    the first plan is void

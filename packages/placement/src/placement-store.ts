@@ -39,7 +39,9 @@ export interface PlacementStoreOptions extends Omit<SwitchOptions, "nowMillis" |
   readonly windowMillis?: number;
   /** The prefix of all the aggregator's keys. @default "quorate-aggregator/" */
   readonly prefix?: string;
-  /** The clock that decides which shard moves are pending and which are over. @default the client's */
+  /**
+   * The clock that decides which shard moves are pending and which are over. @default the client's
+   */
   readonly clock?: Clock;
 }
 
@@ -60,7 +62,10 @@ export interface PlacementChangeOptions extends CallOptions {
   readonly isDryRun?: boolean;
 }
 
-/** Computes a new placement from the current one, as `addInstances` does. May be called more than once. */
+/**
+ * Computes a new placement from the current one, as `addInstances` does. May be called more than
+ * once.
+ */
 export type PlacementEdit = (placement: Placement, times: SwitchOptions) => Placement;
 
 /** The outcome of a conditional write. If it failed, `present` is the key's current value. */
@@ -72,9 +77,15 @@ interface WriteResult {
 
 /** The window length to assume when no rule has a longer one. */
 const defaultWindowMillis = 60_000;
-/** Behind routers, a new owner gets a shard's samples only from the change on, and needs two of each counter. */
+/**
+ * Behind routers, a new owner gets a shard's samples only from the change on, and needs two of each
+ * counter.
+ */
 const routedLeadMillis = 120_000;
-/** The most attempts of a change that loses races with others, and the backoff that each attempt adds. */
+/**
+ * The most attempts of a change that loses races with others, and the backoff that each attempt
+ * adds.
+ */
 const maxAttempts = 20;
 const retryMillis = 10;
 /** How often a transaction is resent while its outcome is unknown, and the pause in between. */
@@ -184,10 +195,11 @@ export class PlacementStore {
   }
 
   /**
-   * Changes the placement. After a concurrent change, the edit is applied again to the new placement.
+   * Changes the placement. After a concurrent change, the edit is applied again to the new
+   * placement.
    *
-   * @throws {@link PlacementNotFoundError}; {@link PlacementConflictError}; what the edit throws; {@link
-   *   PlacementChangeUnknownError}; errors of the client.
+   * @throws {@link PlacementNotFoundError}; {@link PlacementConflictError}; what the edit throws;
+   *   {@link PlacementChangeUnknownError}; errors of the client.
    */
   async change(
     edit: PlacementEdit,
@@ -247,8 +259,8 @@ export class PlacementStore {
 
   /**
    * Yields the current placement and then every new one; undefined while there is none. The watch
-   * survives outages, compactions and restores of the store. An unreadable value is logged and skipped.
-   * Leaving the loop or aborting the signal ends it.
+   * survives outages, compactions and restores of the store. An unreadable value is logged and
+   * skipped. Leaving the loop or aborting the signal ends it.
    *
    * @throws Permanent errors of the client, such as a missing permission.
    */
@@ -274,7 +286,9 @@ export class PlacementStore {
     }
   }
 
-  /** Creates the `age` option of {@link watch}, which measures how stale the watch may be. @internal */
+  /**
+   * Creates the `age` option of {@link watch}, which measures how stale the watch may be. @internal
+   */
   watchAge(): WatchAge {
     return new WatchAge(this.client, this.#key);
   }
@@ -393,8 +407,8 @@ export class PlacementStore {
 
   /**
    * Copies the records of sent windows from shard set 0, which all instances formed before
-   * the first placement, to each new set. The new sets continue from there, and it shows a new instance
-   * that others have state.
+   * the first placement, to each new set. The new sets continue from there, and it shows a new
+   * instance that others have state.
    *
    * @returns The condition that the same replicas are still in sync.
    */

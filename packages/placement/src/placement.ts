@@ -1,14 +1,15 @@
 /**
  * A placement says which instance owns which shards, from when and until when.
  *
- * Instances with the same shards are replicas of each other and form a shard set. A change never takes
- * effect at once, but at a switch: a time in the near future at which a window begins.
+ * Instances with the same shards are replicas of each other and form a shard set. A change never
+ * takes effect at once, but at a switch: a time in the near future at which a window begins.
  *
  *   shard 7 on "a", of set 1    until 12:05
  *   shard 7 on "c", of set 2    from 12:05
  *
- * So nobody has to act at the switch, and every reader can tell who owns a shard at any time. The states
- * of shards repeat this in M3's terms, as of the moment when the placement was read or written.
+ * So nobody has to act at the switch, and every reader can tell who owns a shard at any time. The
+ * states of shards repeat this in M3's terms, as of the moment when the placement was read or
+ * written.
  */
 
 /** All instances and the shards that they own. A placement is immutable. */
@@ -22,8 +23,9 @@ export interface Placement {
   /** The highest shard set number used so far. Numbers are never reused. */
   readonly lastShardSet: number;
   /**
-   * The time from which all series of a classic histogram or summary are in one shard; 0 if they always
-   * were. Absent in a placement of an earlier release, where each series has a shard of its own.
+   * The time from which all series of a classic histogram or summary are in one shard; 0 if they
+   * always were. Absent in a placement of an earlier release, where each series has a shard of its
+   * own.
    */
   readonly wholeHistogramsMillis?: number;
   /** All instances, including those that are leaving or have just left. */
@@ -36,7 +38,9 @@ export interface NewInstance {
   readonly id: string;
   /** The URL at which other instances reach it, such as `http://10.0.0.7:7206`. */
   readonly url: string;
-  /** The instance's failure domain, such as a host or a zone. Replicas must be in different ones. */
+  /**
+   * The instance's failure domain, such as a host or a zone. Replicas must be in different ones.
+   */
   readonly isolationGroup: string;
   /** The instance's share of the shards, relative to other instances. @default 1 */
   readonly weight?: number;
@@ -46,7 +50,10 @@ export interface NewInstance {
 export interface Instance extends Required<NewInstance> {
   /** The number of the instance's shard set, counted from 1. */
   readonly shardSet: number;
-  /** The shards, sorted by id and then by time. An id repeats if the shard was given away and came back. */
+  /**
+   * The shards, sorted by id and then by time. An id repeats if the shard was given away and came
+   * back.
+   */
   readonly shards: readonly Shard[];
 }
 
@@ -62,7 +69,9 @@ export type ShardState = "initializing" | "available" | "leaving";
 export interface Shard {
   readonly id: number;
   readonly state: ShardState;
-  /** The instance owns the shard for windows that begin at or after this time; 0 if it always has. */
+  /**
+   * The instance owns the shard for windows that begin at or after this time; 0 if it always has.
+   */
   readonly cutoverMillis: number;
   /** The time at which the instance stops owning the shard; absent if no end is planned. */
   readonly cutoffMillis?: number;
@@ -99,8 +108,8 @@ export function shardsAt(
 const lateMillis = 15 * 60_000;
 
 /**
- * Updates the states of the shards for the current time, and removes old moves. A move is kept for a
- * while, because the former owner may still have to send its last window.
+ * Updates the states of the shards for the current time, and removes old moves. A move is kept for
+ * a while, because the former owner may still have to send its last window.
  */
 export function settle(placement: Placement, nowMillis: number): Placement {
   const forgottenMillis = nowMillis - placement.windowMillis - lateMillis;
@@ -114,7 +123,10 @@ export function settle(placement: Placement, nowMillis: number): Placement {
   return { ...placement, ...(isOver && { wholeHistogramsMillis: 0 }), instances };
 }
 
-/** A warning if the placement spreads the series of a histogram over several shard sets, with no end planned. */
+/**
+ * A warning if the placement spreads the series of a histogram over several shard sets, with no end
+ * planned.
+ */
 export function splitHistogramsWarning(placement: Placement): string | undefined {
   const shardSets = new Set(placement.instances.map(({ shardSet }) => shardSet));
   if (placement.wholeHistogramsMillis !== undefined || shardSets.size < 2) return undefined;

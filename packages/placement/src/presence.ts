@@ -1,6 +1,6 @@
 /**
- * The prefix of the keys at which running instances leave their id and URL, whether or not they take part
- * in an election.
+ * The prefix of the keys at which running instances leave their id and URL, whether or not they
+ * take part in an election.
  *
  * @param prefix - The prefix of all the aggregator's keys.
  */

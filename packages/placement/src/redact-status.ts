@@ -1,6 +1,9 @@
 import type { AggregatorStatus } from "./aggregator-status.ts";
 
-/** A status with `hidden` in place of each text that may quote tenants, senders, labels, rules or a receiver's response. */
+/**
+ * A status with `hidden` in place of each text that may quote tenants, senders, labels, rules or a
+ * receiver's response.
+ */
 export function redactStatus(status: AggregatorStatus, hidden: string): AggregatorStatus {
   const { receivers, warnings = [], leftOut = [], rules = {} } = status;
   const { unreadable = [], lost, lastLateChange } = rules;

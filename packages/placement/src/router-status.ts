@@ -7,7 +7,10 @@ export interface RouterStatus {
   /** Why the router accepts no samples at all. */
   readonly problem?: string | undefined;
   readonly placementVersion: number | null;
-  /** How long the store has been silent, while the router accepts samples with the rules from before. */
+  /**
+   * How long the store has been silent, while the router accepts samples with the rules from
+   * before.
+   */
   readonly oldRulesSeconds?: number | undefined;
   /** Number of samples in the requests that it has confirmed. */
   readonly samples: number;

@@ -1,8 +1,8 @@
 import { toFields } from "@quorate/platform";
 
 /**
- * The JSON body of `GET /counts`: the active input series of the whole cluster. Small counts are exact,
- * and large ones are estimates.
+ * The JSON body of `GET /counts`: the active input series of the whole cluster. Small counts are
+ * exact, and large ones are estimates.
  */
 export interface SeriesCounts {
   /** When the series were counted, in Unix milliseconds. */
@@ -16,12 +16,17 @@ export interface SeriesCounts {
   readonly metrics: readonly {
     readonly name: string;
     readonly series: number;
-    /** A rough number of values of each label, in the job that has the most; empty for small metrics. */
+    /**
+     * A rough number of values of each label, in the job that has the most; empty for small
+     * metrics.
+     */
     readonly labels: Readonly<Record<string, number>>;
   }[];
   /** The label whose values are the groups. */
   readonly countBy: string;
-  /** The groups with the most series, largest first. Series without the label have the empty value. */
+  /**
+   * The groups with the most series, largest first. Series without the label have the empty value.
+   */
   readonly groups: readonly { readonly value: string; readonly series: number }[];
   /** Earlier counts and the present one, oldest first. */
   readonly history: readonly CountPoint[];
@@ -62,7 +67,9 @@ export const automaticAuthor = "quorate-aggregator";
 /** The author of the rules that an aggregator takes from its `--rules-file`. */
 export const rulesFileAuthor = "rules-file";
 
-/** The prefix of the tickets for counts. @param prefix - The prefix of all the aggregator's keys. */
+/**
+ * The prefix of the tickets for counts. @param prefix - The prefix of all the aggregator's keys.
+ */
 export function countsPrefix(prefix: string): string {
   return `${prefix}counts/`;
 }

@@ -1,6 +1,6 @@
 /**
- * The shard that a series belongs to: murmur3 (x86, 32 bits, seed 0) of its id, modulo the number of
- * shards, as in M3's `src/aggregator/sharding`.
+ * The shard that a series belongs to: murmur3 (x86, 32 bits, seed 0) of its id, modulo the number
+ * of shards, as in M3's `src/aggregator/sharding`.
  *
  * @param id - Bytes, or a string with a character for each byte. Of a string, nothing is copied.
  * @returns From 0 to `shards - 1`.

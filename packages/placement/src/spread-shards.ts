@@ -2,9 +2,14 @@
 export interface Spread {
   /** The weight of each shard set. There must not be more sets than shards. */
   readonly weights: ReadonlyMap<number, number>;
-  /** The current owner of each shard, by shard id. A set that has no weight loses all its shards. */
+  /**
+   * The current owner of each shard, by shard id. A set that has no weight loses all its shards.
+   */
   readonly present: readonly number[];
-  /** The owner that earlier changes planned for each shard. It is preferred if the shard has to move. */
+  /**
+   * The owner that earlier changes planned for each shard. It is preferred if the shard has to
+   * move.
+   */
   readonly planned: readonly number[];
 }
 
@@ -38,7 +43,10 @@ export function spreadShards({ weights, present, planned }: Spread): readonly nu
   return owners;
 }
 
-/** The number of shards that each set should get: its current number if that is fair, else the nearest. */
+/**
+ * The number of shards that each set should get: its current number if that is fair, else the
+ * nearest.
+ */
 function sharesOf(
   weights: ReadonlyMap<number, number>,
   present: readonly number[],

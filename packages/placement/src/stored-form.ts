@@ -9,9 +9,10 @@
  *
  * States are left out: they follow from the times.
  *
- * A placement that keeps histograms whole has `"sharding": { "shardCount": 8, "wholeHistogramsMillis": 0 }`
- * instead of `shardCount`. Earlier releases would ignore a new field and compute the wrong shards; without
- * `shardCount` they report the placement as unreadable.
+ * A placement that keeps histograms whole has
+ * `"sharding": { "shardCount": 8, "wholeHistogramsMillis": 0 }` instead of `shardCount`. Earlier
+ * releases would ignore a new field and compute the wrong shards; without `shardCount` they report
+ * the placement as unreadable.
  */
 import { z } from "zod";
 import { placementProblems } from "./check-placement.ts";
@@ -34,7 +35,9 @@ export function encodePlacement(placement: Placement): string {
   return JSON.stringify({ sharding: { shardCount, wholeHistogramsMillis }, ...rest });
 }
 
-/** A missing number becomes NaN, for which the placement's validation has a better message than zod. */
+/**
+ * A missing number becomes NaN, for which the placement's validation has a better message than zod.
+ */
 const number = z.number().default(Number.NaN);
 const text = z.string().default("");
 const shardGroup = z.object({

@@ -1,6 +1,6 @@
 /**
- * Tickets prove to an instance that the caller may write the keys of its shard set, without handing it a
- * password. They work however the store authenticates the caller, also by certificate.
+ * Tickets prove to an instance that the caller may write the keys of its shard set, without handing
+ * it a password. They work however the store authenticates the caller, also by certificate.
  *
  * ```text
  * caller ──► store      put <shard set>/tickets/<SHA-256 of a secret>, for a minute
@@ -41,7 +41,8 @@ export async function createTicket(
  * @param prefix - Returns the shard set's key prefix, which changes with the placement.
  */
 export function shardSetWriter(client: Client, prefix: () => string): Access<unknown> {
-  // Test the write permission by deleting a key that does not exist: the store checks it all the same.
+  // Test the write permission by deleting a key that does not exist: the store checks it all the
+  // same.
   const user = storeUser(client, (caller) => caller.delete(keyOf(prefix(), "")));
   return {
     name: "shard set writer",

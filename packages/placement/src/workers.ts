@@ -1,6 +1,7 @@
 /**
- * An aggregator with `--workers` divides the shards among its processes by a fixed placement that is not
- * stored. Workers with the same number on different machines are replicas, and share a shard set:
+ * An aggregator with `--workers` divides the shards among its processes by a fixed placement that
+ * is not stored. Workers with the same number on different machines are replicas, and share a shard
+ * set:
  *
  * ```text
  * --workers 4    shard sets 40001 to 40004
@@ -46,7 +47,8 @@ export function workersOf(shardSet: number): number {
 }
 
 /**
- * Names a running instance that has another `--workers`. It would send the same series with other totals.
+ * Names a running instance that has another `--workers`. It would send the same series with other
+ * totals.
  *
  * @param keys - The keys of all shard sets.
  */

@@ -208,7 +208,8 @@ test("any sequence of changes leaves each shard on one shard set, fairly, with t
           }
           if (next === placement) continue;
           checkChange(placement, next, times);
-          // A replacement keeps the moves planned earlier, so its number of moves need not be minimal.
+          // A replacement keeps the moves planned earlier, so its number of moves need not be
+          // minimal.
           if (kind !== "replace") checkMoves(placement, next, times);
           placement = next;
         }
@@ -259,7 +260,9 @@ function checkMoves(before: Placement, after: Placement, times: SwitchOptions): 
   assert.ok(moves <= fewestMoves(after.shardCount, shares), `${moves} moves`);
 }
 
-/** The fewest moves that give every set a fair share, found by trying all ways to round the shares. */
+/**
+ * The fewest moves that give every set a fair share, found by trying all ways to round the shares.
+ */
 function fewestMoves(
   shards: number,
   [first, ...others]: readonly { readonly had: number; readonly exact: number }[],

@@ -1,14 +1,14 @@
 /**
- * Turns the outputs of aggregation rules into output specs, which say how an output is computed. Most
- * outputs have one stage of computation. Some have several, and each feeds its results to the next.
- * These are the stages of a `sum` rule whose input series are counters:
+ * Turns the outputs of aggregation rules into output specs, which say how an output is computed.
+ * Most outputs have one stage of computation. Some have several, and each feeds its results to the
+ * next. These are the stages of a `sum` rule whose input series are counters:
  *
  * - A plain sum: `growth-sum` adds up the counters' increases in each window.
- * - A sum over `rate(5m)`: `series-samples` computes each series' rate, and `latest-values` adds up the
- *   rates.
- * - A sum with `replicaLabel` and `maxSeries`: `series-samples` deduplicates the samples of HA scrapers,
- *   `growth-sum` adds up the increases, and a second `growth-sum` merges the output series beyond the
- *   limit into one overflow series.
+ * - A sum over `rate(5m)`: `series-samples` computes each series' rate, and `latest-values` adds up
+ *   the rates.
+ * - A sum with `replicaLabel` and `maxSeries`: `series-samples` deduplicates the samples of HA
+ *   scrapers, `growth-sum` adds up the increases, and a second `growth-sum` merges the output
+ *   series beyond the limit into one overflow series.
  *
  * In the first and third case, the step `Add` turns the last stage's results into a running total.
  */
@@ -33,9 +33,9 @@ import {
 } from "./output-spec.ts";
 
 /**
- * Returns the spec (labels and computation) of one output of an aggregation rule, for one input series.
- * Returns undefined if the output is not defined for the series' type, such as `max` of a native
- * histogram.
+ * Returns the spec (labels and computation) of one output of an aggregation rule, for one input
+ * series. Returns undefined if the output is not defined for the series' type, such as `max` of a
+ * native histogram.
  */
 export function aggregationSpec(
   { uuid, snapshot, fromMillis }: AggregationVersion,
@@ -178,15 +178,16 @@ function operatorOf(
     return over === "values" && statistic === "Count"
       ? collecting("latest-values", statistic)
       : undefined;
-  // Deltas, timers and sets are events without a current value, so all their samples are aggregated.
+  // Deltas, timers and sets are events without a current value, so all their samples are
+  // aggregated.
   if (over === "values" && type !== "delta" && type !== "timer" && type !== "set")
     return collecting("latest-values", statistic);
   return collecting(statistic.startsWith("Std") ? "sample-values" : "number-statistics", statistic);
 }
 
 /**
- * Returns how results beyond a rule's `maxSeries` limit are merged into the single overflow series: by
- * minimum for a `min` output, by maximum for `max`, and otherwise by sum.
+ * Returns how results beyond a rule's `maxSeries` limit are merged into the single overflow series:
+ * by minimum for a `min` output, by maximum for `max`, and otherwise by sum.
  */
 function mergingOf({ kind, aggregations, isTotal = false }: Method): Collecting {
   if (kind.startsWith("histogram")) return { kind, aggregations };

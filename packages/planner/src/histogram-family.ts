@@ -7,14 +7,18 @@
  * latency_by_job{quantile="0.9"}      latency_count_by_job          ►  latency_by_job
  * ```
  *
- * The family key decides the shard of a series. Changing it would move series between running instances.
+ * The family key decides the shard of a series. Changing it would move series between running
+ * instances.
  */
 import { decodeLabels, encodeLabels, type SeriesKey } from "@quorate/samples";
 
 /** The labels that tell the buckets or quantiles of one histogram or summary apart. */
 export const partLabels: readonly string[] = ["le", "vmrange", "quantile"];
 
-/** A rule may append to a metric's name, so the suffix of a part counts as a word anywhere in the name. */
+/**
+ * A rule may append to a metric's name, so the suffix of a part counts as a word anywhere in the
+ * name.
+ */
 const partSuffix = /_(?:bucket|g?sum|g?count)(?=$|[_:])/g;
 
 /** The metric name that all parts of a histogram or summary have in common. */

@@ -1,7 +1,7 @@
 export { predict, type PredictedResult, type Prediction, type PredictOptions } from "./predict.ts";
 
-// The exports below are meant for Quorate's other packages, and stay here because earlier releases had
-// them. New ones go into internal.ts.
+// The exports below are meant for Quorate's other packages, and stay here because earlier releases
+// had them. New ones go into internal.ts.
 export { matchSeries, type Matched } from "./match.ts";
 export {
   convertedPolicy,

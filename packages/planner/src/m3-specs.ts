@@ -1,6 +1,6 @@
 /**
- * Makes the output specs for M3's mapping and rollup rules, and for input series that Prometheus cannot
- * store unconverted: deltas, and StatsD's gauges, sets and timers.
+ * Makes the output specs for M3's mapping and rollup rules, and for input series that Prometheus
+ * cannot store unconverted: deltas, and StatsD's gauges, sets and timers.
  */
 import { type AggregationType, type AppliedOp, defaultAggregationTypes } from "@quorate/rules";
 import { decodeLabels, encodeLabels, type SeriesKey } from "@quorate/samples";
@@ -8,12 +8,12 @@ import { keyOfId } from "./plan.ts";
 import { addStep, type OutputKindName, type OutputSpec, type SeriesType } from "./output-spec.ts";
 
 /**
- * Returns the output specs that compute M3's aggregation `types`, and then `steps`, for an input series.
- * `Sum` depends on the series' type: a running total of increases for counters, the sum of the latest
- * values for gauges. The other aggregations are computed over all samples of the window.
+ * Returns the output specs that compute M3's aggregation `types`, and then `steps`, for an input
+ * series. `Sum` depends on the series' type: a running total of increases for counters, the sum of
+ * the latest values for gauges. The other aggregations are computed over all samples of the window.
  *
- * @param isOnlyInput - Whether this is the output's only input series. `Sum` then adds up the window's
- *   samples, except that deltas still become a running total.
+ * @param isOnlyInput - Whether this is the output's only input series. `Sum` then adds up the
+ *   window's samples, except that deltas still become a running total.
  */
 export function m3Specs(
   key: SeriesKey,
@@ -28,8 +28,8 @@ export function m3Specs(
   if (type === "set") return spec("distinct-count");
   const isDelta = type === "delta" || type === "delta-histogram";
   const sum = types.filter((each) => each === "Sum");
-  // If the rule's own steps include `Add` or `Reset`, they already turn deltas into a counter, so no
-  // further `Add` (running total) step is put in front.
+  // If the rule's own steps include `Add` or `Reset`, they already turn deltas into a counter, so
+  // no further `Add` (running total) step is put in front.
   const hasTotal = isDelta && steps.some((step) => isStep(step, "Add") || isStep(step, "Reset"));
   const totalSteps = hasTotal ? steps : [addStep, ...steps];
   if (type.endsWith("-histogram")) {
@@ -49,8 +49,9 @@ export function m3Specs(
   );
   if (type === "gauge" || type === "level") return [...spec("latest-sum", sum), ...others];
   const [next, ...rest] = steps;
-  // If this `Sum` feeds a rollup that also sums, compute both as one sum. Otherwise the rollup would add
-  // up intermediate totals, and would fall like a counter reset whenever one of those went stale.
+  // If this `Sum` feeds a rollup that also sums, compute both as one sum. Otherwise the rollup
+  // would add up intermediate totals, and would fall like a counter reset whenever one of those
+  // went stale.
   if (
     types.join() === "Sum" &&
     next?.type === "rollup" &&
@@ -61,8 +62,8 @@ export function m3Specs(
 }
 
 /**
- * Returns the output specs for an M3 pipeline that has `Increase` before a rollup. The rollup aggregates
- * the increase of each input series.
+ * Returns the output specs for an M3 pipeline that has `Increase` before a rollup. The rollup
+ * aggregates the increase of each input series.
  */
 export function increaseSpecs(
   key: SeriesKey,
@@ -85,8 +86,9 @@ export function increaseSpecs(
 }
 
 /**
- * Returns the output specs that convert deltas and StatsD's gauges, sets and timers into series that
- * Prometheus can store: counters, gauges and summaries. Returns none for types that need no conversion.
+ * Returns the output specs that convert deltas and StatsD's gauges, sets and timers into series
+ * that Prometheus can store: counters, gauges and summaries. Returns none for types that need no
+ * conversion.
  */
 export function conversionSpecs(key: SeriesKey, type: SeriesType): readonly OutputSpec[] {
   if (type === "level") return m3Specs(key, type, ["Sum"], [], false);
@@ -111,8 +113,8 @@ export function conversionSpecs(key: SeriesKey, type: SeriesType): readonly Outp
 /**
  * Returns the default aggregation types for an M3 rule that names none.
  *
- * @param isOnlyInput - Whether this is the output's only input series. A counter then defaults to `Last`,
- *   not to `Sum`.
+ * @param isOnlyInput - Whether this is the output's only input series. A counter then defaults to
+ *   `Last`, not to `Sum`.
  */
 export function defaultAggregationsOf(
   type: SeriesType,

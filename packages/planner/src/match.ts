@@ -11,7 +11,10 @@ import {
 export interface Matched {
   /** The matching M3 mapping and rollup rules, from the series' own namespace. */
   readonly result: MatchResult;
-  /** The matching aggregation rules, from the namespace `default` and from the series' own namespace. */
+  /**
+   * The matching aggregation rules, from the namespace `default` and from the series' own
+   * namespace.
+   */
   readonly aggregations: readonly AggregationVersion[];
 }
 

@@ -4,12 +4,18 @@ import type { OutputKindName, SeriesFeed, Statistic } from "./output-spec.ts";
 
 /** Describes what the values of an output series mean, for the reports of `quoratectl rules`. */
 export interface Meaning {
-  /** A description such as `Sum of values, every 1m`. Outputs computed differently have different texts. */
+  /**
+   * A description such as `Sum of values, every 1m`. Outputs computed differently have different
+   * texts.
+   */
   readonly text: string;
   readonly intervalMillis: number;
   /** How much later the output is sent than outputs with the aggregator's default lateness. */
   readonly delayMillis: number;
-  /** The equivalent plain aggregation, such as `sum` over a counter's values; undefined if there is none. */
+  /**
+   * The equivalent plain aggregation, such as `sum` over a counter's values; undefined if there is
+   * none.
+   */
   readonly simple:
     | {
         readonly output: "sum" | "min" | "max" | "avg" | "last";
@@ -48,8 +54,8 @@ const outputs = new Map<Statistic, NonNullable<Meaning["simple"]>["output"]>([
 /**
  * Describes the output series that a chain of plans computes from an input series.
  *
- * @param plans - The chain: first the plan that ingests the input series, last the one whose results are
- *   sent.
+ * @param plans - The chain: first the plan that ingests the input series, last the one whose
+ *   results are sent.
  */
 export function meaningOf(
   input: Metric,
@@ -59,8 +65,8 @@ export function meaningOf(
   const feed = first.feeds?.find((each) => each.type === "series");
   const cap = first.feeds?.find((each) => each.type === "cap");
   const main = feed === undefined ? first : (others[0] ?? first);
-  // Choose the stages that the text mentions: all stages of an M3 pipeline, but of an aggregation rule
-  // only the stage that aggregates across series.
+  // Choose the stages that the text mentions: all stages of an M3 pipeline, but of an aggregation
+  // rule only the stage that aggregates across series.
   const stages = first.feeds === undefined ? [first, ...others] : [main];
   const statisticOf = ({ aggregations: [only = statistic, other] }: Plan): Statistic =>
     other === undefined ? only : statistic;

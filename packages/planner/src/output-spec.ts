@@ -1,7 +1,7 @@
 /**
- * Defines output specs. A spec says which labels an output series has and how its values are computed,
- * but not its window length or receivers. The aggregator saves the strings and field names of this file
- * in its checkpoints, so they must not change.
+ * Defines output specs. A spec says which labels an output series has and how its values are
+ * computed, but not its window length or receivers. The aggregator saves the strings and field
+ * names of this file in its checkpoints, so they must not change.
  */
 import type { AggregationType, AppliedOp, Metric, RangeFunction } from "@quorate/rules";
 import type { SeriesKey } from "@quorate/samples";
@@ -32,15 +32,19 @@ export type SeriesType = (typeof seriesTypes)[number];
 /** The label in which Prometheus 3 can send the type of a metric. */
 export const typeLabel = "__type__";
 
-/** Returns the value of a series' `__type__` label if it is `counter` or `gauge`, and otherwise undefined. */
+/**
+ * Returns the value of a series' `__type__` label if it is `counter` or `gauge`, and otherwise
+ * undefined.
+ */
 export function labelledType({ labels }: Metric): "counter" | "gauge" | undefined {
   const type = labels.find(({ name }) => name === typeLabel)?.value;
   return type === "counter" || type === "gauge" ? type : undefined;
 }
 
 /**
- * The kinds of output. A kind decides which state an output collects during a window. The aggregator
- * implements each kind. The names are stored; `growth` in them means a counter's increase.
+ * The kinds of output. A kind decides which state an output collects during a window. The
+ * aggregator implements each kind. The names are stored; `growth` in them means a counter's
+ * increase.
  */
 export const outputKindNames = [
   "growth-sum",
@@ -85,8 +89,8 @@ export interface Collecting {
 export type Feed = SeriesFeed | CapFeed | BucketFeed;
 
 /**
- * Feeds the next stage with the deduplicated samples of each input series, or with one number per series
- * and window, such as its rate.
+ * Feeds the next stage with the deduplicated samples of each input series, or with one number per
+ * series and window, such as its rate.
  */
 export interface SeriesFeed extends Collecting {
   readonly type: "series";
@@ -101,57 +105,71 @@ export interface SeriesFeed extends Collecting {
   readonly quantity: "samples" | "window-rate" | "presence" | RangeFunction;
   /** The range of a range function, such as the 5 minutes of `rate(5m)`; 0 for other quantities. */
   readonly rangeMillis: number;
-  /** The label that distinguishes HA scrapers, whose samples are deduplicated; empty if there is none. */
+  /**
+   * The label that distinguishes HA scrapers, whose samples are deduplicated; empty if there is
+   * none.
+   */
   readonly replicaLabel: string;
-  /** The deduplication interval: one sample per series is kept in each such interval. 0 turns this off. */
+  /**
+   * The deduplication interval: one sample per series is kept in each such interval. 0 turns this
+   * off.
+   */
   readonly dedupMillis: number;
   /** Whether each sample is an increase (a delta), and not a cumulative value. */
   readonly isDelta: boolean;
   /**
-   * `rule` is the rule's id. `sinceMillis` is the time at which this version of the rule took effect;
-   * samples from before that time were not collected.
+   * `rule` is the rule's id. `sinceMillis` is the time at which this version of the rule took
+   * effect; samples from before that time were not collected.
    */
   readonly rule: string;
   readonly sinceMillis: number;
 }
 
 /**
- * Enforces a rule's `maxSeries`: feeds each result to the output series with the same labels, or to the
- * overflow series once the limit is reached.
+ * Enforces a rule's `maxSeries`: feeds each result to the output series with the same labels, or to
+ * the overflow series once the limit is reached.
  */
 export interface CapFeed extends Collecting {
   readonly type: "cap";
   readonly maxSeries: number;
   /**
-   * Identifies the rule and its output. Series with the same `rule`, metric name and tenant share one
-   * limit, and so do the parts of a histogram.
+   * Identifies the rule and its output. Series with the same `rule`, metric name and tenant share
+   * one limit, and so do the parts of a histogram.
    */
   readonly rule: string;
-  /** The names of the labels that the overflow series keeps, besides `__name__` and those of buckets and quantiles. */
+  /**
+   * The names of the labels that the overflow series keeps, besides `__name__` and those of buckets
+   * and quantiles.
+   */
   readonly labels: readonly string[];
 }
 
-/** Feeds the count of each histogram bucket to its own output series, which has the label `vmrange`. */
+/**
+ * Feeds the count of each histogram bucket to its own output series, which has the label `vmrange`.
+ */
 export interface BucketFeed extends Collecting {
   readonly type: "buckets";
 }
 
-/** The labels of an output and how its values are computed: a plan without its windows and receivers. */
+/**
+ * The labels of an output and how its values are computed: a plan without its windows and
+ * receivers.
+ */
 export interface OutputSpec extends Collecting {
   readonly key: SeriesKey;
   /**
-   * The name of the label that tells the output series apart when several statistics are computed, as in
-   * `agg="Max"` or `quantile="0.99"`. `none` adds no label.
+   * The name of the label that tells the output series apart when several statistics are computed,
+   * as in `agg="Max"` or `quantile="0.99"`. `none` adds no label.
    */
   readonly typeLabel: "none" | "agg" | "quantile";
   /**
-   * The M3 transformations and rollups that are applied, first to last, to each window's result. If the
-   * output is computed in several stages (`feeds`), they apply only to the last stage's result.
+   * The M3 transformations and rollups that are applied, first to last, to each window's result. If
+   * the output is computed in several stages (`feeds`), they apply only to the last stage's result.
    */
   readonly steps: readonly AppliedOp[];
   /**
-   * The later stages of the computation, each fed with the results of the stage before it. Absent if no
-   * such stage follows.
+   * The later stages of the computation, each fed with the results of the stage before it. Absent
+   * if no such stage follows.
    */
   readonly feeds?: readonly Feed[] | undefined;
   /**
@@ -159,11 +177,16 @@ export interface OutputSpec extends Collecting {
    * counted against one `maxSeries` limit.
    */
   readonly isShardedByName?: true | undefined;
-  /** Whether all that a counter has increased by in a gap counts at once, although `rate()` then shows a spike. */
+  /**
+   * Whether all that a counter has increased by in a gap counts at once, although `rate()` then
+   * shows a spike.
+   */
   readonly keepsTotal?: true | undefined;
 }
 
-/** M3's `Add` transformation, which turns the results of successive windows into a running total. */
+/**
+ * M3's `Add` transformation, which turns the results of successive windows into a running total.
+ */
 export const addStep: AppliedOp = { type: "transformation", transformation: "Add" };
 
 /** The quantile, from 0 to 1, that each of M3's percentile aggregations stands for. */
@@ -186,7 +209,10 @@ const quantileShares: Readonly<Partial<Record<Statistic, number>>> = {
   P9999: 0.9999,
 };
 
-/** Returns the quantile of a statistic, such as 0.99 for `P99`; undefined if the statistic is no quantile. */
+/**
+ * Returns the quantile of a statistic, such as 0.99 for `P99`; undefined if the statistic is no
+ * quantile.
+ */
 export function shareOf(statistic: Statistic): number | undefined {
   return statistic.startsWith("Q") ? Number(statistic.slice(1)) : quantileShares[statistic];
 }

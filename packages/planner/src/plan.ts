@@ -4,7 +4,10 @@ import { decodeLabels, encodeLabels, type SeriesKey, withType } from "@quorate/s
 import { partLabels } from "./histogram-family.ts";
 import { type CapFeed, type OutputSpec, shareOf } from "./output-spec.ts";
 
-/** The properties of a sample that decide which receivers get it. Destinations are compared by value. */
+/**
+ * The properties of a sample that decide which receivers get it. Destinations are compared by
+ * value.
+ */
 export interface Destination {
   /** The tenant, from the header `X-Scope-OrgID`; empty if there is none. */
   readonly tenant: string;
@@ -15,20 +18,25 @@ export interface Destination {
 }
 
 /**
- * A pseudo storage policy. It marks output series that are sent in place of pass-through samples, such
- * as the running total of a StatsD counter.
+ * A pseudo storage policy. It marks output series that are sent in place of pass-through samples,
+ * such as the running total of a StatsD counter.
  */
 export const convertedPolicy = "originals";
 
-/** A plan says how one output is computed. Input series with equal plans go into the same output. */
+/**
+ * A plan says how one output is computed. Input series with equal plans go into the same output.
+ */
 export interface Plan extends OutputSpec, Destination {
   /**
-   * Separates the outputs of input series that have equal labels, such as those of two OTLP resources.
-   * Empty if such series may share the output.
+   * Separates the outputs of input series that have equal labels, such as those of two OTLP
+   * resources. Empty if such series may share the output.
    */
   readonly stream: string;
   readonly windowMillis: number;
-  /** How long the windows stay open beyond the default lateness. Always a multiple of `windowMillis`. */
+  /**
+   * How long the windows stay open beyond the default lateness. Always a multiple of
+   * `windowMillis`.
+   */
   readonly delayMillis: number;
   /**
    * Set only after a rule's lateness was shortened: delays the first new windows until the older
@@ -38,9 +46,9 @@ export interface Plan extends OutputSpec, Destination {
 }
 
 /**
- * A period in which flushes are held back after a rule's lateness was shortened. Otherwise new windows
- * would be sent before older ones that are still open, and receivers reject samples that are out of
- * order. Windows from `fromMillis` on wait until flushing has reached `untilMillis`.
+ * A period in which flushes are held back after a rule's lateness was shortened. Otherwise new
+ * windows would be sent before older ones that are still open, and receivers reject samples that
+ * are out of order. Windows from `fromMillis` on wait until flushing has reached `untilMillis`.
  */
 export type Hold = readonly [fromMillis: number, untilMillis: number];
 
@@ -51,8 +59,8 @@ export type Timing = Pick<
 >;
 
 /**
- * Builds a plan from an output spec and a timing. The fields are listed instead of spread, so that all
- * plans have the same hidden class in V8, which keeps property access fast.
+ * Builds a plan from an output spec and a timing. The fields are listed instead of spread, so that
+ * all plans have the same hidden class in V8, which keeps property access fast.
  */
 export function planOf(
   key: SeriesKey,
@@ -97,24 +105,24 @@ export function isSamePlan(one: Plan, other: Plan): boolean {
 }
 
 /**
- * Whether two plans postpone their results equally (`delayMillis` and `hold`), so that their windows
- * close together if they have the same length.
+ * Whether two plans postpone their results equally (`delayMillis` and `hold`), so that their
+ * windows close together if they have the same length.
  */
 export function isSameTiming(one: Pick<Plan, "delayMillis" | "hold">, other: typeof one): boolean {
   return one.delayMillis === other.delayMillis && one.hold?.join() === other.hold?.join();
 }
 
 /**
- * Whether two plans compute the same results, even if they send them at different times. `key`, `stream`
- * and `tenant` are not compared: the caller must check that those are equal.
+ * Whether two plans compute the same results, even if they send them at different times. `key`,
+ * `stream` and `tenant` are not compared: the caller must check that those are equal.
  */
 export function isAlike(one: Plan, other: Plan): boolean {
   return shapeOf(one) === shapeOf(other);
 }
 
 /**
- * Returns the series keys of the output series that a plan sends, one for each aggregation. Returns none
- * for an intermediate stage, whose results only feed another output.
+ * Returns the series keys of the output series that a plan sends, one for each aggregation. Returns
+ * none for an intermediate stage, whose results only feed another output.
  */
 export function resultKeysOf({
   key,
@@ -131,9 +139,9 @@ export function resultKeysOf({
 }
 
 /**
- * Returns the series key that decides which shard computes a plan: the key of the final output series,
- * so that all stages of a pipeline run on one shard. With `isShardedByName`, it is the metric name
- * alone.
+ * Returns the series key that decides which shard computes a plan: the key of the final output
+ * series, so that all stages of a pipeline run on one shard. With `isShardedByName`, it is the
+ * metric name alone.
  */
 export function lastKeyOf({ key, steps, isShardedByName }: Plan): SeriesKey {
   if (isShardedByName) return encodeLabels([{ name: "__name__", value: nameOfKey(key) }]);
@@ -142,8 +150,8 @@ export function lastKeyOf({ key, steps, isShardedByName }: Plan): SeriesKey {
 }
 
 /**
- * Returns the plan of the stage that ingests the results of `plan`; undefined if `plan.feeds` lists no
- * such stage.
+ * Returns the plan of the stage that ingests the results of `plan`; undefined if `plan.feeds` lists
+ * no such stage.
  *
  * @param key - The series key of the returned plan. The default is `plan.key`.
  */
@@ -155,7 +163,10 @@ export function fedPlanOf(plan: Plan, key: SeriesKey = plan.key): Plan | undefin
   return planOf(key, "", plan.tenant, spec, plan);
 }
 
-/** Returns the key of the overflow series, which collects the results that exceed a rule's `maxSeries`. */
+/**
+ * Returns the key of the overflow series, which collects the results that exceed a rule's
+ * `maxSeries`.
+ */
 export function overflowKeyOf(key: SeriesKey, { labels }: CapFeed): SeriesKey {
   const kept = decodeLabels(key).filter(
     ({ name }) => name === "__name__" || partLabels.includes(name) || labels.includes(name),
@@ -168,7 +179,9 @@ export function withLabel(key: SeriesKey, name: string, value: string): SeriesKe
   return sortedKey([...decodeLabels(withExported(name, key)), { name, value }]);
 }
 
-/** Returns the plan of the next rollup stage in an M3 pipeline; undefined if no rollup step is left. */
+/**
+ * Returns the plan of the next rollup stage in an M3 pipeline; undefined if no rollup step is left.
+ */
 export function nextPlanOf(plan: Plan): Plan | undefined {
   const index = plan.steps.findIndex(({ type }) => type === "rollup");
   const step = plan.steps[index];
@@ -188,7 +201,8 @@ export function keyOfId(id: string): SeriesKey {
 
 /** Returns the metric name (`__name__`) in a series key; empty if there is none. */
 export function nameOfKey(key: SeriesKey): string {
-  // Fast path: `__name__` is usually the first label and under 128 bytes, so only that label is decoded.
+  // Fast path: `__name__` is usually the first label and under 128 bytes, so only that label is
+  // decoded.
   const isFirst = key.charCodeAt(1) < 0x80 && key.startsWith("\n\b__name__", 2);
   const labels = decodeLabels(isFirst ? key.slice(0, 2 + key.charCodeAt(1)) : key);
   return labels.find(({ name }) => name === "__name__")?.value ?? "";
@@ -218,7 +232,10 @@ function shapeOf(plan: Plan): string {
   ]);
 }
 
-/** Frees a label name by renaming an existing label to `exported_<name>`, as Prometheus does in a scrape. */
+/**
+ * Frees a label name by renaming an existing label to `exported_<name>`, as Prometheus does in a
+ * scrape.
+ */
 function withExported(label: string, key: SeriesKey): SeriesKey {
   if (!key.includes(label)) return key;
   const labels = decodeLabels(key);

@@ -31,8 +31,8 @@ export interface PlanOptions {
   /** The default lateness: how long a window stays open after its end. A rule can ask for more. */
   readonly latenessMillis: number;
   /**
-   * The storage policies that receivers ask for. An M3 rule is computed at their resolutions, and always
-   * at its own finest resolution.
+   * The storage policies that receivers ask for. An M3 rule is computed at their resolutions, and
+   * always at its own finest resolution.
    */
   readonly storagePolicies?: readonly string[] | undefined;
 }
@@ -46,30 +46,39 @@ export interface PlannedSeries {
   readonly tenant: string;
   readonly type: SeriesType;
   /**
-   * `fromMillis` is the latest time at which a change took effect in the rules that can apply to the
-   * series. `waitedMillis` is the time until which the windows from before that change stay open.
+   * `fromMillis` is the latest time at which a change took effect in the rules that can apply to
+   * the series. `waitedMillis` is the time until which the windows from before that change stay
+   * open.
    */
   readonly scope: { readonly fromMillis: number; readonly waitedMillis: number };
 }
 
-/** The outcome of planning one input series: the outputs it goes into, and whether it passes through. */
+/**
+ * The outcome of planning one input series: the outputs it goes into, and whether it passes
+ * through.
+ */
 export interface Planned {
   readonly plans: readonly Plan[];
   /** Whether the samples of the series pass through to the receivers unchanged. */
   readonly isPassedOn: boolean;
   /**
-   * Whether some plan is specific to this input series, so that other series cannot reuse the list of
-   * plans.
+   * Whether some plan is specific to this input series, so that other series cannot reuse the list
+   * of plans.
    */
   readonly isOwn: boolean;
   /**
-   * Whether rules match the series, but none of their outputs is defined for its type, such as `max` of
-   * a native histogram.
+   * Whether rules match the series, but none of their outputs is defined for its type, such as
+   * `max` of a native histogram.
    */
   readonly isUnfit: boolean;
-  /** Whether an aggregation rule drops the input series, so that only the rule's outputs are sent. */
+  /**
+   * Whether an aggregation rule drops the input series, so that only the rule's outputs are sent.
+   */
   readonly isReplaced: boolean;
-  /** Whether the input series reaches the receivers: unchanged, or converted if Prometheus cannot store it. */
+  /**
+   * Whether the input series reaches the receivers: unchanged, or converted if Prometheus cannot
+   * store it.
+   */
   readonly isKept: boolean;
 }
 
@@ -89,14 +98,14 @@ const convertedWindow: Timing = {
   isFinest: true,
 };
 /**
- * Caches the window lengths and delays computed for each rule or M3 pipeline, because many input series
- * match the same rule.
+ * Caches the window lengths and delays computed for each rule or M3 pipeline, because many input
+ * series match the same rule.
  */
 const knownTimings = new WeakMap<PlanOptions, WeakMap<Source, readonly Timing[]>>();
 
 /**
- * Plans an input series: decides from its matching rules which outputs it goes into, and whether its
- * samples also pass through.
+ * Plans an input series: decides from its matching rules which outputs it goes into, and whether
+ * its samples also pass through.
  */
 export function planFor(
   { result, aggregations: versions }: Matched,
@@ -138,8 +147,8 @@ export function planFor(
     if (isStep(first, "Increase") && second?.type === "rollup") {
       add(pipeline, increaseSpecs(keyOfId(second.id), type, second.aggregations, ops.slice(2)));
     } else if (ops.some((op) => op.type === "rollup")) {
-      // This pipeline has steps before its rollup. They run separately for each input series, and give
-      // one value per series and window.
+      // This pipeline has steps before its rollup. They run separately for each input series, and
+      // give one value per series and window.
       const types = orDefault(
         aggregations,
         type === "timer" ? ["Sum"] : defaultAggregationsOf(type, true),
@@ -176,7 +185,10 @@ export function planFor(
   };
 }
 
-/** Whether a drop rule matches the series: an aggregation rule without outputs, or an M3 drop policy. */
+/**
+ * Whether a drop rule matches the series: an aggregation rule without outputs, or an M3 drop
+ * policy.
+ */
 export function dropsSamples({
   result: { existing, keepOriginal },
   aggregations,
@@ -188,8 +200,8 @@ export function dropsSamples({
 }
 
 /**
- * Whether M3's rules let the raw samples of a series pass through. They do not if a mapping rule drops
- * the series, or replaces it with a downsampled version.
+ * Whether M3's rules let the raw samples of a series pass through. They do not if a mapping rule
+ * drops the series, or replaces it with a downsampled version.
  *
  * @param canDownsample - False if no mapping rule has an output for the series' type.
  */
@@ -223,8 +235,8 @@ function timingsOf(source: Source, options: PlanOptions): readonly Timing[] {
 }
 
 /**
- * Returns the timing of an aggregation rule. The rule has no retention, so it gets every storage policy
- * of the receivers whose resolution equals the rule's interval.
+ * Returns the timing of an aggregation rule. The rule has no retention, so it gets every storage
+ * policy of the receivers whose resolution equals the rule's interval.
  */
 function timingOf({ snapshot }: AggregationVersion, options: PlanOptions): Timing {
   const windowMillis = snapshot.aggregate.intervalMillis;
@@ -253,8 +265,8 @@ function withHold(
   const { windowMillis, delayMillis } = timing;
   const lastFlushMillis = waitedMillis - latenessMillis;
   if (!(lastFlushMillis > fromMillis + delayMillis)) return timing;
-  // Delay the new windows by two more window lengths: one because the older windows' end is rounded up
-  // to a window boundary, and one for the staleness marker that follows their last result.
+  // Delay the new windows by two more window lengths: one because the older windows' end is rounded
+  // up to a window boundary, and one for the staleness marker that follows their last result.
   const startMillis = Math.floor(fromMillis / windowMillis) * windowMillis;
   return { ...timing, hold: [startMillis, lastFlushMillis + 2 * windowMillis] };
 }
@@ -280,8 +292,8 @@ function makeTimings(pipeline: AppliedPipeline, options: PlanOptions): readonly 
 }
 
 /**
- * Returns the type that a rule treats a series as. The rule's `inputType` overrides the sender's choice
- * of counter or gauge. Deltas, timers and sets keep their type.
+ * Returns the type that a rule treats a series as. The rule's `inputType` overrides the sender's
+ * choice of counter or gauge. Deltas, timers and sets keep their type.
  */
 function effectiveType({ inputType }: RuleOptions, type: SeriesType): SeriesType {
   if (inputType === undefined) return type;

@@ -24,14 +24,17 @@ export interface Prediction {
 /** An output series that the aggregator will compute from the input series. */
 export interface PredictedResult {
   readonly metric: Metric;
-  /** The chain of plans: first the one that ingests the input series, last the one whose results are sent. */
+  /**
+   * The chain of plans: first the one that ingests the input series, last the one whose results are
+   * sent.
+   */
   readonly plans: readonly [Plan, ...Plan[]];
   readonly statistic: Statistic;
   readonly meaning: Meaning;
   /**
-   * Present if the rule has `maxSeries`. Once a `group` has that many output series, further ones are
-   * merged into the `overflow` series. The series of one histogram or summary have the same `group` and
-   * `unit`, and count once.
+   * Present if the rule has `maxSeries`. Once a `group` has that many output series, further ones
+   * are merged into the `overflow` series. The series of one histogram or summary have the same
+   * `group` and `unit`, and count once.
    */
   readonly cap?: {
     readonly maxSeries: number;
@@ -40,13 +43,16 @@ export interface PredictedResult {
     readonly overflow: Metric;
   };
   /**
-   * Whether this prediction stands for several output series: one for each non-empty histogram bucket,
-   * told apart by the label `vmrange`.
+   * Whether this prediction stands for several output series: one for each non-empty histogram
+   * bucket, told apart by the label `vmrange`.
    */
   readonly hasBuckets: boolean;
 }
 
-/** Options of {@link predict}. Reuse one object for many series, because timings are cached per object. */
+/**
+ * Options of {@link predict}. Reuse one object for many series, because timings are cached per
+ * object.
+ */
 export interface PredictOptions extends PlanOptions {
   readonly atMillis: number;
   /** The namespace whose rules apply. @default the series' own namespace */
@@ -59,8 +65,8 @@ const anyTime = { fromMillis: -Infinity, waitedMillis: -Infinity };
  * Predicts which series the aggregator sends for an input series, using the same plans as the
  * aggregator.
  *
- * @param type - The type that the sender declares. By default it comes from the label `__type__` or from
- *   a suffix such as `_total`, and is otherwise `gauge`.
+ * @param type - The type that the sender declares. By default it comes from the label `__type__` or
+ *   from a suffix such as `_total`, and is otherwise `gauge`.
  */
 export function predict(
   namespaces: ReadonlyMap<string, CompiledRules>,

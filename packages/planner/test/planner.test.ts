@@ -1,13 +1,15 @@
 /**
  * Runs the files in `testdata`, which have these commands:
  *
- * - `rules [at=DURATION]` replaces the rules by the rule file below it, with a cut-over at that time.
+ * - `rules [at=DURATION]` replaces the rules by the rule file below it, with a cut-over at that
+ *   time.
  * - `aggregator [originals=drop] [lateness=DURATION] [policies=(…)]` sets the aggregator's options.
- * - `plan [stream=ID] [tenant=ID] [cutover=DURATION waited=DURATION]` prints the plans of each series below it.
+ * - `plan [stream=ID] [tenant=ID] [cutover=DURATION waited=DURATION]` prints the plans of each
+ *   series below it.
  * - `predict [at=DURATION] [namespace=NAME]` prints what receivers get for each series below it.
  *
- * A series may be followed by the types to try it as. `plan` prints one line for each plan, with its
- * stages joined by `->`. A stage is an output kind with its statistics and transformations.
+ * A series may be followed by the types to try it as. `plan` prints one line for each plan, with
+ * its stages joined by `->`. A stage is an output kind with its statistics and transformations.
  */
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";

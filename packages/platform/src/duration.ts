@@ -1,6 +1,8 @@
 const dayMillis = 86_400_000;
 
-/** The units of Go, and the longer ones of rule files. A month is 30 days and a year 365, as in M3. */
+/**
+ * The units of Go, and the longer ones of rule files. A month is 30 days and a year 365, as in M3.
+ */
 const unitMillis: Readonly<Record<string, number>> = {
   ns: 1e-6,
   us: 1e-3,

@@ -1,6 +1,7 @@
 /**
  * Writes control characters as `\u001b`, so that a text cannot give commands to a terminal, nor
- * reverse what follows it on the line. Tabs and line ends stay. JSON keeps its meaning, as it has such characters only in strings.
+ * reverse what follows it on the line. Tabs and line ends stay. JSON keeps its meaning, as it has
+ * such characters only in strings.
  */
 export function escapeControls(text: string): string {
   return text.replace(

@@ -1,4 +1,7 @@
-/** Keys are bytes. In the console and the audit log they are text that can be read, typed, and turned back exactly. */
+/**
+ * Keys are bytes. In the console and the audit log they are text that can be read, typed, and
+ * turned back exactly.
+ */
 import { isUtf8 } from "node:buffer";
 
 /** One character of UTF-8, or any other byte. */

@@ -17,8 +17,8 @@ const freeForm = /headers|meta|labels/i;
 export type PlainSettings = Readonly<Record<string, string | number | boolean>>;
 
 /**
- * The options of a program as anybody may see them: numbers, switches and a few choices. Every other
- * text may be a secret, and is shown as `(set)`.
+ * The options of a program as anybody may see them: numbers, switches and a few choices. Every
+ * other text may be a secret, and is shown as `(set)`.
  */
 export function plainSettings(options: object): PlainSettings {
   return Object.fromEntries(Object.entries(options).flatMap(([key, each]) => flatten(key, each)));

@@ -94,7 +94,8 @@ export function inTraceOf<T>(headers: object, run: () => T): T {
 }
 
 /**
- * Starts work that outlives its caller, and keeps its spans out of the caller's trace. `run` must not reject.
+ * Starts work that outlives its caller, and keeps its spans out of the caller's trace. `run` must
+ * not reject.
  */
 export function inBackground(
   { tracer }: { readonly tracer: Tracer | undefined },

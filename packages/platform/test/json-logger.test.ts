@@ -49,7 +49,10 @@ function create(options: JsonLoggerOptions = {}): { sink: ManualSink; logger: Js
   return { sink, logger: new JsonLogger(options, { sinks: [sink], clock }) };
 }
 
-/** Callers without the number of their line, which any change of this file moves. The file may run as its bundle. */
+/**
+ * Callers without the number of their line, which any change of this file moves. The file may run
+ * as its bundle.
+ */
 function withoutLines(text: string): string {
   return text.replace(/\.test\.[jt]s:\d+/g, ".test.ts");
 }

@@ -28,7 +28,10 @@ export interface Manual {
   readonly name: string;
   /** Begins in lower case, without a full stop. */
   readonly summary: string;
-  /** The operands, such as `SERIES...`, with optional ones in brackets; absent if the command takes none. */
+  /**
+   * The operands, such as `SERIES...`, with optional ones in brackets; absent if the command takes
+   * none.
+   */
   readonly operands?: string;
   /** More than the summary says, in whole sentences. */
   readonly details?: string;

@@ -43,7 +43,9 @@ export function completions(
   return names.filter((name) => name.startsWith(begun));
 }
 
-/** The script for bash, zsh or fish, which asks the program each time; undefined for another shell. */
+/**
+ * The script for bash, zsh or fish, which asks the program each time; undefined for another shell.
+ */
 export function completionScript(name: string, shell: string): string | undefined {
   const id = name.replaceAll("-", "_");
   const scripts = new Map([

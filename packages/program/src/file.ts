@@ -17,7 +17,9 @@ import { byFlag, type Setting, type Settings } from "./setting.ts";
 import type { Given, Source } from "./sources.ts";
 
 const maxFileBytes = 256 * 1024;
-/** Aliases that are followed in one file. An alias may stand for a list of aliases, or for itself. */
+/**
+ * Aliases that are followed in one file. An alias may stand for a list of aliases, or for itself.
+ */
 const maxAliases = 100;
 /** A file with more problems is not meant as a configuration. */
 const maxProblems = 100;
@@ -28,8 +30,8 @@ export interface FileEntry {
   /** `path:line`. */
   readonly place: string;
   /**
-   * The value, or the items of a list; absent for anything else. A text such as `01` or `1.10` stays
-   * as written, although YAML takes it for a number.
+   * The value, or the items of a list; absent for anything else. A text such as `01` or `1.10`
+   * stays as written, although YAML takes it for a number.
    */
   readonly items?: ReadonlyArray<{ readonly text: string; readonly value: unknown }>;
   /** The value, if it is a map. */
@@ -57,7 +59,9 @@ export function readFile(path: string, settings: Settings, problems: string[]): 
   return sourceOf(file.entries ?? [], settings, problems);
 }
 
-/** Reads a profile: settings whose paths are relative to the file. Otherwise as {@link readFile}. */
+/**
+ * Reads a profile: settings whose paths are relative to the file. Otherwise as {@link readFile}.
+ */
 export function readProfile(path: string, settings: Settings, problems: string[]): Source {
   const entries = [...readFile(path, settings, problems)].map(([flag, entry]) => {
     if (!["cacert", "cert", "key", "password-file"].includes(flag)) return [flag, entry] as const;

@@ -1,4 +1,7 @@
-/** Lets a running service follow `endpoints` in its configuration file, so that a new member needs no restarts. */
+/**
+ * Lets a running service follow `endpoints` in its configuration file, so that a new member needs
+ * no restarts.
+ */
 import { statSync, watchFile } from "node:fs";
 import { type Logger, messageOf } from "@quorate/platform";
 import type { ParsedCommand, Service } from "./run-service.ts";
@@ -7,7 +10,9 @@ type Command = ParsedCommand<{ readonly endpoints?: readonly string[] }>;
 
 const pollMillis = 2_000;
 
-/** Parses the command line again whenever its file changes. This does not keep the process alive. */
+/**
+ * Parses the command line again whenever its file changes. This does not keep the process alive.
+ */
 export function followEndpoints(
   first: Command,
   parse: () => Command,

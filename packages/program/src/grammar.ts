@@ -53,7 +53,9 @@ export function addressOf({ hostname, port, protocol }: URL): Address {
   return { host: hostname.replace(/^\[|\]$/g, ""), port: Number(port || usual) };
 }
 
-/** Why no web page has one of these origins, with the right spelling; undefined if all are valid. */
+/**
+ * Why no web page has one of these origins, with the right spelling; undefined if all are valid.
+ */
 export function originProblem(origins: readonly string[]): string | undefined {
   const wrong = origins.find((each) => !/^(\*|null|[a-z][\w+.-]*:\/\/[^/]+\/?)$/i.test(each));
   if (wrong === undefined) return undefined;

@@ -30,7 +30,9 @@ export type ParsedCommand<Options> =
 export interface Service {
   /** What its start may wait for without a limit, such as "the store"; for `systemctl status`. */
   readonly waitsFor?: string;
-  /** Gets `endpoints` when the configuration file changes them, and throws if it cannot use them. */
+  /**
+   * Gets `endpoints` when the configuration file changes them, and throws if it cannot use them.
+   */
   readonly setEndpoints?: (endpoints: readonly string[]) => void;
   /** Resolves when it serves. @returns What to log, such as where it listens. */
   start(): Promise<Readonly<Record<string, LogField>>>;

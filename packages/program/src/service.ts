@@ -33,7 +33,9 @@ export interface ServiceCommandLine<Options> {
   readonly complete: (words: readonly string[]) => readonly string[];
 }
 
-/** Declares a service. It gets `--help`, `--version` and, unless it has its own, `--config-file`. */
+/**
+ * Declares a service. It gets `--help`, `--version` and, unless it has its own, `--config-file`.
+ */
 export function defineService<Values, Options>(
   definition: ServiceDefinition<Values, Options>,
 ): ServiceCommandLine<Options> {

@@ -1,4 +1,6 @@
-/** The kinds of settings. A declaration yields the flag, variable, file key, help and completion. */
+/**
+ * The kinds of settings. A declaration yields the flag, variable, file key, help and completion.
+ */
 import { parseDuration } from "@quorate/platform";
 import { type Address, parseAddress, parseBoolean, parseHttpUrl, parseList } from "./grammar.ts";
 
@@ -28,7 +30,9 @@ export interface Setting<Value> extends Declaration {
   readonly isRepeatable?: boolean;
   /** Whether a file may give it a map, whose entries become texts `key: value`. */
   readonly takesMap?: boolean;
-  /** What was expected, if a file must not give it an empty value. Otherwise that counts as not set. */
+  /**
+   * What was expected, if a file must not give it an empty value. Otherwise that counts as not set.
+   */
   readonly insteadOfEmpty?: string;
   /** Whether each map must have this setting, if it is one of {@link Setting.fields}. */
   readonly isRequired?: boolean;

@@ -2,7 +2,8 @@
  * Tells systemd when a program serves and when it stops, for units with `Type=notify`.
  *
  * The protocol, sd_notify(3), is a datagram to a Unix socket, which Node cannot send. So each
- * message is sent by `systemd-notify`. As that is another process, the unit needs `NotifyAccess=all`.
+ * message is sent by `systemd-notify`. As that is another process, the unit needs
+ * `NotifyAccess=all`.
  */
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
@@ -12,7 +13,9 @@ import type { Environment } from "./sources.ts";
 /** `systemd-notify` itself waits five seconds for systemd to read the message. */
 const timeoutMillis = 10_000;
 
-/** Sends messages in order. It does nothing without `NOTIFY_SOCKET`, and a failure is only logged. */
+/**
+ * Sends messages in order. It does nothing without `NOTIFY_SOCKET`, and a failure is only logged.
+ */
 export class SystemdNotifier {
   readonly #environment: Environment;
   readonly #logger: Logger;

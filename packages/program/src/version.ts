@@ -1,7 +1,8 @@
 /** The version of all packages. */
 export const softwareVersion = "0.6.0";
 
-// `git archive` fills this in (see .gitattributes). In a clone, the build does, in the compiled file.
+// `git archive` fills this in (see .gitattributes). In a clone, the build does, in the compiled
+// file.
 const stamp = "$Format:%h$";
 
 /** The commit that this was built from, with `-dirty` if packages were changed; or `unknown`. */

@@ -40,7 +40,10 @@ export class ConfigurationHistory {
     return (this.#changes.at(-1) ?? this.#base).index;
   }
 
-  /** The configuration in force just before {@link latest}; the same one if the log holds no older one. */
+  /**
+   * The configuration in force just before {@link latest}; the same one if the log holds no older
+   * one.
+   */
   get previous(): Configuration {
     if (this.#changes.length === 0) return this.#base.configuration;
     return (this.#changes.at(-2) ?? this.#base).configuration;

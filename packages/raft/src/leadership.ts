@@ -26,7 +26,8 @@
  *
  * **Transfer** (thesis §3.10). The leader accepts no new proposals, brings the target up to date
  * and tells it to campaign at once. It gives the transfer up if either step takes an election
- * timeout, so that a dead target cannot block proposals. A proposal during the campaign would make the target lose.
+ * timeout, so that a dead target cannot block proposals. A proposal during the campaign would make
+ * the target lose.
  */
 import { encodeConfigurationEntry } from "./codec-records.ts";
 import { changeConfiguration, isJoint, isMember, leaveJoint } from "./configuration-change.ts";

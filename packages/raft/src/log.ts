@@ -231,7 +231,8 @@ export class RaftLog {
   }
 
   /**
-   * Checks a position of the leader's log, also one that is compacted here: terms never fall along a log.
+   * Checks a position of the leader's log, also one that is compacted here: terms never fall along
+   * a log.
    *
    * @throws RaftDivergedError when a committed entry at or after it has an earlier term.
    */

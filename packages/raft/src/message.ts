@@ -37,7 +37,9 @@ export interface AppendResponseMessage extends MessageHead {
   /** Accepted: the last index that matches. Rejected: the `previousIndex` that did not match. */
   readonly index: LogIndex;
   readonly isRejected: boolean;
-  /** A rejection's hint of where the follower's log may agree, so that the leader skips whole terms. */
+  /**
+   * A rejection's hint of where the follower's log may agree, so that the leader skips whole terms.
+   */
   readonly hintIndex: LogIndex;
   readonly hintTerm: Term;
 }

@@ -55,7 +55,9 @@ interface Remembered {
   committedIndex: LogIndex;
 }
 
-/** Remembers what each peer has acknowledged. Takes O(members that ever sent something) of memory. */
+/**
+ * Remembers what each peer has acknowledged. Takes O(members that ever sent something) of memory.
+ */
 export class PeerAcknowledgements {
   readonly #remembered = new Map<MemberId, Remembered>();
 

@@ -713,7 +713,8 @@ export class RaftNode {
     const { from, previousIndex, previousTerm, entries } = message;
     const previous = { index: previousIndex, term: previousTerm };
     if (previousIndex < this.#log.compactedIndex) {
-      // The message is late or a duplicate, unless the leader has lost entries that are committed here.
+      // The message is late or a duplicate, unless the leader has lost entries that are committed
+      // here.
       for (const position of [previous, ...entries]) this.#log.checkTerm(position);
       this.#acceptAppend(from, this.#log.commitIndex);
       return;

@@ -1,5 +1,6 @@
 /**
- * A leader has found another leader in the same term. That can happen only if voters have lost their votes.
+ * A leader has found another leader in the same term. That can happen only if voters have lost
+ * their votes.
  */
 export class TwinLeaderError extends Error {
   override readonly name = "TwinLeaderError";

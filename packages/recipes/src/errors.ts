@@ -48,7 +48,10 @@ export class NotOwnerError extends RecipeError {
   }
 }
 
-/** An earlier process with this session waits for the name or holds it, or it is a candidate already. */
+/**
+ * An earlier process with this session waits for the name or holds it, or it is a candidate
+ * already.
+ */
 export class AlreadyQueuedError extends RecipeError {
   override readonly name = "AlreadyQueuedError";
   override readonly code = "already-queued";
@@ -102,7 +105,10 @@ export class WaitCancelledError extends RecipeError {
   override readonly name = "WaitCancelledError";
   override readonly code = "wait-cancelled";
 
-  /** Who was last seen to hold the name: as the value of its key names it, or else that key. Undefined if nobody was. */
+  /**
+   * Who was last seen to hold the name: as the value of its key names it, or else that key.
+   * Undefined if nobody was.
+   */
   readonly holder: string | undefined;
 
   constructor(doing: string, cause: unknown, holder?: string) {

@@ -18,8 +18,8 @@ export interface WaitOptions {
 /**
  * A lock with a queue: one task holds it at a time, in order of arrival.
  *
- * It is compatible with `etcdctl lock`. Tasks may share a session. It is not re-entrant: a task that
- * holds it and asks again waits for itself.
+ * It is compatible with `etcdctl lock`. Tasks may share a session. It is not re-entrant: a task
+ * that holds it and asks again waits for itself.
  *
  * @example
  * ```ts
@@ -47,8 +47,8 @@ export class Mutex {
    * Queues up and waits until the lock is ours.
    *
    * @throws SessionLostError if the session ends first; WaitCancelledError; AlreadyQueuedError if
-   *   an earlier process with this session waits or holds it; ForeignKeyError if a key that does not belong
-   *   there blocks the queue.
+   *   an earlier process with this session waits or holds it; ForeignKeyError if a key that does
+   *   not belong there blocks the queue.
    */
   async lock(session: Session, options: WaitOptions = {}): Promise<Lock> {
     checkWait(this.name, session, options);

@@ -18,8 +18,8 @@
  *
  * Readers and semaphores use the same queue, with another {@link Admission}.
  *
- * The queue of `<name>/<other>` lies in the same range. Its keys are skipped, so that the two names are
- * independent.
+ * The queue of `<name>/<other>` lies in the same range. Its keys are skipped, so that the two names
+ * are independent.
  *
  * All keys in a queue have a lease. One without was put there by mistake, and waiting for it could
  * last forever. It is reported as an error.
@@ -183,7 +183,8 @@ export async function joinQueue(
 /**
  * Sets `isRepeated` once an outcome is unknown.
  *
- * @returns The create revision of the key, or the keys because of which `ifEmpty` has not created it.
+ * @returns The create revision of the key, or the keys because of which `ifEmpty` has not created
+ *   it.
  */
 async function createKey(
   attempt: { session: Session; name: string; key: string; value: Bytes; isRepeated: boolean },
@@ -256,8 +257,8 @@ export async function findPlace(
 /**
  * Waits until the place is at the head of the queue.
  *
- * @throws {@link SessionLostError}, {@link WaitCancelledError} or {@link ForeignKeyError}; or the store's
- *   error. It leaves the queue first, or in the background once the signal has aborted.
+ * @throws {@link SessionLostError}, {@link WaitCancelledError} or {@link ForeignKeyError}; or the
+ *   store's error. It leaves the queue first, or in the background once the signal has aborted.
  * @internal
  */
 export function waitForHead(
@@ -359,7 +360,9 @@ export async function readOldest(
   }
 }
 
-/** Reads the oldest keys. They are not read with `keysOnly`, because etcd 3.7 would omit the lease. */
+/**
+ * Reads the oldest keys. They are not read with `keysOnly`, because etcd 3.7 would omit the lease.
+ */
 function oldestFirst(limit: number): RangeOptions {
   return { sort: { by: "create-revision" }, limit };
 }
@@ -386,8 +389,8 @@ export async function leaveQueue(place: QueuePlace): Promise<void> {
 /**
  * Leaves the queue where there is no caller to handle an error. Never throws.
  *
- * If that fails, it goes on trying in the background until the session is lost. A live session keeps its
- * keys, so a forgotten place would block the name for as long as that.
+ * If that fails, it goes on trying in the background until the session is lost. A live session
+ * keeps its keys, so a forgotten place would block the name for as long as that.
  * @param signal - Ends the wait for the first attempt, but not the attempt.
  * @internal
  */

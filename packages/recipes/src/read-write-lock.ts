@@ -17,9 +17,8 @@ const shared: Admission = {
  * A lock for any number of readers or one writer, in order of arrival: a reader that arrives after
  * a waiting writer waits, too.
  *
- * A `Mutex` or `etcdctl lock` of the same name is a writer. Tasks may share a session. A reader must
- * unlock before it writes, or it waits for itself. All methods throw as
- * `Mutex.lock`.
+ * A `Mutex` or `etcdctl lock` of the same name is a writer. Tasks may share a session. A reader
+ * must unlock before it writes, or it waits for itself. All methods throw as `Mutex.lock`.
  *
  * @example
  * ```ts

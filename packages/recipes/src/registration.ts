@@ -65,7 +65,10 @@ export interface RegistrationEvent {
 export interface RegistrationOptions {
   /** Time limit of the first write. @default the client's deadline, for each call */
   readonly deadlineMillis?: number;
-  /** Aborts the wait for the first write. It does not affect an established registration. @default none */
+  /**
+   * Aborts the wait for the first write. It does not affect an established registration.
+   * @default none
+   */
   readonly signal?: AbortSignal;
   /** How long the row remains after the process dies. @default 15 */
   readonly ttlSeconds?: number;
@@ -75,8 +78,9 @@ export interface RegistrationOptions {
    */
   readonly onConflict?: "replace" | "fail";
   /**
-   * Checks the instance, also before its first registration. While it throws, there is no row. The signal aborts if the check
-   * takes longer than the interval, which counts as a failure. @default always healthy
+   * Checks the instance, also before its first registration. While it throws, there is no row. The
+   * signal aborts if the check takes longer than the interval, which counts as a failure.
+   * @default always healthy
    */
   readonly health?: (signal: AbortSignal) => void | Promise<void>;
   /** Time between two health checks. @default a third of the TTL */
@@ -282,8 +286,8 @@ export class Registration implements AsyncDisposable {
   }
 
   /**
-   * Deletes a predecessor's row that would lead callers to this address. The transaction also shows whether
-   * the store permits the registration.
+   * Deletes a predecessor's row that would lead callers to this address. The transaction also shows
+   * whether the store permits the registration.
    *
    * @returns A revision from which to watch the row.
    */
@@ -302,13 +306,19 @@ export class Registration implements AsyncDisposable {
     return revision;
   }
 
-  /** Closes a registration whose first write failed. A lease that cannot be revoked now is revoked later. */
+  /**
+   * Closes a registration whose first write failed. A lease that cannot be revoked now is revoked
+   * later.
+   */
   async #giveUp(session: Session | undefined, options: CallOptions): Promise<void> {
     this.#closed.abort();
     await session?.close(options).catch(() => undefined);
   }
 
-  /** A lost lease is not revoked, so that it keeps the row in place until a new lease has taken over. */
+  /**
+   * A lost lease is not revoked, so that it keeps the row in place until a new lease has taken
+   * over.
+   */
   async #openSession(options: CallOptions = {}): Promise<Session> {
     const lease = await this.#client.lease.hold(this.#options.ttlSeconds ?? 15, {
       ...options,
@@ -399,7 +409,9 @@ export class Registration implements AsyncDisposable {
     }
   }
 
-  /** Mends the row after a change. @throws InstanceConflictError if another process has taken it. */
+  /**
+   * Mends the row after a change. @throws InstanceConflictError if another process has taken it.
+   */
   async #react(session: Session, { type, kv }: WatchEvent): Promise<void> {
     if (type === "delete") {
       if (this.#isHealthy) await this.#write(session);

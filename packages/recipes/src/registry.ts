@@ -72,9 +72,9 @@ export class Registry {
   /**
    * Registers an instance and keeps it registered until the registration is closed.
    *
-   * The row is written again if its lease is lost, as after a long suspension, or if it is deleted. If
-   * another process takes the row over, the registration waits until that row is gone and then writes its
-   * own.
+   * The row is written again if its lease is lost, as after a long suspension, or if it is deleted.
+   * If another process takes the row over, the registration waits until that row is gone and then
+   * writes its own.
    * @throws InvalidInstanceError; InstanceConflictError if `onConflict` is `fail` and the row
    *   exists; SessionLostError if every lease of the first 10 s expired before the row was written;
    *   errors of the store.

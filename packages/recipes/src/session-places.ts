@@ -17,8 +17,8 @@ const bySession = new WeakMap<Session, SessionPlaces>();
 /**
  * The keys that the tasks of this process have in queues, for one session.
  *
- * The first task uses etcd's key. Tasks that come while it is in use get keys of their own, so that the
- * store orders them like any other waiters:
+ * The first task uses etcd's key. Tasks that come while it is in use get keys of their own, so that
+ * the store orders them like any other waiters:
  *
  *   jobs/694d77aa9e38260f            the first task
  *   jobs/1x3k9z-1@694d77aa9e38260f   the second; `1x3k9z` tells this process from an earlier one
@@ -60,7 +60,10 @@ export class SessionPlaces {
     return this.#add(isFree ? first : this.#furtherKey(name));
   }
 
-  /** The one key of the session's candidacy. All tasks get the same, so the store refuses a second one. */
+  /**
+   * The one key of the session's candidacy. All tasks get the same, so the store refuses a second
+   * one.
+   */
   claimCandidacy(name: string): Claim {
     let key = this.#candidacies.get(name) ?? this.firstKey(name);
     if (this.strays.has(key)) this.#candidacies.set(name, (key = this.#furtherKey(name)));
@@ -83,7 +86,9 @@ export class SessionPlaces {
     return pair.lease === this.#session.leaseId && rest.replace(/^\w+-\d+@/, "") === this.#leaseHex;
   }
 
-  /** Whether a pair is a further place that an earlier process with this session has left behind. */
+  /**
+   * Whether a pair is a further place that an earlier process with this session has left behind.
+   */
   isLeftBehind(pair: KeyValue): boolean {
     if (pair.lease !== this.#session.leaseId) return false;
     const key = pair.keyText();
@@ -108,7 +113,9 @@ export class SessionPlaces {
   }
 }
 
-/** Whether a key with this lease is a place in the queue of a lock or an election, of any client. */
+/**
+ * Whether a key with this lease is a place in the queue of a lock or an election, of any client.
+ */
 export function isPlaceInQueue(key: string, lease: bigint): boolean {
   if (lease === 0n) return false;
   const name = key.split(/[/@]/).at(-1);

@@ -1,9 +1,11 @@
 /**
- * Deletes the keys that a session's tasks may have left in queues, for as long as the session lives.
+ * Deletes the keys that a session's tasks may have left in queues, for as long as the session
+ * lives.
  *
- * A write whose outcome is unknown may arrive at any later time, also after its task has given up and has
- * deleted the key. No condition can prevent that. So such a key is never used again, and the session looks for
- * it among the keys of its lease: soon at first, and then once in each half of its TTL.
+ * A write whose outcome is unknown may arrive at any later time, also after its task has given up
+ * and has deleted the key. No condition can prevent that. So such a key is never used again, and
+ * the session looks for it among the keys of its lease: soon at first, and then once in each half
+ * of its TTL.
  */
 import { compare, op, toText } from "@quorate/client";
 import { backoffMillis, sleep } from "@quorate/platform";

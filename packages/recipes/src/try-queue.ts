@@ -31,7 +31,9 @@ import {
 import type { Session } from "./session.ts";
 import { untilAvailable } from "./signals.ts";
 
-/** The place that an attempt has got, or else a key that it would have had to wait for. @internal */
+/**
+ * The place that an attempt has got, or else a key that it would have had to wait for. @internal
+ */
 export type Attempt =
   | { readonly head: HeadPlace; readonly blocker?: undefined }
   | { readonly head?: undefined; readonly blocker: KeyValue };

@@ -242,7 +242,9 @@ export class MemoryStore {
     return kv.txn.encodeResponse(respond());
   }
 
-  /** The changes of a transaction and of those nested in it, and its response once they are made. */
+  /**
+   * The changes of a transaction and of those nested in it, and its response once they are made.
+   */
   #plan({ compare, success, failure }: TxnRequest): {
     readonly changes: readonly StoreChange[];
     readonly respond: () => Parameters<typeof kv.txn.encodeResponse>[0];

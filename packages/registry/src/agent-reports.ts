@@ -1,5 +1,6 @@
 /**
- * What agents tell the doctor. Most listen only on loopback, so each keeps a row under a lease of its own:
+ * What agents tell the doctor. Most listen only on loopback, so each keeps a row under a lease of
+ * its own:
  *
  * ```text
  * <history root>agents/<node>/<lease>     AgentReport
@@ -56,7 +57,8 @@ export function agentReportPrefix(prefix: string): string {
 }
 
 /**
- * Reads the report of each host's newest agent. An agent that has crashed leaves its report for a minute.
+ * Reads the report of each host's newest agent. An agent that has crashed leaves its report for a
+ * minute.
  *
  * @throws Errors of the store.
  */

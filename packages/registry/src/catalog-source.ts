@@ -1,6 +1,7 @@
 /**
- * Where the rows of a catalog and of its registry come from: from the parts that somebody has asked for, or from mirrors
- * of everything. The mirrors serve whole catalogs, and stores that serve no parts, such as etcd.
+ * Where the rows of a catalog and of its registry come from: from the parts that somebody has asked
+ * for, or from mirrors of everything. The mirrors serve whole catalogs, and stores that serve no
+ * parts, such as etcd.
  */
 import { type Client, EtcdError, type KeyValue, Mirror, type MirrorUpdate } from "@quorate/client";
 import { catalogParts, PartFollower, PartTable } from "@quorate/client/internal";
@@ -22,7 +23,10 @@ export interface SourceOptions {
   readonly own: SourceRange<Row>;
   readonly registry: SourceRange<ForeignRow>;
   readonly isPartial: boolean;
-  /** Called when parts have been loaded that were not in memory, not even as part of the whole catalog. */
+  /**
+   * Called when parts have been loaded that were not in memory, not even as part of the whole
+   * catalog.
+   */
   readonly onLoaded: (parts: readonly string[], revision: number) => void;
   /** Called when a read has failed and will be retried. */
   readonly onError: (error: unknown) => void;
@@ -43,20 +47,26 @@ interface Wanted {
   loading: { readonly done: Promise<void>; readonly end: () => void } | undefined;
 }
 
-/** The idle time after which a part is dropped, and the time that a query waits for a part to load. */
+/**
+ * The idle time after which a part is dropped, and the time that a query waits for a part to load.
+ */
 const limits = {
   part: { idleMinutes: 60, loadMillis: 5_000 },
   whole: { idleMinutes: 10, loadMillis: 60_000 },
 } as const;
-/** Queries may add this many parts. A member allows more, which leaves room for the agent's own parts. */
+/**
+ * Queries may add this many parts. A member allows more, which leaves room for the agent's own
+ * parts.
+ */
 const maxParts = 20_000;
 /**
- * Anybody can query names that do not exist. After this many new parts, only this many empty ones are kept.
+ * Anybody can query names that do not exist. After this many new parts, only this many empty ones
+ * are kept.
  */
 const maxEmptyParts = 1_000;
 /**
- * A catalog older than this drops no parts. If all members are silent this long, queries do not wait for
- * parts.
+ * A catalog older than this drops no parts. If all members are silent this long, queries do not
+ * wait for parts.
  */
 const awayMillis = 8_000;
 
@@ -115,7 +125,8 @@ export class CatalogSource {
         const isTransient = error instanceof EtcdError && error.isTransient;
         if (!isTransient)
           this.problem = `This agent cannot follow the catalog: ${messageOf(error)}`;
-        // Log an outage only once: each member would give another reason, and losing one member is routine.
+        // Log an outage only once: each member would give another reason, and losing one member is
+        // routine.
         if (!isTransient || (failures.reason === undefined && this.#isAway)) failures.failed(error);
       },
     });
@@ -165,8 +176,8 @@ export class CatalogSource {
   /**
    * Records a query for a part, and loads the part if it is not in memory.
    *
-   * @returns Undefined if the part is in memory. The promise rejects with a `CatalogError` if no member sends
-   *   the part in time.
+   * @returns Undefined if the part is in memory. The promise rejects with a `CatalogError` if no
+   *   member sends the part in time.
    */
   // Hot: once for every query.
   acquire(part: string): Promise<void> | undefined {
@@ -176,7 +187,8 @@ export class CatalogSource {
     if (whole && whole.pins > 0) {
       // The whole catalog serves this request, and must outlast it even if its holder lets go.
       whole.idleMinutes = Math.min(whole.idleMinutes, limits.whole.idleMinutes - 1);
-      // A service still gets its own part, so that it stays in memory when the whole catalog is dropped.
+      // A service still gets its own part, so that it stays in memory when the whole catalog is
+      // dropped.
       if (!part.startsWith("service:")) return undefined;
     }
     if (wanted === undefined && this.#makeRoom()) wanted = this.#want(part, 0);

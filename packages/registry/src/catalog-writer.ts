@@ -29,13 +29,19 @@ export interface LeasedState {
 
 /** Options of {@link CatalogWriter.register}. */
 export interface RegisterOptions {
-  /** Whether checks that the registration omits are removed, and maintenance ends. @default they stay */
+  /**
+   * Whether checks that the registration omits are removed, and maintenance ends.
+   * @default they stay
+   */
   readonly isReplacingChecks?: boolean;
   /** Whether the row is stored as given, with its maintenance, by the agent that owns it. */
   readonly isWhole?: boolean;
   /** The initial states of new checks, by check id. A check that exists keeps its state. */
   readonly states?: ReadonlyMap<string, LeasedState>;
-  /** Makes `states` when the registration's group is sent, so that one call grants all its leases. @internal */
+  /**
+   * Makes `states` when the registration's group is sent, so that one call grants all its leases.
+   * @internal
+   */
   readonly statesOf?: () => Promise<ReadonlyMap<string, LeasedState>>;
 }
 
@@ -52,8 +58,8 @@ export interface Plan {
   readonly conditions: readonly Comparison[];
   readonly operations: readonly Operation<unknown>[];
   /**
-   * Deletions with the same effect, sent instead if the store is over its quota. @default the change
-   * fails
+   * Deletions with the same effect, sent instead if the store is over its quota.
+   * @default the change fails
    */
   readonly withoutSpace?: readonly Operation<unknown>[] | undefined;
 }
@@ -132,7 +138,10 @@ export class CatalogWriter {
     });
   }
 
-  /** Changes a node, instances and states in one transaction. `plan` is called again after a conflict. */
+  /**
+   * Changes a node, instances and states in one transaction. `plan` is called again after a
+   * conflict.
+   */
   async changeNode(name: string, plan: () => NodeChange): Promise<void> {
     const { keys } = this.#catalog;
     await this.#commitOn(name, () => {
@@ -192,7 +201,9 @@ export class CatalogWriter {
     return { conditions, operations: gone.map((range) => op.delete(range)) };
   }
 
-  /** Adds or replaces a check. @param id - The id of its instance; empty for a check of the node. */
+  /**
+   * Adds or replaces a check. @param id - The id of its instance; empty for a check of the node.
+   */
   async addCheck(
     node: string,
     id: OwnerId,
@@ -325,7 +336,10 @@ export class CatalogWriter {
     return this.#planInstance(node, definition, states ? { ...options, states } : options);
   }
 
-  /** Plans to write an instance's row. If the instance moves to another service, its old row is deleted. */
+  /**
+   * Plans to write an instance's row. If the instance moves to another service, its old row is
+   * deleted.
+   */
   #planInstance(node: string, definition: ServiceDefinition, options: RegisterOptions): Plan {
     const key = this.#catalog.keys.instance(node, definition);
     const present = this.#catalog.instancesOf(node).get(definition.id);
@@ -384,7 +398,8 @@ export class CatalogWriter {
       if (!after?.has(checkId)) operations.push(op.delete(keys.state(node, checkId)));
     for (const checkId of after ?? []) {
       if (before?.has(checkId)) continue;
-      // The node's own agent has verified that ids are unique, and may be moving the check between rows.
+      // The node's own agent has verified that ids are unique, and may be moving the check between
+      // rows.
       if (isWhole !== true && this.#catalog.check(node, checkId) !== undefined)
         throw new CatalogError(
           "conflict",
@@ -434,7 +449,10 @@ export class CatalogWriter {
   }
 }
 
-/** Conditions that fail if the store was restored from a backup and the catalog in memory has not noticed. */
+/**
+ * Conditions that fail if the store was restored from a backup and the catalog in memory has not
+ * noticed.
+ */
 function notGoneBack(key: string, writes: Writes | undefined): readonly Comparison[] {
   if (writes === undefined) return [compare.missing(key)];
   return [compare.version(key, ">", writes.version - 1), compare.value(key, "==", writes.text)];

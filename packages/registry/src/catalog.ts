@@ -27,12 +27,14 @@ export interface CatalogOptions {
   /** Registrations of other programs to show as well. @default none */
   readonly sources?: readonly ForeignSource[];
   /**
-   * If instances fail together and the healthy share of their service falls below this value, they stay
-   * available. @default 0
+   * If instances fail together and the healthy share of their service falls below this value, they
+   * stay available.
+   * @default 0
    */
   readonly protectionThreshold?: number;
   /**
-   * Holds only the parts that are kept or have been queried. Reading any other part throws: see `acquire`.
+   * Holds only the parts that are kept or have been queried. Reading any other part throws: see
+   * `acquire`.
    * @default false
    * @internal
    */
@@ -74,7 +76,9 @@ export interface StandIn {
   readonly tags: readonly string[];
 }
 
-/** A subject of blocking queries: a service by name, a node by name, or a list of the whole catalog. */
+/**
+ * A subject of blocking queries: a service by name, a node by name, or a list of the whole catalog.
+ */
 export type Topic = `service:${string}` | `node:${string}` | "services" | "nodes" | "checks";
 
 export function serviceTopic(name: string): Topic {
@@ -126,7 +130,9 @@ export class Catalog implements Disposable {
   readonly #writes = new Map<string, Writes>();
   readonly #services = new Map<string, ServiceGroup>();
   readonly #standIns = new Map<string, Service>();
-  /** Programs that are out of service, by the key of their view. Each hides its row in the registry. */
+  /**
+   * Programs that are out of service, by the key of their view. Each hides its row in the registry.
+   */
   readonly #programs = new Map<string, Instance>();
   readonly #topics = new Topics();
   readonly #listeners = new Set<CatalogListener>();
@@ -171,7 +177,10 @@ export class Catalog implements Disposable {
     });
   }
 
-  /** How long ago a quorum confirmed that the whole catalog is current; `Infinity` before the first read. */
+  /**
+   * How long ago a quorum confirmed that the whole catalog is current; `Infinity` before the first
+   * read.
+   */
   get ageMillis(): number {
     const { ageMillis } = this.#source;
     return this.#foreign.reduce((age, [, each]) => Math.max(age, each.ageMillis), ageMillis);
@@ -203,10 +212,11 @@ export class Catalog implements Disposable {
   }
 
   /**
-   * Begins to follow the store. Resolves when everything has been read once, or the catalog is closed.
+   * Begins to follow the store. Resolves when everything has been read once, or the catalog is
+   * closed.
    *
-   * @throws ServerError or TransportError if the store refuses the client. The catalog keeps retrying until
-   *   it is closed.
+   * @throws ServerError or TransportError if the store refuses the client. The catalog keeps
+   *   retrying until it is closed.
    */
   start(): Promise<void> {
     const prefixes = [
@@ -283,7 +293,10 @@ export class Catalog implements Disposable {
     return this.#source.keep(part, false);
   }
 
-  /** Follows an agent's own node, and renews its leases on the way. Call it before the start. @internal */
+  /**
+   * Follows an agent's own node, and renews its leases on the way. Call it before the start.
+   * @internal
+   */
   keepOwnNode(name: string, leases: CarriedLeases): void {
     if (this.#source.follower !== undefined) this.#source.follower.carried = leases;
     this.#ownNode = name;
@@ -296,10 +309,11 @@ export class Catalog implements Disposable {
   }
 
   /**
-   * Loads parts into memory, where they stay as long as they are queried. Call it before reading them.
+   * Loads parts into memory, where they stay as long as they are queried. Call it before reading
+   * them.
    *
-   * @returns Undefined if all are in memory. The promise rejects with a `CatalogError` if no member sends
-   *   them in time.
+   * @returns Undefined if all are in memory. The promise rejects with a `CatalogError` if no member
+   *   sends them in time.
    * @internal
    */
   acquire(...parts: readonly string[]): Promise<unknown> | undefined {
@@ -316,7 +330,9 @@ export class Catalog implements Disposable {
     return loading === undefined ? read() : loading.then(read);
   }
 
-  /** Keeps readers from mistaking a missing part for an empty one. @throws CatalogError @internal */
+  /**
+   * Keeps readers from mistaking a missing part for an empty one. @throws CatalogError @internal
+   */
   need(part: string): void {
     if (this.has(part)) return;
     const problem = `This agent has not read the part ${JSON.stringify(part)} of the catalog`;
@@ -416,7 +432,10 @@ export class Catalog implements Disposable {
     return this.#source.rows.get(key);
   }
 
-  /** The revision at which a row below the catalog's root was last written; 0 if there is none. @internal */
+  /**
+   * The revision at which a row below the catalog's root was last written; 0 if there is none.
+   * @internal
+   */
   revisionOf(key: string): number {
     return this.#source.rows.get(key)?.modRevision ?? 0;
   }
@@ -447,13 +466,18 @@ export class Catalog implements Disposable {
     this.#listeners.add(listener);
   }
 
-  /** Waits until the catalog's own rows have reached a revision, such as that of a write, or time is up. */
+  /**
+   * Waits until the catalog's own rows have reached a revision, such as that of a write, or time is
+   * up.
+   */
   async waitFor(revision: number, timeoutMillis: number): Promise<void> {
     using deadline = this.#deadline(timeoutMillis);
     await this.#source.waitFor(revision, deadline.signal);
   }
 
-  /** Waits until the catalog shows everything written before this call. @throws Errors of the store. */
+  /**
+   * Waits until the catalog shows everything written before this call. @throws Errors of the store.
+   */
   async sync(timeoutMillis: number): Promise<void> {
     using deadline = this.#deadline(timeoutMillis);
     const { signal } = deadline;
@@ -547,7 +571,10 @@ export class Catalog implements Disposable {
     this.#publish(topics, update.revision);
   }
 
-  /** Calls a listener and logs its error. Otherwise one bad row would crash the process at every start. */
+  /**
+   * Calls a listener and logs its error. Otherwise one bad row would crash the process at every
+   * start.
+   */
   #tell(call: () => void): void {
     try {
       call();
@@ -614,10 +641,16 @@ export class Catalog implements Disposable {
     for (const { onRegistryInstance } of this.#listeners) onRegistryInstance?.(previous, next);
   }
 
-  /** Puts changed instances into the groups of their services, and adds the affected topics to `topics`. */
+  /**
+   * Puts changed instances into the groups of their services, and adds the affected topics to
+   * `topics`.
+   */
   #group(changes: readonly Change[], topics: Set<Topic>): void {
     const nowMillis = this.client.runtime.clock.monotonicMillis();
-    /** The previous instance. Consecutive instances mostly have the same topics, which are added once. */
+    /**
+     * The previous instance. Consecutive instances mostly have the same topics, which are added
+     * once.
+     */
     let last: Instance | undefined;
     const addTopics = (instance: Instance | undefined): void => {
       if (instance === undefined) return;

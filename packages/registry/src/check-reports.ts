@@ -4,11 +4,12 @@
  * A status other than critical is attached to a lease, so it expires unless the lease is renewed:
  *
  * - A **TTL check** has a lease of its own, which each heartbeat renews, at whichever agent.
- * - **Probed checks** share a lease of their interval plus four seconds, which an agent renews as long
- *   as it runs. An agent that restarts within that time takes the leases over.
+ * - **Probed checks** share a lease of their interval plus four seconds, which an agent renews as
+ *   long as it runs. An agent that restarts within that time takes the leases over.
  *
- * A change of status is written at once, and a new output of a failing check within a minute. The last
- * result is remembered until it expires: if the store loses the row or cannot be reached, it is written again.
+ * A change of status is written at once, and a new output of a failing check within a minute. The
+ * last result is remembered until it expires: if the store loses the row or cannot be reached, it
+ * is written again.
  */
 import { compare, type EtcdError, op } from "@quorate/client";
 import { LeaseBatches } from "@quorate/client/internal";
@@ -39,7 +40,9 @@ interface Report {
   untilMillis: number;
   /** The last write that was queued. Each write waits for the one before it. */
   writing: Promise<void> | undefined;
-  /** Whether `writing` has not begun yet, and so will write whichever result is the newest by then. */
+  /**
+   * Whether `writing` has not begun yet, and so will write whichever result is the newest by then.
+   */
   isQueued: boolean;
 }
 
@@ -56,13 +59,20 @@ const maxOutputLength = 4_096;
 const parallelWrites = 32;
 /** An unused lease is revoked only if its TTL is at least this long; a shorter one soon expires. */
 const minRevokedSeconds = 20;
-/** How long after a TTL its lease is revoked: a renewal may be two seconds late, and a heartbeat unread. */
+/**
+ * How long after a TTL its lease is revoked: a renewal may be two seconds late, and a heartbeat
+ * unread.
+ */
 const lateMillis = 3_000;
-/** Delay before a lease that a check has left is revoked, so that a registry copy can move off it. */
+/**
+ * Delay before a lease that a check has left is revoked, so that a registry copy can move off it.
+ */
 const leftMillis = 2_000;
 /** Delay before a new lease is revoked if no row was attached to it. */
 const grantedMillis = 30_000;
-/** How long new outputs wait, as with Consul's `check_update_interval`. Some differ at every probe. */
+/**
+ * How long new outputs wait, as with Consul's `check_update_interval`. Some differ at every probe.
+ */
 const outputDelayMillis = 60_000;
 
 /** The last results of one node's checks, and the leases of their rows. */
@@ -77,7 +87,9 @@ export class CheckReports {
   readonly #reports = new Map<string, Report>();
   /** Checks whose last result the store may lack. */
   readonly #unsaved = new Set<string>();
-  /** Failing checks whose output is newer than the stored one, and the monotonic time to write them. */
+  /**
+   * Failing checks whose output is newer than the stored one, and the monotonic time to write them.
+   */
   readonly #newOutputs = { ids: new Set<string>(), dueMillis: 0 };
   /** Checks that the agent could not probe at its last attempt. */
   readonly #untested = new Set<string>();
@@ -85,9 +97,14 @@ export class CheckReports {
   readonly #probeLeases = new Map<bigint, Set<string>>();
   /** The lease that further probed checks are attached to, by its TTL in seconds. */
   readonly #shared = new Map<number, SharedLease>();
-  /** New leases of probed checks that no row in the catalog has yet, each with the time by which one is due. */
+  /**
+   * New leases of probed checks that no row in the catalog has yet, each with the time by which one
+   * is due.
+   */
   readonly #unseen = new Map<bigint, number>();
-  /** Leases that may be unused, each with its check and the monotonic time at which to revoke it. */
+  /**
+   * Leases that may be unused, each with its check and the monotonic time at which to revoke it.
+   */
   readonly #spare = new Map<bigint, { readonly checkId: string; readonly dueMillis: number }>();
 
   /**
@@ -180,8 +197,8 @@ export class CheckReports {
   }
 
   /**
-   * Whether every check that could get the instance deregistered has a healthy result here, or could not
-   * be probed.
+   * Whether every check that could get the instance deregistered has a healthy result here, or
+   * could not be probed.
    */
   isLiving({ checks }: ServiceDefinition): boolean {
     return checks.every(
@@ -219,7 +236,9 @@ export class CheckReports {
     this.#untested.delete(checkId);
   }
 
-  /** Records whether the last probe of a check failed because of the agent, and not of the service. */
+  /**
+   * Records whether the last probe of a check failed because of the agent, and not of the service.
+   */
   setUntested(checkId: string, isUntested: boolean): void {
     if (isUntested) this.#untested.add(checkId);
     else this.#untested.delete(checkId);
@@ -283,7 +302,10 @@ export class CheckReports {
     });
   }
 
-  /** Revokes leases that no check uses any more, or whose TTL has run out. @throws Errors of the store. */
+  /**
+   * Revokes leases that no check uses any more, or whose TTL has run out.
+   * @throws Errors of the store.
+   */
   async revokeUnused(): Promise<void> {
     if (this.#isSole || this.#isAlone !== undefined) await this.#revokeExpired();
     const isDue = ([, { dueMillis }]: [bigint, { dueMillis: number }]): boolean =>
@@ -303,8 +325,8 @@ export class CheckReports {
   }
 
   /**
-   * Revokes the leases of expired TTL checks. A new leader resets every lease to its full TTL, and a
-   * saturated leader postpones expiry. But a node's only agent knows which checks have expired.
+   * Revokes the leases of expired TTL checks. A new leader resets every lease to its full TTL, and
+   * a saturated leader postpones expiry. But a node's only agent knows which checks have expired.
    */
   async #revokeExpired(): Promise<void> {
     for (const [id, report] of this.#reports) {
@@ -363,15 +385,16 @@ export class CheckReports {
     const untilMillis = this.#now() + lifeMillis;
     const report = known ?? { result, untilMillis, writing: undefined, isQueued: false };
     if (known === undefined) this.#reports.set(definition.id, report);
-    // An equal result is not kept: it would survive young-generation collections, which must copy it.
+    // An equal result is not kept: it would survive young-generation collections, which must copy
+    // it.
     if (!isSameResult(report.result, result)) report.result = result;
     report.untilMillis = untilMillis;
     return report;
   }
 
   /**
-   * Whether the catalog shows this status. A check that is critical only for lack of a result does not
-   * count.
+   * Whether the catalog shows this status. A check that is critical only for lack of a result does
+   * not count.
    */
   #isStored(check: Check, definition: CheckDefinition, { status }: CheckResult): boolean {
     if (check.status !== status || !hasResult(check)) return false;
@@ -411,8 +434,9 @@ export class CheckReports {
   }
 
   /**
-   * The lease that probed checks with this TTL share. It is renewed from its grant on, however late its
-   * rows show in the catalog. If none has shown after two seconds, further checks get a new one.
+   * The lease that probed checks with this TTL share. It is renewed from its grant on, however late
+   * its rows show in the catalog. If none has shown after two seconds, further checks get a new
+   * one.
    */
   #sharedLease(checkId: string, ttlSeconds: number): Promise<bigint> {
     const known = this.#shared.get(ttlSeconds);
@@ -439,7 +463,9 @@ export class CheckReports {
   }
 }
 
-/** The TTL in seconds of the lease of a status that is not critical; 0 if the status needs no lease. */
+/**
+ * The TTL in seconds of the lease of a status that is not critical; 0 if the status needs no lease.
+ */
 function ttlOf({ probe, intervalMillis }: CheckDefinition): number {
   if (probe.kind === "external" && probe.runs === undefined) return 0;
   const seconds = Math.ceil(Math.min(intervalMillis, maxCheckMillis) / 1_000);

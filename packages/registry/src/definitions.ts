@@ -88,8 +88,8 @@ export type Probe =
   /** The service sends heartbeats. */
   | { readonly kind: "ttl" }
   /**
-   * The program that registered the check sets its status, and `details` are stored for that program as
-   * given. If `runs` is present, the node's agent runs that probe and sets the status.
+   * The program that registered the check sets its status, and `details` are stored for that
+   * program as given. If `runs` is present, the node's agent runs that probe and sets the status.
    */
   | {
       readonly kind: "external";
@@ -115,8 +115,8 @@ export type Probe =
     };
 
 /**
- * Further probes that an agent runs. They are stored inside an `external` probe, because agents of the
- * first release skip a row with an unknown kind, but ignore an unknown field.
+ * Further probes that an agent runs. They are stored inside an `external` probe, because agents of
+ * the first release skip a row with an unknown kind, but ignore an unknown field.
  */
 export type AgentProbe =
   /** A script check. Its command is not stored; only the agent's service files have it. */
@@ -124,12 +124,14 @@ export type AgentProbe =
   | { readonly kind: "udp"; readonly address: string }
   | { readonly kind: "h2ping"; readonly address: string; readonly tls?: ProbeTls | undefined }
   /**
-   * An alias has the status of an instance, or of a node if `serviceId` is empty. An empty `node` is the
-   * check's own.
+   * An alias has the status of an instance, or of a node if `serviceId` is empty. An empty `node`
+   * is the check's own.
    */
   | { readonly kind: "alias"; readonly node: string; readonly serviceId: string };
 
-/** The longest TTL, interval or timeout of a check: a year. A longer one in a row counts as this. */
+/**
+ * The longest TTL, interval or timeout of a check: a year. A longer one in a row counts as this.
+ */
 export const maxCheckMillis: number = 365 * 86_400_000;
 
 /** How a probe verifies its server. */
@@ -146,8 +148,8 @@ export interface CheckState {
   /** When the status changed, in milliseconds since 1970, by the clock of the agent that saw it. */
   readonly sinceMillis: number;
   /**
-   * Who reported the result: the agent, and the user if there is one. Empty if there is no result, or it
-   * has expired.
+   * Who reported the result: the agent, and the user if there is one. Empty if there is no result,
+   * or it has expired.
    */
   readonly by: string;
   /** The TTL of the row's lease; 0 if it has none. */

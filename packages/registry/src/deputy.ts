@@ -5,21 +5,24 @@ import type { Catalog } from "./catalog.ts";
 const standInMillis = 30_000;
 
 /**
- * Decides whether this agent maintains the entries that have no agent: dead nodes, external nodes and
- * programs. The agents of the two live nodes whose names sort first are *deputies*, and hold the whole
- * catalog. The first *owns* that work, and the second is its standby. Every agent knows the first two names,
- * so this needs no election and no write.
+ * Decides whether this agent maintains the entries that have no agent: dead nodes, external nodes
+ * and programs. The agents of the two live nodes whose names sort first are *deputies*, and hold
+ * the whole catalog. The first *owns* that work, and the second is its standby. Every agent knows
+ * the first two names, so this needs no election and no write.
  *
- * A node stays alive while its agent restarts, and the agent may exit again before it has done any work. So
- * the first deputy rewrites its `alive` row after a restart, and the second then also does the work for half
- * a minute.
+ * A node stays alive while its agent restarts, and the agent may exit again before it has done any
+ * work. So the first deputy rewrites its `alive` row after a restart, and the second then also does
+ * the work for half a minute.
  */
 export class Deputy {
   readonly #catalog: Catalog;
   readonly #ownKey: Buffer;
   /** The known `alive` keys that come before this agent's. */
   readonly #ahead = new Set<string>();
-  /** The keys in `#ahead` whose agents have just restarted, each with the timer that removes the entry. */
+  /**
+   * The keys in `#ahead` whose agents have just restarted, each with the timer that removes the
+   * entry.
+   */
   readonly #restarted = new Map<string, Timer>();
   readonly #listeners: (() => void)[] = [];
   #release: (() => void) | undefined;

@@ -11,7 +11,10 @@ export class CatalogError extends Error {
   }
 }
 
-/** Whether the store is over its quota. It then rejects puts and lease grants, but accepts deletions. */
+/**
+ * Whether the store is over its quota. It then rejects puts and lease grants, but accepts
+ * deletions.
+ */
 export function isNoSpace(error: unknown): error is EtcdError {
   return error instanceof EtcdError && error.code === "no-space";
 }

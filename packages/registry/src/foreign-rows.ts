@@ -1,7 +1,7 @@
 /**
  * Registrations that other programs write to the store, as instances of the catalog. None of these
- * formats has a health state: to exist is to be healthy. The last part of a key is the instance, and
- * all between the prefix and that is the service.
+ * formats has a health state: to exist is to be healthy. The last part of a key is the instance,
+ * and all between the prefix and that is the service.
  */
 import { parseInstance, type KeyValue } from "@quorate/client";
 import * as z from "zod";
@@ -10,7 +10,9 @@ import { programInstance } from "./programs.ts";
 import { problemOf, programStateOf } from "./rows.ts";
 import type { Instance } from "./views.ts";
 
-/** The formats, with their usual prefixes. `registry` is that of `Registry` in `@quorate/recipes`. */
+/**
+ * The formats, with their usual prefixes. `registry` is that of `Registry` in `@quorate/recipes`.
+ */
 export const foreignFormats = {
   registry: "/quorate/registry/",
   grpc: "",
@@ -29,7 +31,10 @@ export interface ForeignSource {
 /** A row of another program. */
 export type ForeignRow =
   | { readonly kind: "instances"; readonly instances: readonly Instance[]; readonly lease: bigint }
-  /** A copy of a catalog instance that an agent wrote for users of `Registry`: see `registry-copies.ts`. */
+  /**
+   * A copy of a catalog instance that an agent wrote for users of `Registry`: see
+   * `registry-copies.ts`.
+   */
   | {
       readonly kind: "copy";
       readonly node: string;

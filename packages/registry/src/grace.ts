@@ -1,14 +1,14 @@
 /**
  * Keeps instances available while their agents repair what has gone wrong with the store.
  *
- * A backup lacks what was registered or became healthy after it. Each agent writes that again within seconds,
- * and until then readers would get a short or an empty list. So an instance that the restore takes out of
- * service, puts into it, or moves back to a former address, is shown as it was, until it is repaired or the
- * grace period ends.
+ * A backup lacks what was registered or became healthy after it. Each agent writes that again
+ * within seconds, and until then readers would get a short or an empty list. So an instance that
+ * the restore takes out of service, puts into it, or moves back to a former address, is shown as it
+ * was, until it is repaired or the grace period ends.
  *
- * The same goes for statuses that have expired while this catalog was cut off. Their agents may have been
- * cut off with it, and are about to write them again. Of instances that register themselves, whose rows
- * vanish with their leases, only the last of each service is kept.
+ * The same goes for statuses that have expired while this catalog was cut off. Their agents may
+ * have been cut off with it, and are about to write them again. Of instances that register
+ * themselves, whose rows vanish with their leases, only the last of each service is kept.
  */
 import type { MirrorUpdate } from "@quorate/client";
 import type { Timer, Timers } from "@quorate/platform";
@@ -33,7 +33,10 @@ interface Circumstances {
   /** Whether its service has no other healthy instance. */
   readonly isLast: boolean;
 }
-/** A restore with the usual bump, which may keep the cluster id, raises the revision by more than this. */
+/**
+ * A restore with the usual bump, which may keep the cluster id, raises the revision by more than
+ * this.
+ */
 const restoreJump = 500_000_000;
 
 /**
@@ -43,8 +46,8 @@ export class Grace {
   readonly #timers: Timers;
   readonly #onEnd: (changes: readonly Change[]) => void;
   /**
-   * The delayed changes: the instance as it is shown, and as the store has it. Their key is the node
-   * and id, or the service if the instance registers itself.
+   * The delayed changes: the instance as it is shown, and as the store has it. Their key is the
+   * node and id, or the service if the instance registers itself.
    */
   readonly #held = new Map<string, Change>();
   #timer: Timer | undefined;
@@ -62,8 +65,8 @@ export class Grace {
   }
 
   /**
-   * @param source - The id of the cluster that sent the update, which changes with each recovery, and the age
-   *   of the rows before the update.
+   * @param source - The id of the cluster that sent the update, which changes with each recovery,
+   *   and the age of the rows before the update.
    * @returns The changes to show now.
    */
   filter(
@@ -159,7 +162,10 @@ function isAvailable(instance: Instance | undefined): boolean {
   return instance !== undefined && instance.status !== "critical";
 }
 
-/** Whether an instance has gone out of service only because leases have expired, and no check has failed. */
+/**
+ * Whether an instance has gone out of service only because leases have expired, and no check has
+ * failed.
+ */
 function isExpiry([previous, next]: Change): boolean {
   if (next === undefined || isAvailable(next) || !isAvailable(previous) || isInMaintenance(next))
     return false;
@@ -169,8 +175,8 @@ function isExpiry([previous, next]: Change): boolean {
 }
 
 /**
- * Whether the lease of an instance's agent has expired or been replaced. An agent whose lease survived a long
- * outage was not cut off.
+ * Whether the lease of an instance's agent has expired or been replaced. An agent whose lease
+ * survived a long outage was not cut off.
  */
 function hasLapsed([previous, next]: Change): boolean {
   const [before, after] = [previous, next].map(
@@ -189,8 +195,8 @@ function isSamePlace(one: Instance | undefined, other: Instance | undefined): bo
 }
 
 /**
- * Whether a reload shows that the store was restored. A restore may raise the store's revision, but not
- * those of its rows.
+ * Whether a reload shows that the store was restored. A restore may raise the store's revision, but
+ * not those of its rows.
  */
 function hasGoneBack({ revision, changes }: MirrorUpdate<Row>, lastRevision: number): boolean {
   return (

@@ -2,7 +2,9 @@ import type { CallOptions, Client } from "@quorate/client";
 import type { CarriedLeases } from "@quorate/client/internal";
 import { type Timer, within } from "@quorate/platform";
 
-/** The probes of a catalog's stream, which renew the leases that {@link LeaseRenewer.take} returns. */
+/**
+ * The probes of a catalog's stream, which renew the leases that {@link LeaseRenewer.take} returns.
+ */
 export interface Probes {
   /** False if the store has no such stream, as with etcd. */
   readonly hasProbes: boolean;
@@ -17,11 +19,19 @@ const gatherMillis = 25;
 /** The longest that a requested renewal is put off. */
 const maxSpacingMillis = 2_000;
 const batchLeases = 2_000;
-/** On etcd, the next batch waits at most this long for the previous response, so batches to a distant store overlap. */
+/**
+ * On etcd, the next batch waits at most this long for the previous response, so batches to a
+ * distant store overlap.
+ */
 const overlapMillis = 1_000;
-/** On etcd, the deadline of a batch. After a quarter of it, the client also sends the batch to another member. */
+/**
+ * On etcd, the deadline of a batch. After a quarter of it, the client also sends the batch to
+ * another member.
+ */
 const deadlineMillis = 6_000;
-/** On etcd, a kept lease is renewed after a quarter of its TTL, and after this time at the latest. */
+/**
+ * On etcd, a kept lease is renewed after a quarter of its TTL, and after this time at the latest.
+ */
 const maxKeptSeconds = 3;
 
 interface Renewal {
@@ -35,11 +45,11 @@ interface Renewal {
 /**
  * Renews leases in batches. A renewal writes nothing to the store's log.
  *
- * A lease is renewed at most once in a tenth of its TTL, or in two seconds. An earlier request is delayed
- * until that time is over, so a lease may expire a little late, but never early.
+ * A lease is renewed at most once in a tenth of its TTL, or in two seconds. An earlier request is
+ * delayed until that time is over, so a lease may expire a little late, but never early.
  *
- * All renewals are carried by the probes of the catalog's stream, so a slow store gets no extra calls. They
- * are separate calls only on a store without that stream.
+ * All renewals are carried by the probes of the catalog's stream, so a slow store gets no extra
+ * calls. They are separate calls only on a store without that stream.
  */
 export class LeaseRenewer implements CarriedLeases {
   readonly #client: Client;
@@ -48,9 +58,15 @@ export class LeaseRenewer implements CarriedLeases {
   /** The leases that are due for a renewal, or are waiting out their spacing after the last one. */
   readonly #renewals = new Map<bigint, Renewal>();
   readonly #due: Renewal[] = [];
-  /** Batches of leases that were just renewed, each with the monotonic time at which its spacing ends. */
+  /**
+   * Batches of leases that were just renewed, each with the monotonic time at which its spacing
+   * ends.
+   */
   readonly #rests = new Set<{ readonly untilMillis: number; readonly renewals: Renewal[] }>();
-  /** The leases that are kept alive, each with the monotonic time at which it is due unless probes renew it. */
+  /**
+   * The leases that are kept alive, each with the monotonic time at which it is due unless probes
+   * renew it.
+   */
   #kept = new Map<bigint, number>();
   #timer: Timer | undefined;
   #isRenewing = false;
@@ -67,8 +83,8 @@ export class LeaseRenewer implements CarriedLeases {
   }
 
   /**
-   * Keeps leases alive, and must be called every second. A new lease is renewed at once, because it may come
-   * from a previous process and be about to expire.
+   * Keeps leases alive, and must be called every second. A new lease is renewed at once, because it
+   * may come from a previous process and be about to expire.
    */
   keep(leases: readonly bigint[]): void {
     this.#kept = new Map(leases.map((lease) => [lease, this.#kept.get(lease) ?? -Infinity]));

@@ -37,13 +37,14 @@ export interface LocalNodeOptions {
   /** A node that has been dead for this long is removed. @default 72 hours */
   readonly removeDeadAfterMillis?: number;
   /**
-   * The data directory for the node's id and registrations; the node closes it. @default only the store
-   * has them
+   * The data directory for the node's id and registrations; the node closes it.
+   * @default only the store has them
    */
   readonly directory?: NodeDirectory | undefined;
   /**
-   * For an agent without a data directory: checks that no other agent serves this node. Only then can this
-   * agent tell that a check has had no heartbeat. @default there may be others
+   * For an agent without a data directory: checks that no other agent serves this node. Only then
+   * can this agent tell that a check has had no heartbeat.
+   * @default there may be others
    */
   readonly isAlone?: () => Promise<boolean>;
 }
@@ -106,7 +107,8 @@ export class LocalNode {
     if (directory !== undefined) catalog.keep(catalogParts.id(directory.id));
     const deputy = new Deputy(catalog, name);
     let repairs: Repairs | undefined;
-    // Repairs are written before any other change, because they would undo a change that came first.
+    // Repairs are written before any other change, because they would undo a change that came
+    // first.
     const writer = new CatalogWriter(catalog, () => repairs?.write(), { isRequesting: false });
     const reports = new CheckReports(
       { name, isSole: !!directory, isAlone: options.isAlone },
@@ -142,7 +144,10 @@ export class LocalNode {
     this.#expiries = new Expiries(name, { catalog, writer, deputy });
   }
 
-  /** Whether the agent has a data directory, and so knows its registrations before it has reached the store. */
+  /**
+   * Whether the agent has a data directory, and so knows its registrations before it has reached
+   * the store.
+   */
   get isOwner(): boolean {
     return this.#directory !== undefined;
   }
@@ -152,7 +157,10 @@ export class LocalNode {
     return this.#closed.signal.aborted;
   }
 
-  /** Says which other host holds this node, so that this agent may not write it; undefined if none does. */
+  /**
+   * Says which other host holds this node, so that this agent may not write it; undefined if none
+   * does.
+   */
   get problem(): string | undefined {
     return this.#loops.length > 0 ? this.#claim.problem : undefined;
   }
@@ -163,8 +171,8 @@ export class LocalNode {
   }
 
   /**
-   * Registers the node. Resolves when it is alive, however long the store is away, or when the store
-   * turns out to be full.
+   * Registers the node. Resolves when it is alive, however long the store is away, or when the
+   * store turns out to be full.
    *
    * @throws CatalogError if a living host has the node's name or id.
    */
@@ -189,7 +197,8 @@ export class LocalNode {
       }
     });
     if (refusal !== undefined) throw refusal;
-    // Each task has a loop of its own: a write that waits for the store must not hold up the renewals.
+    // Each task has a loop of its own: a write that waits for the store must not hold up the
+    // renewals.
     this.#loops = [
       renewing,
       this.#repeat(() => this.#repair()),
@@ -213,7 +222,9 @@ export class LocalNode {
     await this.#writableRegistrations().deregister(id);
   }
 
-  /** Adds or replaces a check. @param id - The id of its instance; empty for a check of the node. */
+  /**
+   * Adds or replaces a check. @param id - The id of its instance; empty for a check of the node.
+   */
   async addCheck(id: string, check: CheckDefinition, options: RegistrationOptions): Promise<void> {
     await this.#writableRegistrations().addCheck(id, check, options);
   }
@@ -230,7 +241,8 @@ export class LocalNode {
   /**
    * Accepts a heartbeat, or the result of a probe.
    *
-   * @returns Undefined if nothing has changed; else a promise that resolves when the change is stored.
+   * @returns Undefined if nothing has changed; else a promise that resolves when the change is
+   *   stored.
    * @throws CatalogError for a check that is not registered.
    */
   report(checkId: string, result: CheckResult): Promise<void> | undefined {
@@ -239,7 +251,10 @@ export class LocalNode {
     return this.#registrations.report(checkId, result);
   }
 
-  /** Accepts a heartbeat only if its TTL check has this status in the store. @returns Whether it did. */
+  /**
+   * Accepts a heartbeat only if its TTL check has this status in the store.
+   * @returns Whether it did.
+   */
   confirm(checkId: string, result: CheckResult): boolean {
     return this.#claim.problem === undefined && this.#registrations.confirm(checkId, result);
   }
@@ -249,15 +264,17 @@ export class LocalNode {
     this.#reports.setUntested(checkId, isUntested);
   }
 
-  /** The newest output of a check. The catalog gets it late, and not at all while the check passes. */
+  /**
+   * The newest output of a check. The catalog gets it late, and not at all while the check passes.
+   */
   outputOf({ id, status, output }: Check): string {
     const last = this.#reports.lastOf(id);
     return last?.status === status ? last.output : output;
   }
 
   /**
-   * Stops, and removes the node and its instances from the catalog. A data directory keeps them, and
-   * they return when an agent starts on it.
+   * Stops, and removes the node and its instances from the catalog. A data directory keeps them,
+   * and they return when an agent starts on it.
    *
    * @throws Errors of the store. If it is away, nothing has changed and the node goes on.
    */
@@ -306,7 +323,9 @@ export class LocalNode {
     } while ((await sleep(timers, tickMillis, signal)) && !this.catalog.client.closed.aborted);
   }
 
-  /** Makes the second deputy stand in for the first until this agent has loaded the whole catalog. */
+  /**
+   * Makes the second deputy stand in for the first until this agent has loaded the whole catalog.
+   */
   async #announceRestart(): Promise<void> {
     const { timers } = this.catalog.client.runtime;
     do if (this.deputy.isFirst) await this.#claim.touch().catch(() => undefined);
@@ -321,7 +340,10 @@ export class LocalNode {
     if (this.#claim.problem === undefined) return task();
   }
 
-  /** The leases of the node and of its probed checks. The checks of a node that is still starting may not run yet. */
+  /**
+   * The leases of the node and of its probed checks. The checks of a node that is still starting
+   * may not run yet.
+   */
   #keptLeases(): readonly bigint[] {
     if (this.#claim.problem !== undefined) return [];
     const ofChecks = this.#loops.length > 0 ? this.#reports.leasesToKeep() : [];

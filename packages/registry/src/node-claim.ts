@@ -1,9 +1,10 @@
 /**
  * The `alive` row, which says that a node is alive and which agents may write its registrations.
  *
- * The row's value is its _holder_: the `place` of an agent's data directory. Agents without a directory
- * share one holder. A row with another holder is a _rival's_. It may be left from before a reboot, and
- * then its lease expires; or the lease is still renewed, and then this host is a clone.
+ * The row's value is its _holder_: the `place` of an agent's data directory. Agents without a
+ * directory share one holder. A row with another holder is a _rival's_. It may be left from before
+ * a reboot, and then its lease expires; or the lease is still renewed, and then this host is a
+ * clone.
  */
 import { compare, op } from "@quorate/client";
 import { sleep } from "@quorate/platform";
@@ -24,7 +25,10 @@ export interface Claimant {
   readonly directory: Pick<NodeDirectory, "id" | "place" | "path"> | undefined;
 }
 
-/** Time between two looks at a rival's lease. Unless it is renewed, its TTL falls by at least a second. */
+/**
+ * Time between two looks at a rival's lease. Unless it is renewed, its TTL falls by at least a
+ * second.
+ */
 const lookMillis = 2_000;
 /** Renewals that prove a rival alive. A new leader also extends a lease, so one proves nothing. */
 const renewalsOfLiving = 3;
@@ -34,7 +38,10 @@ export class NodeClaim {
   readonly #catalog: Catalog;
   readonly #own: Claimant;
   readonly #holder: string;
-  /** Other nodes with the id of this agent's directory: its former names, or the original of a clone. */
+  /**
+   * Other nodes with the id of this agent's directory: its former names, or the original of a
+   * clone.
+   */
   readonly formerNames: Set<string> = new Set();
   /** Other nodes whose names differ only in case, which DNS cannot tell apart. */
   readonly #caseVariants = new Set<string>();
@@ -133,7 +140,10 @@ export class NodeClaim {
     await this.#catalog.waitFor(revision, 5_000);
   }
 
-  /** Rewrites the `alive` row, which signals a restart to the second deputy. @throws Errors of the store. */
+  /**
+   * Rewrites the `alive` row, which signals a restart to the second deputy.
+   * @throws Errors of the store.
+   */
   async touch(): Promise<void> {
     const { client, keys } = this.#catalog;
     const key = keys.alive(this.#own.name);
@@ -147,8 +157,8 @@ export class NodeClaim {
   }
 
   /**
-   * Revokes the lease of this node or of one of its former names, which is then dead. @throws Errors of
-   * the store.
+   * Revokes the lease of this node or of one of its former names, which is then dead.
+   * @throws Errors of the store.
    */
   async release(name: string): Promise<void> {
     const row = this.#aliveOf(name);
@@ -169,8 +179,8 @@ export class NodeClaim {
   }
 
   /**
-   * The `alive` row of a node. A row without a lease is ignored: no agent wrote it, and it would never
-   * expire.
+   * The `alive` row of a node. A row without a lease is ignored: no agent wrote it, and it would
+   * never expire.
    */
   #aliveOf(name: string): AliveRow | undefined {
     const row = this.#catalog.rowOf(this.#catalog.keys.alive(name));

@@ -30,14 +30,18 @@ export class NodeRows {
   /** When this process saw the lease of the node appear or go. */
   #aliveChange = { sinceMillis: 0, revision: 0 };
   readonly #definitions = new Map<string, InstanceRow>();
-  /** Instance rows that are hidden because an older row of another service has the same id, by key. */
+  /**
+   * Instance rows that are hidden because an older row of another service has the same id, by key.
+   */
   readonly #hidden = new Map<string, InstanceRow>();
   readonly #states = new Map<string, State>();
   /** The owner of each check, by check id. */
   readonly #owners = new Map<string, OwnerId>();
   /** Caches the results of {@link NodeRows.check}, until the check's owner changes. */
   readonly #found = new Map<string, OwnedCheck>();
-  /** The owners whose views are outdated. If the node's view is, so are those of all its instances. */
+  /**
+   * The owners whose views are outdated. If the node's view is, so are those of all its instances.
+   */
   readonly #outdated = new Set<OwnerId>();
 
   constructor(name: string) {
@@ -70,7 +74,8 @@ export class NodeRows {
   /** Applies a row that was written. */
   set(key: string, row: Row, nowMillis: number): void {
     if (row.kind === "state") {
-      // The row only records an expiry that this process has seen, so it must wake no blocking query.
+      // The row only records an expiry that this process has seen, so it must wake no blocking
+      // query.
       if (!hasResult(row.state) && this.#hasExpired(row.checkId)) return;
       this.#states.set(row.checkId, row);
       const isDeathNew = row.checkId === agentCheckId && this.#aliveChange.revision === 0;
@@ -181,7 +186,8 @@ export class NodeRows {
     for (const check of before ?? []) {
       if (kept.has(check.id) || this.#owners.get(check.id) !== id) continue;
       this.#owners.delete(check.id);
-      // Such a state only stands in for an expired row, so no deletion from the store will remove it.
+      // Such a state only stands in for an expired row, so no deletion from the store will remove
+      // it.
       if (this.#hasExpired(check.id)) this.#states.delete(check.id);
     }
     for (const checkId of kept) this.#owners.set(checkId, id);

@@ -14,7 +14,9 @@ export function isDiscoveryRow(prefix: string, key: string): boolean {
   return ["catalog/", "registry/", "history/"].some((root) => key.startsWith(prefix + root));
 }
 
-/** The key that exists while an agent keeps this row up to date; undefined if the row is no node's. */
+/**
+ * The key that exists while an agent keeps this row up to date; undefined if the row is no node's.
+ */
 export function aliveKeyOfRow(prefix: string, key: string): string | undefined {
   const keys = new CatalogKeys(`${prefix}catalog/`);
   if (!key.startsWith(keys.root)) return undefined;
@@ -24,7 +26,9 @@ export function aliveKeyOfRow(prefix: string, key: string): string | undefined {
   return node ? keys.alive(unescape(node)) : undefined;
 }
 
-/** What a row of the catalog or the registry stands for, below any prefix; undefined for other keys. */
+/**
+ * What a row of the catalog or the registry stands for, below any prefix; undefined for other keys.
+ */
 export function catalogRowLabel(key: string): "service" | "node" | undefined {
   if (key.includes("/catalog/services/") || key.includes("/registry/")) return "service";
   return key.includes(new CatalogKeys("/catalog/").node("")) ? "node" : undefined;

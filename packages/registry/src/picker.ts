@@ -10,7 +10,9 @@ export type PickerCatalog = Pick<Catalog, "service" | "ageMillis">;
 export interface PickerOptions {
   /** The tags that an instance must all have to be picked. @default none */
   readonly tags?: readonly string[];
-  /** The caller's zone. Other zones are picked only while it has no healthy instance. @default none */
+  /**
+   * The caller's zone. Other zones are picked only while it has no healthy instance. @default none
+   */
   readonly zone?: string | undefined;
   /** @internal */
   readonly clock?: Clock;
@@ -46,7 +48,10 @@ export class Picker {
   readonly #zone: string;
   readonly #rotation = new WeightedRoundRobin<Instance>();
   readonly #clock: Clock;
-  /** The instances that have failed. One that registers again is a new object, and so is not among them. */
+  /**
+   * The instances that have failed. One that registers again is a new object, and so is not among
+   * them.
+   */
   readonly #failures = new WeakMap<Instance, { count: number; untilMillis: number }>();
   #view: Service | undefined;
   /** When the next skipped instance may be picked again, on the monotonic clock. */
@@ -71,7 +76,10 @@ export class Picker {
     return instance;
   }
 
-  /** Reports that an instance could not be reached, or could not serve. It is skipped for a while, unless all others are too. */
+  /**
+   * Reports that an instance could not be reached, or could not serve. It is skipped for a while,
+   * unless all others are too.
+   */
   reportFailure(instance: Instance): void {
     const nowMillis = this.#clock.monotonicMillis();
     const { count = 0, untilMillis = -Infinity } = this.#failures.get(instance) ?? {};
@@ -111,7 +119,8 @@ export class Picker {
 
 /**
  * The instances of one zone if it has one that can take requests, and otherwise all. Instances that
- * are only protected or have no weight do not keep requests in the zone. An empty zone prefers none.
+ * are only protected or have no weight do not keep requests in the zone. An empty zone prefers
+ * none.
  */
 export function preferZone(instances: readonly Instance[], zone: string): readonly Instance[] {
   const near = zone === "" ? [] : instances.filter((each) => zoneOf(each) === zone);

@@ -36,8 +36,8 @@ export interface ProgramRowsOptions {
 }
 
 /**
- * Keeps the rows of one program as its health and maintenance require. It never overwrites another's
- * rows.
+ * Keeps the rows of one program as its health and maintenance require. It never overwrites
+ * another's rows.
  */
 export class ProgramRows {
   /** The key of the program's row while it should get traffic. */
@@ -50,7 +50,9 @@ export class ProgramRows {
   readonly #registryRoot: string;
   /** The leases that the program's rows may be attached to. */
   #leases = new Set<bigint>();
-  /** The maintenance as it was last read. It is kept here so that it survives the loss of the lease. */
+  /**
+   * The maintenance as it was last read. It is kept here so that it survives the loss of the lease.
+   */
   #maintenance: Maintenance | undefined;
   #isInCatalog = false;
 
@@ -65,8 +67,8 @@ export class ProgramRows {
   }
 
   /**
-   * Finds out whether the user may write the program's row in the catalog. Otherwise a failing program
-   * is simply absent, and cannot be put into maintenance.
+   * Finds out whether the user may write the program's row in the catalog. Otherwise a failing
+   * program is simply absent, and cannot be put into maintenance.
    *
    * @throws Errors of the store.
    */
@@ -127,8 +129,8 @@ export class ProgramRows {
   }
 
   /**
-   * Whether a row is this program's. An earlier release drops the lease when it edits the row in the
-   * catalog.
+   * Whether a row is this program's. An earlier release drops the lease when it edits the row in
+   * the catalog.
    */
   #isOwn(kv: KeyValue): boolean {
     return this.#leases.has(kv.lease) || (kv.lease === noLease && kv.keyText() === this.catalogKey);

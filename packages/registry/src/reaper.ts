@@ -7,16 +7,16 @@ import { withLeasesRevoked } from "./unused-leases.ts";
 import { agentCheckId, type Check, type Instance, type Node } from "./views.ts";
 
 /**
- * How long the `reaped` row of a removal stays, so that an agent that was cut off learns of it. Rows for
- * the agent's own instances are many, and stay only briefly.
+ * How long the `reaped` row of a removal stays, so that an agent that was cut off learns of it.
+ * Rows for the agent's own instances are many, and stay only briefly.
  */
 const noteSeconds = { own: 600, dead: 24 * 3_600 } as const;
 const noPlan = { conditions: [], operations: [] };
 
 /**
- * Removes instances whose checks have been critical for longer than they allow, and nodes that have been
- * dead for long. An agent removes critical instances only on its own node: to other agents, a healthy
- * service whose agent is down looks like a dead one. The first deputy removes dead nodes.
+ * Removes instances whose checks have been critical for longer than they allow, and nodes that have
+ * been dead for long. An agent removes critical instances only on its own node: to other agents, a
+ * healthy service whose agent is down looks like a dead one. The first deputy removes dead nodes.
  *
  * Times count on this process's own clock, from when it saw the failure.
  */
@@ -64,8 +64,8 @@ export class Reaper {
       onRows: ({ isReload, changes }) => {
         // A restore may have lost these leases.
         if (isReload) this.#noteLeases.clear();
-        // A node may have come back and died again while this agent was cut off. Only its new record shows
-        // that.
+        // A node may have come back and died again while this agent was cut off. Only its new
+        // record shows that.
         for (const { row, previous } of this.#dead.size > 0 ? changes : []) {
           const each = row ?? previous;
           if (each?.kind !== "state" || each.checkId !== agentCheckId) continue;
@@ -83,8 +83,8 @@ export class Reaper {
   }
 
   /**
-   * Restarts the time until an instance is removed. Its id may be registered again before the catalog
-   * shows it gone.
+   * Restarts the time until an instance is removed. Its id may be registered again before the
+   * catalog shows it gone.
    */
   postpone(id: string): void {
     const instance = this.#catalog.instancesOf(this.#name).get(id);

@@ -1,9 +1,10 @@
 /**
  * Lets registrations that come together share a transaction, as when a host starts its services.
  *
- * A single registration is sent at the end of the event loop's turn. While one group is being committed,
- * the next one gathers. Registrations with the same instance or check id go into different groups. If a
- * group is rejected, each of its members is tried alone, so only those at fault fail.
+ * A single registration is sent at the end of the event loop's turn. While one group is being
+ * committed, the next one gathers. Registrations with the same instance or check id go into
+ * different groups. If a group is rejected, each of its members is tried alone, so only those at
+ * fault fail.
  */
 import { EtcdError } from "@quorate/client";
 import type { Timer, Timers } from "@quorate/platform";

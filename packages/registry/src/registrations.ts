@@ -9,18 +9,25 @@ export interface RegistrationOptions {
   readonly by: string;
   /** The initial status of new checks, by check id. @default critical */
   readonly statuses?: ReadonlyMap<string, Status>;
-  /** Whether checks that the registration omits are removed, and maintenance ends. @default they stay */
+  /**
+   * Whether checks that the registration omits are removed, and maintenance ends.
+   * @default they stay
+   */
   readonly isReplacingChecks?: boolean;
 }
 
 /**
- * The registrations of an agent. Their source of truth is its data directory, or without one the store.
- * Changes throw `CatalogError`, and errors of the disk or the store. The id `nodeItself` means the node.
+ * The registrations of an agent. Their source of truth is its data directory, or without one the
+ * store. Changes throw `CatalogError`, and errors of the disk or the store. The id `nodeItself`
+ * means the node.
  */
 export interface Registrations {
   /** How many rows this agent has accepted that the catalog does not yet reflect. */
   readonly unsyncedCount: number;
-  /** The node with its own checks; undefined if there is no data directory and the store lacks the node. */
+  /**
+   * The node with its own checks; undefined if there is no data directory and the store lacks the
+   * node.
+   */
   node(): Node | undefined;
   instance(id: string): Instance | undefined;
   instances(): readonly Instance[];

@@ -1,11 +1,12 @@
 /**
- * Copies healthy instances to where `Registry` of `@quorate/recipes` finds them. That class knows no
- * health, so a copy exists only while its instance is not critical.
+ * Copies healthy instances to where `Registry` of `@quorate/recipes` finds them. That class knows
+ * no health, so a copy exists only while its instance is not critical.
  *
- * A copy is attached to the shortest lease that the instance's health depends on: when the host dies,
- * the store removes the copy as the instance turns critical. All other changes are written by the agents
- * of its node; for an external node, by the first deputy, and by `quoratectl` and the console when they change it. Each writer
- * compares the stored copy with the wanted one, so several writers do no harm.
+ * A copy is attached to the shortest lease that the instance's health depends on: when the host
+ * dies, the store removes the copy as the instance turns critical. All other changes are written by
+ * the agents of its node; for an external node, by the first deputy, and by `quoratectl` and the
+ * console when they change it. Each writer compares the stored copy with the wanted one, so several
+ * writers do no harm.
  */
 import { createHash } from "node:crypto";
 import { compare, EtcdError, isServiceName, op, type Operation } from "@quorate/client";
@@ -221,7 +222,9 @@ export class RegistryCopies {
     return shortest.lease;
   }
 
-  /** The key of an instance's copy; undefined for a service whose name `Registry` cannot ask for. */
+  /**
+   * The key of an instance's copy; undefined for a service whose name `Registry` cannot ask for.
+   */
   #keyOf({ node, definition: { service, id } }: Instance): string | undefined {
     if (!isServiceName(service)) return undefined;
     const both = `${node.name}:${id}`;

@@ -2,8 +2,8 @@
  * Writes again what the store has wrongly lost of one node.
  *
  * **The store went back in time.** Every change of a registration raises the node's write count. If
- * the count falls, the rows are put back as this agent knew them, and the count is set above the one
- * that it knew. Another agent of the node that reconnects later then finds nothing to repair:
+ * the count falls, the rows are put back as this agent knew them, and the count is set above the
+ * one that it knew. Another agent of the node that reconnects later then finds nothing to repair:
  *
  *     both agents know     count 40     a, c
  *     restored             count 37     a, b
@@ -25,8 +25,8 @@ const rowsPerTransaction = 100;
 const bytesPerTransaction = 256 * 1024;
 
 /**
- * Writes a node's registrations again after a restore has lost them, or a reaper has wrongly removed
- * them.
+ * Writes a node's registrations again after a restore has lost them, or a reaper has wrongly
+ * removed them.
  */
 export class Repairs {
   readonly #catalog: Catalog;
@@ -138,8 +138,8 @@ export class Repairs {
   }
 
   /**
-   * Plans to write rows back, provided that nobody has changed the node meanwhile, such as its other
-   * agent.
+   * Plans to write rows back, provided that nobody has changed the node meanwhile, such as its
+   * other agent.
    */
   #plan(some: readonly (readonly [string, string | undefined])[]): Plan {
     if (!this.#isPending()) return { conditions: [], operations: [] };

@@ -97,7 +97,9 @@ export interface Stamp {
   readonly modRevision: number;
 }
 
-/** A node's write count: how often its registrations were changed. It is `version` plus `offset`. */
+/**
+ * A node's write count: how often its registrations were changed. It is `version` plus `offset`.
+ */
 export interface Writes extends Stamp {
   readonly version: number;
   /** Makes up for the versions that restores have lost. */
@@ -202,7 +204,10 @@ export function toServiceRow(value: unknown): ServiceDefinition {
   return schemas().service.parse(value);
 }
 
-/** Validates a node, and returns it as readers parse it, with its fields in that order. @throws ZodError */
+/**
+ * Validates a node, and returns it as readers parse it, with its fields in that order.
+ * @throws ZodError
+ */
 export function toNodeRow(value: unknown): NodeDefinition {
   return schemas().node.parse(value);
 }
@@ -287,7 +292,8 @@ function makeCheckSchema(): z.ZodType<CheckDefinition> {
   const text = z.string();
   const count = z.number().min(0);
   const tls = z.object({ serverName: text, skipVerify: z.boolean() });
-  // The probe that an agent runs. A kind from a later release is ignored, so the row stays readable.
+  // The probe that an agent runs. A kind from a later release is ignored, so the row stays
+  // readable.
   const runs = z
     .discriminatedUnion("kind", [
       z.object({ kind: z.literal("script") }),

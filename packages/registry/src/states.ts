@@ -23,12 +23,18 @@ export const noResult: CheckState = {
   ttlSeconds: 0,
 };
 
-/** Whether somebody has reported this state. Otherwise it is {@link noResult}, perhaps with a reason. */
+/**
+ * Whether somebody has reported this state. Otherwise it is {@link noResult}, perhaps with a
+ * reason.
+ */
 export function hasResult({ by }: Pick<CheckState, "by">): boolean {
   return by !== noResult.by;
 }
 
-/** How long a node counts as alive after its agent has last renewed it, unless the agent says otherwise. */
+/**
+ * How long a node counts as alive after its agent has last renewed it, unless the agent says
+ * otherwise.
+ */
 export const defaultNodeTtlSeconds = 15;
 
 /** The lease id of a row that is attached to no lease. */

@@ -19,11 +19,12 @@ import { nodeItself, type OwnerId } from "./states.ts";
 import type { Check, Instance, Node } from "./views.ts";
 
 /**
- * The registrations of an agent without a data directory. The store is their only record, so several agents
- * can serve one node. The agents rewrite from memory whatever the store loses: see `repairs.ts`.
+ * The registrations of an agent without a data directory. The store is their only record, so
+ * several agents can serve one node. The agents rewrite from memory whatever the store loses: see
+ * `repairs.ts`.
  *
- * While the store is unavailable or too slow, changes are queued in memory. They are then written in the same
- * way as those of an agent with a data directory.
+ * While the store is unavailable or too slow, changes are queued in memory. They are then written
+ * in the same way as those of an agent with a data directory.
  */
 export class StoredRegistrations implements Registrations {
   readonly #name: string;
@@ -223,7 +224,10 @@ export class StoredRegistrations implements Registrations {
     };
   }
 
-  /** Rows without a queued change follow the store, which may confirm earlier changes after the queue has begun. */
+  /**
+   * Rows without a queued change follow the store, which may confirm earlier changes after the
+   * queue has begun.
+   */
   #follow(id: OwnerId, key: string): void {
     const { view, reconciler } = this.#waiting ?? {};
     if (reconciler === undefined || reconciler.outOfSync.has(id) || this.#repairs.has(key)) return;
@@ -268,8 +272,8 @@ export class StoredRegistrations implements Registrations {
   }
 
   /**
-   * Tells the listeners of changed checks, and forgets removed ones. @param key - The key of the checks'
-   * row.
+   * Tells the listeners of changed checks, and forgets removed ones.
+   * @param key - The key of the checks' row.
    */
   #handleChange(key: string, before: readonly Check[], after: readonly Check[]): void {
     if (!this.#repairs.has(key))
@@ -280,7 +284,8 @@ export class StoredRegistrations implements Registrations {
 }
 
 /**
- * @throws The error, unless the store was unavailable, or so slow that a new lease expired before the write.
+ * @throws The error, unless the store was unavailable, or so slow that a new lease expired before
+ *   the write.
  */
 function ignoreDelay(error: unknown): void {
   const isBehind = error instanceof CatalogError && error.code === "outdated";

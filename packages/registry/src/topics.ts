@@ -9,8 +9,8 @@ export class Topics {
   readonly #indexes = new Map<string, number>();
   readonly #listeners = new Map<string, Set<() => void>>();
   /**
-   * Topics of removed services and nodes. Forgetting them raises the floor, which ends one query for
-   * each absent topic early.
+   * Topics of removed services and nodes. Forgetting them raises the floor, which ends one query
+   * for each absent topic early.
    */
   readonly #gone = new Set<string>();
   /** The index of all topics that have none of their own; never below one that they have had. */
@@ -49,8 +49,8 @@ export class Topics {
   }
 
   /**
-   * Raises all indexes to a revision. After the first read, earlier deletions are unknown, so all topics
-   * count as changed.
+   * Raises all indexes to a revision. After the first read, earlier deletions are unknown, so all
+   * topics count as changed.
    *
    * @param isKnown - Whether a topic had been read before, and keeps its index.
    */

@@ -1,6 +1,8 @@
 import type { Catalog } from "./catalog.ts";
 
-/** Runs the removal of a node, and then revokes the leases of its checks, whose TTLs may be long. */
+/**
+ * Runs the removal of a node, and then revokes the leases of its checks, whose TTLs may be long.
+ */
 export async function withLeasesRevoked(
   catalog: Catalog,
   node: string,

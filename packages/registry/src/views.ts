@@ -1,4 +1,6 @@
-/** What a `Catalog` returns. Views never change; a change makes new ones, so they can key caches. */
+/**
+ * What a `Catalog` returns. Views never change; a change makes new ones, so they can key caches.
+ */
 import type {
   CheckDefinition,
   CheckState,
@@ -74,7 +76,9 @@ export function hasTags({ definition }: Instance, tags: readonly string[]): bool
   );
 }
 
-/** The zone by the locality or the metadata `zone`, or else by those of the node. Empty if unknown. */
+/**
+ * The zone by the locality or the metadata `zone`, or else by those of the node. Empty if unknown.
+ */
 export function zoneOf(owner: Instance | Node): string {
   const { locality, meta } = owner.definition;
   return locality?.zone || meta["zone"] || ("node" in owner ? zoneOf(owner.node) : "");

@@ -3,7 +3,8 @@ import { allRules, type Rule, type RuleSet, type RuleSnapshot } from "@quorate/r
 /**
  * Names by id of the rules that differ between two states of a rule set: changed, added or deleted.
  *
- * Every change gives the rules that it touches a new last snapshot, with a time of its own. O(rules)
+ * Every change gives the rules that it touches a new last snapshot, with a time of its own.
+ * O(rules)
  */
 export function changedRules(
   before: RuleSet | undefined,

@@ -67,7 +67,9 @@ export interface CommitSettings {
   readonly maxNotes: number;
 }
 
-/** The revision of a written change, or the current keys if somebody else changed the rules first. */
+/**
+ * The revision of a written change, or the current keys if somebody else changed the rules first.
+ */
 export type CommitResult =
   | { readonly isWritten: true; readonly revision: number }
   | { readonly isWritten: false; readonly present: Present };
@@ -148,11 +150,11 @@ async function refuseHiddenOptions(
 }
 
 /**
- * Writes a change unless the rules have changed since `proposal.base`. If the connection breaks, the
- * transaction is sent again until its outcome is known.
+ * Writes a change unless the rules have changed since `proposal.base`. If the connection breaks,
+ * the transaction is sent again until its outcome is known.
  *
- * @throws {@link RulesTooLargeError}; {@link OptionsDeniedError}; {@link ChangeUnknownError}; errors of
- *   the store.
+ * @throws {@link RulesTooLargeError}; {@link OptionsDeniedError}; {@link ChangeUnknownError};
+ *   errors of the store.
  */
 export async function commit(
   settings: CommitSettings,

@@ -16,8 +16,8 @@ export interface EncodedRules {
 }
 
 /**
- * Encodes a rule set, without the older half of its history if it is too large, and half of the rest
- * if it still is.
+ * Encodes a rule set, without the older half of its history if it is too large, and half of the
+ * rest if it still is.
  *
  * Every change adds a version to its rules, and M3 never removes one. After some thousand changes
  * the value would be larger than a request may be, and the rules could not be changed any more.

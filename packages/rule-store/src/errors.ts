@@ -89,7 +89,10 @@ export class UnreadableRulesError extends RuleStoreError {
   }
 }
 
-/** A namespace has options or aggregation rules, or is to get some, and the user may not read their key. */
+/**
+ * A namespace has options or aggregation rules, or is to get some, and the user may not read their
+ * key.
+ */
 export class OptionsDeniedError extends RuleStoreError {
   override readonly name = "OptionsDeniedError";
   override readonly code = "options-denied";

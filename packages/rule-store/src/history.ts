@@ -33,7 +33,9 @@ export interface RuleSetChange {
   readonly rules: readonly RuleHistoryEntry[];
 }
 
-/** Lists all known changes, newest first. A change without a note gets its version by counting back. */
+/**
+ * Lists all known changes, newest first. A change without a note gets its version by counting back.
+ */
 export function listChanges(
   { ruleSet, version: newest }: StoredRuleSet,
   notes: ReadonlyMap<number, ChangeNote>,

@@ -7,8 +7,8 @@ const sliceMillis = 20;
 const pauseMillis = 10;
 
 /**
- * Runs one step of the work on rules, and lets other work run if the step was long. With thousands of
- * rules a step takes a tenth of a second, and an aggregator ingests samples on the same thread.
+ * Runs one step of the work on rules, and lets other work run if the step was long. With thousands
+ * of rules a step takes a tenth of a second, and an aggregator ingests samples on the same thread.
  */
 export async function inSlice<Result>(
   { runtime: { clock, timers } }: Pick<Client, "runtime">,

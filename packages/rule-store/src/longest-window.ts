@@ -6,7 +6,9 @@ import {
   type RollupSnapshot,
 } from "@quorate/rules";
 
-/** The longest window of the rules, in nanoseconds; 0 if none has a storage policy or an interval. */
+/**
+ * The longest window of the rules, in nanoseconds; 0 if none has a storage policy or an interval.
+ */
 export function longestWindow(
   snapshots: readonly (MappingSnapshot | RollupSnapshot | AggregationSnapshot | BudgetSnapshot)[],
 ): bigint {

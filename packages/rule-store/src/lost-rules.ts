@@ -2,8 +2,8 @@
  * Keeps the last rules when a store has lost them, until stored rules take effect again.
  *
  * Rules count as lost when the store is read anew, has no rules at all, and shows no sign that they
- * were deleted on purpose: it was wiped, or restored to a time before them. A deletion leaves a newer
- * version of the same rule set, or comes through the watch.
+ * were deleted on purpose: it was wiped, or restored to a time before them. A deletion leaves a
+ * newer version of the same rule set, or comes through the watch.
  *
  *   12:00   the store is empty                    the last rules stay
  *   12:10   rules are stored, to hold from 12:11  the last rules are marked as deleted from 12:11 on
@@ -21,7 +21,10 @@ export interface LostRules {
 
 interface Kept {
   readonly ruleSet: MirroredRuleSet;
-  /** The revision of the rule set that the store had instead when the loss was noticed; undefined if none. */
+  /**
+   * The revision of the rule set that the store had instead when the loss was noticed; undefined if
+   * none.
+   */
   readonly foundRevision: number | undefined;
   /** When the kept rules end; Infinity while no stored rules replace them. */
   untilMillis: number;

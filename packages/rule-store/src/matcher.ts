@@ -35,7 +35,10 @@ export interface MatcherOptions {
 
 /** The result of matching a metric against the rules. */
 export interface Match extends MatchResult {
-  /** The names of the matching aggregation rules, if any. {@link Matcher.predict} returns their outputs. */
+  /**
+   * The names of the matching aggregation rules, if any. {@link Matcher.predict} returns their
+   * outputs.
+   */
   readonly aggregationRules?: readonly string[];
 }
 
@@ -43,7 +46,10 @@ export interface Match extends MatchResult {
 export interface PredictionOptions {
   /** The time of a sample, since 1970. @default now */
   readonly atMillis?: number;
-  /** The type that the sender declares. @default by the label `__type__` or a suffix such as `_total`, else `gauge` */
+  /**
+   * The type that the sender declares.
+   * @default by the label `__type__` or a suffix such as `_total`, else `gauge`
+   */
   readonly type?: SeriesType;
   /** Whether aggregators run with `--originals send`. @default true */
   readonly passesOriginals?: boolean;
@@ -51,7 +57,9 @@ export interface PredictionOptions {
   readonly latenessMillis?: number;
 }
 
-/** A change that arrived after its cut-over, so that this reader used outdated rules for a while. */
+/**
+ * A change that arrived after its cut-over, so that this reader used outdated rules for a while.
+ */
 export interface LateChange {
   readonly namespace: string;
   readonly version: number;
@@ -64,8 +72,8 @@ export interface MatcherStatus {
   /** The store's revision at the last change of the rules. */
   readonly revision: number;
   /**
-   * How long ago the rules were last known to be current, in milliseconds. A few seconds are normal.
-   * Beyond the propagation delay, a change may be in force that this matcher has missed.
+   * How long ago the rules were last known to be current, in milliseconds. A few seconds are
+   * normal. Beyond the propagation delay, a change may be in force that this matcher has missed.
    */
   readonly silentMillis: number;
   /** Whether {@link MatcherStatus.silentMillis} exceeds the propagation delay. */
@@ -89,7 +97,9 @@ interface ActiveRules {
 interface CachedMatch {
   readonly namespace: string;
   readonly active: ActiveRules;
-  /** The generation of the set of namespaces, which decides the namespace that a metric belongs to. */
+  /**
+   * The generation of the set of namespaces, which decides the namespace that a metric belongs to.
+   */
   readonly generation: number;
   readonly fromMillis: number;
   /** When other aggregation rules may match. */
@@ -134,7 +144,10 @@ const nothing: ActiveRules = {
  * ```
  */
 export class Matcher implements AsyncDisposable {
-  /** Resolves when the rules have been read for the first time, and rejects if the store refuses the client. */
+  /**
+   * Resolves when the rules have been read for the first time, and rejects if the store refuses the
+   * client.
+   */
   readonly ready: Promise<void>;
   /** Works like {@link Matcher.ready}, but waits while the store refuses the client. @internal */
   readonly whenRead: Promise<void>;
@@ -190,8 +203,8 @@ export class Matcher implements AsyncDisposable {
   }
 
   /**
-   * Matches M3's rules against the samples of a metric that arrive between two instants. For aggregation
-   * rules, only the names are returned.
+   * Matches M3's rules against the samples of a metric that arrive between two instants. For
+   * aggregation rules, only the names are returned.
    *
    * @param metric - `name{tag="value"}`, `m3+name+tag=value`, or one that was parsed before.
    * @param fromMillis - Since 1970. @default now
@@ -219,8 +232,8 @@ export class Matcher implements AsyncDisposable {
   }
 
   /**
-   * Predicts what an aggregator sends for a series under all kinds of rules, using the aggregator's own
-   * plans.
+   * Predicts what an aggregator sends for a series under all kinds of rules, using the aggregator's
+   * own plans.
    *
    * @param series - `name{label="value"}`, or one that was parsed before.
    * @throws {@link MetricError} if the text is not a series.
@@ -342,7 +355,10 @@ export class Matcher implements AsyncDisposable {
     this.#active = active;
   }
 
-  /** Counts and logs a change that arrives after its cut-over, since outdated rules were used until now. */
+  /**
+   * Counts and logs a change that arrives after its cut-over, since outdated rules were used until
+   * now.
+   */
   #noteDelay(namespace: string, { version, rules }: MirroredRuleSet): void {
     const cutoverMillis = Number(rules.ruleSet.cutoverNanos / 1_000_000n);
     const lateMillis = this.#client.runtime.clock.wallMillis() - cutoverMillis;

@@ -56,8 +56,9 @@ export interface RuleStoreOptions {
   /** Where the rules are. @default m3Keys(), those of M3's `default_env` */
   readonly keys?: Partial<RuleKeys>;
   /**
-   * How long after it was made a change takes effect at the earliest, so that every reader has it by
-   * then. Must be longer than a watch may lag and clocks may differ. @default 60000
+   * How long after it was made a change takes effect at the earliest, so that every reader has it
+   * by then. Must be longer than a watch may lag and clocks may differ.
+   * @default 60000
    */
   readonly propagationDelayMillis?: number;
   /** What rules must be like. @default see ValidationSettings */
@@ -162,7 +163,8 @@ export class RuleStore {
   /**
    * Reads the rules of a namespace. Those of a deleted namespace are there, but deleted.
    *
-   * @throws {@link NamespaceNotFoundError}; {@link UnreadableRulesError}; {@link OptionsDeniedError}
+   * @throws {@link NamespaceNotFoundError}; {@link UnreadableRulesError};
+   *   {@link OptionsDeniedError}
    */
   async get(namespace: string, options: CallOptions = {}): Promise<StoredRuleSet> {
     const { stored } = await this.#read(namespace, options);
@@ -196,8 +198,8 @@ export class RuleStore {
   /**
    * Changes rules of a namespace, all at once.
    *
-   * If others change the rules at the same time, the edit is made again on what they have left. Only
-   * if both touch the same rule, the later one is refused.
+   * If others change the rules at the same time, the edit is made again on what they have left.
+   * Only if both touch the same rule, the later one is refused.
    *
    * @returns The rules afterwards. If there was nothing to change, they are as before.
    * @throws {@link NamespaceNotFoundError}; {@link RuleChangeError} if the change cannot be made;
@@ -251,8 +253,8 @@ export class RuleStore {
   }
 
   /**
-   * Lists who changed the rules of a namespace, when and why, newest first. Changes made by M3's own
-   * tools are there too, without a reason.
+   * Lists who changed the rules of a namespace, when and why, newest first. Changes made by M3's
+   * own tools are there too, without a reason.
    *
    * @throws {@link NamespaceNotFoundError}; {@link UnreadableRulesError}
    */

@@ -16,7 +16,10 @@ import { FingerprintSet } from "@quorate/encoding";
 import type { Metric } from "@quorate/rules";
 import type { Replacement } from "./expressions/replacement.ts";
 
-/** The series that the aggregator sends for one input series: the input itself, output series, or both. */
+/**
+ * The series that the aggregator sends for one input series: the input itself, output series, or
+ * both.
+ */
 export interface Sent {
   readonly isPassedOn: boolean;
   readonly results: readonly SentResult[];
@@ -27,21 +30,21 @@ export interface SentResult {
   readonly metric: Metric;
   readonly meaning: {
     /**
-     * A description of the computation. Output series that are computed in the same way have the same
-     * text.
+     * A description of the computation. Output series that are computed in the same way have the
+     * same text.
      */
     readonly text: string;
     readonly intervalMillis: number;
     readonly delayMillis: number;
     /**
-     * The equivalent plain aggregation, such as `sum` over a counter's values; undefined if there is
-     * none.
+     * The equivalent plain aggregation, such as `sum` over a counter's values; undefined if there
+     * is none.
      */
     readonly simple: Pick<Replacement, "output" | "over" | "type"> | undefined;
   };
   /**
-   * The rule's `maxSeries` cap. Within a `group`, the first `maxSeries` output series in the order of
-   * `unit` are kept, and the others are merged into `overflow`.
+   * The rule's `maxSeries` cap. Within a `group`, the first `maxSeries` output series in the order
+   * of `unit` are kept, and the others are merged into `overflow`.
    */
   readonly cap?: {
     readonly maxSeries: number;
@@ -64,18 +67,28 @@ export interface Effect {
   readonly after: Arrivals;
   readonly vanishing: SeriesList;
   readonly appearing: SeriesList;
-  /** Series that get samples from two origins only after the change. A receiver rejects one of the two. */
+  /**
+   * Series that get samples from two origins only after the change. A receiver rejects one of the
+   * two.
+   */
   readonly colliding: SeriesList;
 }
 
 /** The series that a receiver gets under one set of rules. */
 export class Arrivals {
-  /** Maps each output series' id to the text of its meaning; empty if it is computed in several ways. */
+  /**
+   * Maps each output series' id to the text of its meaning; empty if it is computed in several
+   * ways.
+   */
   readonly results: Map<string, string> = new Map();
-  /** Maps each cap group that exceeds its `maxSeries` to the number of output series that overflow. */
+  /**
+   * Maps each cap group that exceeds its `maxSeries` to the number of output series that overflow.
+   */
   readonly overflowing: Map<string, number> = new Map();
   readonly #passThrough = new FingerprintSet();
-  /** The output series under a `maxSeries` cap, by group. `finish` decides which of them are kept. */
+  /**
+   * The output series under a `maxSeries` cap, by group. `finish` decides which of them are kept.
+   */
   readonly #capped = new Map<string, Map<string, Capped>>();
 
   get count(): number {
@@ -130,7 +143,9 @@ export class Arrivals {
   }
 }
 
-/** Compares what the aggregator sends before and after a change. Add each input series exactly once. */
+/**
+ * Compares what the aggregator sends before and after a change. Add each input series exactly once.
+ */
 export class EffectTally {
   readonly #before = new Arrivals();
   readonly #after = new Arrivals();

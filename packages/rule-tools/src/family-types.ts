@@ -47,8 +47,8 @@ export class FamilyTypes {
   }
 
   /**
-   * Records a family's type. @param type - A word such as `counter`. `unknown` and unrecognised words
-   * are ignored.
+   * Records a family's type.
+   * @param type - A word such as `counter`. `unknown` and unrecognised words are ignored.
    */
   declare(family: string, type: string): void {
     if (Object.hasOwn(roles, type))
@@ -56,8 +56,8 @@ export class FamilyTypes {
   }
 
   /**
-   * Returns the role of a series' metric name. A family with exactly this name wins over one without the
-   * suffix.
+   * Returns the role of a series' metric name. A family with exactly this name wins over one
+   * without the suffix.
    */
   roleOf(name: string): Role | undefined {
     const suffix = /_(total|bucket|g?sum|g?count|created|info)$/.exec(name)?.[0];
@@ -67,8 +67,8 @@ export class FamilyTypes {
   }
 
   /**
-   * Returns the type that the aggregator treats a metric as; undefined if the metadata does not decide
-   * it.
+   * Returns the type that the aggregator treats a metric as; undefined if the metadata does not
+   * decide it.
    */
   typeOf(name: string): "counter" | "gauge" | undefined {
     const role = this.roleOf(name);

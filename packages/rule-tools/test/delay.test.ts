@@ -5,7 +5,9 @@ import { rawStream } from "../src/delay/result-age.ts";
 import { findExpressions } from "../src/expressions/find-expressions.ts";
 import { namesOf } from "../src/expressions/uses.ts";
 
-/** Judges a file's last expression. A metric such as `a15` has a result every 15 s; others are raw. */
+/**
+ * Judges a file's last expression. A metric such as `a15` has a result every 15 s; others are raw.
+ */
 function verdictOf(file: object, queryOffsetMillis = 0): string {
   const expressions = findExpressions("f", JSON.stringify(file));
   const found = new DelayCheck(expressions).judge(expressions.at(-1) ?? assert.fail(), {

@@ -1,6 +1,6 @@
 /**
- * Tests which rules an import produces. The comparisons in the root's `test/` check that they give the
- * same numbers.
+ * Tests which rules an import produces. The comparisons in the root's `test/` check that they give
+ * the same numbers.
  */
 import assert from "node:assert/strict";
 import { suite, test } from "node:test";
@@ -15,7 +15,10 @@ import { convertRules } from "../src/import/convert.ts";
 
 const convert = (text: string) => convertRules({ name: "rules.yml", text });
 
-/** Asserts that importing `text` gives the rules in `expected`, ignoring their names, and refuses none. */
+/**
+ * Asserts that importing `text` gives the rules in `expected`, ignoring their names, and refuses
+ * none.
+ */
 function assertGives(text: string, expected: string): void {
   const conversion = convert(text);
   const plain = ({ aggregationRules = [] }: RuleDocument) =>

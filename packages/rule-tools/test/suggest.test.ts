@@ -318,7 +318,10 @@ test("suggestRules never sums the two replicas of an HA pair", () => {
   }
 });
 
-/** Advises on series for twelve instances, whose number replaces `N`. The job `slow` is scraped every minute. */
+/**
+ * Advises on series for twelve instances, whose number replaces `N`. The job `slow` is scraped
+ * every minute.
+ */
 function adviceOnFleet(
   series: readonly string[],
   texts: readonly string[],

@@ -4,7 +4,8 @@ import type { Aggregate } from "./aggregation/aggregate.ts";
  * The rules of metrics as they are stored: who may have changed what, and from when it holds.
  *
  * A rule is a list of snapshots, oldest first. Each holds from its cut-over until the cut-over of
- * the next one. Say the rule "cpu" was made at 12:00 with a delay of a minute, and changed at 15:00:
+ * the next one. Say the rule "cpu" was made at 12:00 with a delay of a minute, and changed at
+ * 15:00:
  *
  * ```text
  * 12:01  snapshot 1: 10s:2d       a sample of 14:00 is kept at 10 s for two days
@@ -59,7 +60,10 @@ export interface RuleSnapshot {
   readonly name: string;
   readonly tombstoned: boolean;
   readonly cutoverNanos: bigint;
-  /** A tag filter, such as `name:http_requests service:api-*`; in aggregation rules a series selector. */
+  /**
+   * A tag filter, such as `name:http_requests service:api-*`; in aggregation rules a series
+   * selector.
+   */
   readonly filter: string;
   readonly lastUpdatedAtNanos: bigint;
   readonly lastUpdatedBy: string;
@@ -81,7 +85,10 @@ export interface RuleOptions {
 
 /** One version of a {@link MappingRule}. */
 export interface MappingSnapshot extends RuleSnapshot {
-  /** The aggregation types, in the order of their numbers; none means the default of the metric's type. */
+  /**
+   * The aggregation types, in the order of their numbers; none means the default of the metric's
+   * type.
+   */
   readonly aggregations: readonly AggregationType[];
   readonly storagePolicies: readonly StoragePolicy[];
   readonly dropPolicy: DropPolicy;
@@ -104,7 +111,9 @@ export interface BudgetSnapshot extends RuleSnapshot {
   readonly budget: Budget;
 }
 
-/** How many series receivers may get: from one pool (`share`), or from all pools together (`total`). */
+/**
+ * How many series receivers may get: from one pool (`share`), or from all pools together (`total`).
+ */
 export interface Budget {
   /** The tenant whose series the pool has; absent for all tenants. */
   readonly tenant?: string;

@@ -1,4 +1,7 @@
-/** No document, stored value, filter or series crashes its parser or takes more than linear time (S11). */
+/**
+ * No document, stored value, filter or series crashes its parser or takes more than linear time
+ * (S11).
+ */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";

@@ -16,16 +16,16 @@ import {
 } from "./series-batch.ts";
 
 /**
- * Validates a remote write 1.0 request and builds an index of where each series lies in its bytes. Most
- * senders write sorted labels first in each series. Such a request is already in the normal form (see
- * `batch-writer.ts`), so no label needs decoding.
+ * Validates a remote write 1.0 request and builds an index of where each series lies in its bytes.
+ * Most senders write sorted labels first in each series. Such a request is already in the normal
+ * form (see `batch-writer.ts`), so no label needs decoding.
  */
 // Hot: runs for every sample.
 export class BatchScanner implements SampleConsumer {
   readonly budget: InputBudget;
   /**
-   * Whether the scan found unsorted or invalid labels, or unknown fields. If so, the caller must discard
-   * the scan's result and rewrite the request with `rewriteRemoteWrite`.
+   * Whether the scan found unsorted or invalid labels, or unknown fields. If so, the caller must
+   * discard the scan's result and rewrite the request with `rewriteRemoteWrite`.
    */
   needsRewrite = false;
   readonly #bytes: Uint8Array;
@@ -41,8 +41,9 @@ export class BatchScanner implements SampleConsumer {
   readonly #metadata: FamilyMetadata[] = [];
 
   /**
-   * @param isNormal - Whether the bytes are known to be in normal form (see `batch-writer.ts`). If so,
-   *   labels are not validated, and Quorate's own extra fields, such as a series' type, are allowed.
+   * @param isNormal - Whether the bytes are known to be in normal form (see `batch-writer.ts`). If
+   *   so, labels are not validated, and Quorate's own extra fields, such as a series' type, are
+   *   allowed.
    */
   constructor(bytes: Uint8Array, budget: InputBudget, isNormal: boolean, scratch: Scratch) {
     this.budget = budget;
@@ -174,7 +175,10 @@ export class BatchScanner implements SampleConsumer {
     return length;
   }
 
-  /** Moves the reader past the labels at the start of a series, and returns the offset where they end. */
+  /**
+   * Moves the reader past the labels at the start of a series, and returns the offset where they
+   * end.
+   */
   #scanLabels(): number {
     const reader = this.#reader;
     if (this.#labels === undefined) {

@@ -13,7 +13,9 @@ import {
 } from "./series-batch.ts";
 import { staleMarker } from "./stale-marker.ts";
 
-/** Selects series and samples of a batch, and copies their bytes into a new remote write request. */
+/**
+ * Selects series and samples of a batch, and copies their bytes into a new remote write request.
+ */
 export class BatchSelection {
   readonly #batch: SeriesBatch;
   readonly #keepsMetadata: boolean;
@@ -29,7 +31,9 @@ export class BatchSelection {
     this.#keepsMetadata = keepsMetadata;
   }
 
-  /** Selects a series with its exemplars. Its samples are selected separately, with `keepSample`. */
+  /**
+   * Selects a series with its exemplars. Its samples are selected separately, with `keepSample`.
+   */
   keepSeries(series: number): void {
     (this.#series ??= new Uint8Array(this.#batch.seriesCount))[series] = 1;
   }
@@ -54,7 +58,9 @@ export class BatchSelection {
     this.#sampleCount += endSample - firstSample;
   }
 
-  /** Appends a staleness marker for a series, in addition to the samples selected from the batch. */
+  /**
+   * Appends a staleness marker for a series, in addition to the samples selected from the batch.
+   */
   addMarker(key: SeriesKey, timestampMillis: number): void {
     this.#markers.push([key, timestampMillis]);
   }
@@ -84,16 +90,16 @@ export class BatchSelection {
    * Builds a batch from the selection.
    *
    * @returns Undefined if nothing is selected. The original batch if all of it is selected and the
-   *   sender's compressed body can be forwarded. Otherwise a new batch in the memory of `scratch`, which
-   *   invalidates any batch that was read into that scratch before.
+   *   sender's compressed body can be forwarded. Otherwise a new batch in the memory of `scratch`,
+   *   which invalidates any batch that was read into that scratch before.
    */
   finish(scratch: Scratch = new Scratch()): SeriesBatch | undefined {
     const { bytes, compressed, metadata, sampleCount } = this.#batch;
     const kept = this.#keepsMetadata ? metadata : [];
     const samples = this.#sampleCount + this.#markers.length;
     if (this.#series === undefined && samples === 0 && kept.length === 0) return undefined;
-    // If everything is selected, the sender's compressed body can be forwarded as it is. A batch has
-    // that body only if it needed no rewriting, so it holds none of Quorate's own extra fields.
+    // If everything is selected, the sender's compressed body can be forwarded as it is. A batch
+    // has that body only if it needed no rewriting, so it holds none of Quorate's own extra fields.
     const isWhole = this.#sampleCount === sampleCount && this.#series?.includes(0) !== true;
     if (compressed !== undefined && isWhole && samples === sampleCount && kept === metadata)
       return this.#batch;
@@ -114,7 +120,10 @@ export class BatchSelection {
     return this.#hasStartTimes ? { ...selected, hasStartTimes: true } : selected;
   }
 
-  /** Makes the batch of series that were copied whole from their old index, which may share its memory. */
+  /**
+   * Makes the batch of series that were copied whole from their old index, which may share its
+   * memory.
+   */
   // Hot: saves parsing and hashing each pass-through series again.
   #indexed(bytes: Uint8Array, scratch: Scratch): SeriesBatch {
     const batch = this.#batch;
@@ -193,8 +202,9 @@ export class BatchSelection {
   }
 
   /**
-   * Copies one series field by field, leaving out the samples that are not selected and Quorate's own
-   * extra fields (notes), which receivers must not get. The start time moves from there into each sample.
+   * Copies one series field by field, leaving out the samples that are not selected and Quorate's
+   * own extra fields (notes), which receivers must not get. The start time moves from there into
+   * each sample.
    */
   #copyFields(writer: BatchWriter, place: number, firstSample: number, startMillis: number): void {
     const { bytes, layout } = this.#batch;

@@ -1,7 +1,7 @@
 /**
- * Writes the normal form, into which every input format is translated. The normal form is a remote write
- * 1.0 request, so pass-through samples can be forwarded by copying bytes. Extra fields, called notes,
- * carry what remote write 1.0 cannot express:
+ * Writes the normal form, into which every input format is translated. The normal form is a remote
+ * write 1.0 request, so pass-through samples can be forwarded by copying bytes. Extra fields,
+ * called notes, carry what remote write 1.0 cannot express:
  *
  * ```text
  * WriteRequest  1 timeseries  1 labels      first, encoded as in a SeriesKey
@@ -29,27 +29,34 @@ import { Text } from "./text.ts";
  */
 export interface SeriesNotes {
   /**
-   * The type of the series. In a StatsD `set`, each value is the hash of a member, and distinct ones are
-   * counted.
+   * The type of the series. In a StatsD `set`, each value is the hash of a member, and distinct
+   * ones are counted.
    */
   readonly kind?: SeriesKind | "set" | undefined;
-  /** Whether each value is a relative change to the gauge's previous value, like StatsD's `+2|g`. */
+  /**
+   * Whether each value is a relative change to the gauge's previous value, like StatsD's `+2|g`.
+   */
   readonly isChange?: boolean;
   /** The time at which the counter started from 0; 0 if the sender does not state it. */
   readonly startMillis?: number;
   /** The number of measurements that each timer value stands for: 1 / sample rate. @default 1 */
   readonly weight?: number;
-  /** An id that distinguishes series with equal labels, such as those from two OTLP resources. Its bytes must not change. */
+  /**
+   * An id that distinguishes series with equal labels, such as those from two OTLP resources. Its
+   * bytes must not change.
+   */
   readonly stream?: Uint8Array | undefined;
   /**
-   * Whether the stream's resource has a `service.instance.id`. The labels then identify the series, as in
-   * Prometheus, and only release 0.4.0 and earlier go by the stream. @default false
+   * Whether the stream's resource has a `service.instance.id`. The labels then identify the series,
+   * as in Prometheus, and only release 0.4.0 and earlier go by the stream.
+   * @default false
    */
   readonly hasInstance?: boolean;
   /**
-   * Tells apart and orders the OTLP deltas of a series that lie within one millisecond: 2^52, plus the
-   * nanoseconds within the millisecond times 2^32, plus the low 32 bits of the start time. It is 1 for a
-   * delta without a timestamp, which cannot be recognised when it comes again. @default 0
+   * Tells apart and orders the OTLP deltas of a series that lie within one millisecond: 2^52, plus
+   * the nanoseconds within the millisecond times 2^32, plus the low 32 bits of the start time. It
+   * is 1 for a delta without a timestamp, which cannot be recognised when it comes again.
+   * @default 0
    */
   readonly deltaId?: number;
 }
@@ -65,7 +72,10 @@ export const noteTags = {
   hasInstance: 0x88,
 } as const;
 
-/** The types of series. A type is encoded in protobuf as its index in this list, so do not reorder it. */
+/**
+ * The types of series. A type is encoded in protobuf as its index in this list, so do not reorder
+ * it.
+ */
 export const noteKinds = [undefined, "counter", "gauge", "delta", "timer", "set"] as const;
 
 interface LastNotes {
@@ -76,14 +86,19 @@ interface LastNotes {
   length: number;
 }
 
-/** Encodes series, samples and metadata in the normal form: remote write 1.0 with extra fields (notes). */
+/**
+ * Encodes series, samples and metadata in the normal form: remote write 1.0 with extra fields
+ * (notes).
+ */
 // Hot: runs for every sample that does not arrive as remote write 1.0.
 export class BatchWriter {
   readonly budget: InputBudget;
   #bytes: Buffer;
   #view: DataView;
   #at = 0;
-  /** The offset of the current series' content. The two bytes before it are reserved for its length. */
+  /**
+   * The offset of the current series' content. The two bytes before it are reserved for its length.
+   */
   #seriesBegin = 0;
   /** The notes that were written last, and where they lie. The next series mostly has the same. */
   readonly #last: LastNotes = {
@@ -109,7 +124,8 @@ export class BatchWriter {
   /**
    * Starts a series.
    *
-   * @param labels - Encoded, valid and sorted labels. {@link raw} and {@link text} can append further labels.
+   * @param labels - Encoded, valid and sorted labels. {@link raw} and {@link text} can append
+   *   further labels.
    */
   beginSeries(labels?: SeriesKey | Uint8Array): void {
     this.#reserve(3);
@@ -120,8 +136,8 @@ export class BatchWriter {
   }
 
   /**
-   * Appends protobuf fields that are already encoded. A string is read as Latin-1: one character per
-   * byte.
+   * Appends protobuf fields that are already encoded. A string is read as Latin-1: one character
+   * per byte.
    */
   raw(fields: string | Uint8Array): void {
     this.#reserve(fields.length);
@@ -155,16 +171,16 @@ export class BatchWriter {
   }
 
   /**
-   * Appends a native histogram sample. The encoding cannot mark a delta histogram, so for one of those
-   * the caller must also pass `kind: "delta"` to `endSeries`.
+   * Appends a native histogram sample. The encoding cannot mark a delta histogram, so for one of
+   * those the caller must also pass `kind: "delta"` to `endSeries`.
    */
   histogram(timestampMillis: number, histogram: NativeHistogram): void {
     this.field(0x22, encodeHistogram(histogram, timestampMillis));
   }
 
   /**
-   * Appends a length-delimited protobuf field. The tag 0x1a means an exemplar between `beginSeries` and
-   * `endSeries`, and metric metadata anywhere else.
+   * Appends a length-delimited protobuf field. The tag 0x1a means an exemplar between `beginSeries`
+   * and `endSeries`, and metric metadata anywhere else.
    */
   field(tag: number, content: Uint8Array): void {
     this.#reserve(6);
@@ -172,7 +188,10 @@ export class BatchWriter {
     this.raw(content);
   }
 
-  /** Appends an encoded sample (tag 0x12) or histogram, with a start time added as in remote write 2.0. */
+  /**
+   * Appends an encoded sample (tag 0x12) or histogram, with a start time added as in remote write
+   * 2.0.
+   */
   withStart(tag: number, content: Uint8Array, startMillis: number): void {
     const startTag = tag === 0x12 ? 0x18 : 0x88;
     this.#reserve(content.length + 18);
@@ -211,7 +230,9 @@ export class BatchWriter {
     return this.#bytes.subarray(0, this.#at);
   }
 
-  /** @returns Whether `#last` describes these notes in full, so that the next series may copy them. */
+  /**
+   * @returns Whether `#last` describes these notes in full, so that the next series may copy them.
+   */
   #notes(notes: SeriesNotes): boolean {
     const { kind, isChange, startMillis = 0, weight = 1, stream, deltaId = 0 } = notes;
     const last = this.#last;

@@ -2,8 +2,8 @@ import { varintSize, writeVarint } from "@quorate/encoding";
 import type { Buckets, NativeHistogram } from "./native-histogram.ts";
 
 /**
- * Encodes a native histogram as a remote write `Histogram` message; `histogram.ts` lists the fields. The
- * timestamp is written first, so that it can be read without parsing the rest.
+ * Encodes a native histogram as a remote write `Histogram` message; `histogram.ts` lists the
+ * fields. The timestamp is written first, so that it can be read without parsing the rest.
  *
  * The integer encoding is smaller, but receivers require that its buckets add up to the count. An
  * observed NaN is counted but lies in no bucket, so such a histogram gets the float encoding.
@@ -20,7 +20,8 @@ export function encodeHistogram(histogram: NativeHistogram, timestampMillis: num
   const writer = new FieldWriter(104 + 20 * buckets + 8 * customValues.length);
   writer.varint(15, timestampMillis);
   if (isWhole) writer.varint(1, count);
-  // Floating-point rounding can leave the count slightly below the sum of the buckets: use the larger.
+  // Floating-point rounding can leave the count slightly below the sum of the buckets: use the
+  // larger.
   else writer.double(2, Math.max(count, inBuckets));
   writer.double(3, sum);
   writer.varint(4, zigzag(schema));
@@ -92,7 +93,9 @@ class FieldWriter {
   }
 }
 
-/** Prometheus' reset hint `GAUGE`: the counts may decrease. It is also used for delta histograms. */
+/**
+ * Prometheus' reset hint `GAUGE`: the counts may decrease. It is also used for delta histograms.
+ */
 const gaugeHint = 3;
 
 function sumOf(numbers: readonly number[]): number {

@@ -23,8 +23,8 @@ import { isStaleMarker, staleMarker } from "./stale-marker.ts";
  *           14 reset_hint     15 timestamp       16 custom_values
  * ```
  *
- * A span is a gap followed by a number of consecutive buckets. Float counts are absolute, and integer
- * counts are deltas from the previous bucket:
+ * A span is a gap followed by a number of consecutive buckets. Float counts are absolute, and
+ * integer counts are deltas from the previous bucket:
  *
  * ```text
  * spans (2, 2), (1, 1)   deltas 5, -1, 3    counts 5, 4, 7 of buckets 2, 3, 5
@@ -126,8 +126,8 @@ function validate(
 }
 
 /**
- * Validates a native histogram and hands it to `consumer`, reduced to a schema that Prometheus stores. An
- * invalid or unsupported histogram is handed over as a description of its problem.
+ * Validates a native histogram and hands it to `consumer`, reduced to a schema that Prometheus
+ * stores. An invalid or unsupported histogram is handed over as a description of its problem.
  */
 export function emitHistogram(
   consumer: Pick<SampleConsumer, "histogram">,
@@ -184,7 +184,10 @@ function problemOfCustomBuckets(
     : `${subject} a bucket with index ${stray}, expected 0 to ${bounds.length}`;
 }
 
-/** Collects the non-empty buckets of a native histogram. `finish` returns undefined if any was invalid. */
+/**
+ * Collects the non-empty buckets of a native histogram. `finish` returns undefined if any was
+ * invalid.
+ */
 export class BucketList {
   readonly #indexes: number[] = [];
   readonly #counts: number[] = [];
@@ -221,8 +224,8 @@ class SideReader {
   }
 
   /**
-   * Reads the current protobuf field if it holds bucket spans, deltas or counts for this reader's sign
-   * (positive or negative). Returns whether it read the field.
+   * Reads the current protobuf field if it holds bucket spans, deltas or counts for this reader's
+   * sign (positive or negative). Returns whether it read the field.
    *
    * @param first - The field number of the spans. Deltas and counts have the next two numbers.
    */
@@ -246,8 +249,8 @@ class SideReader {
   }
 
   /**
-   * Combines the spans and counts into buckets; undefined if they contradict each other or a count is
-   * invalid.
+   * Combines the spans and counts into buckets; undefined if they contradict each other or a count
+   * is invalid.
    */
   buckets(): Buckets | undefined {
     const indexes = this.indexes();
@@ -256,7 +259,9 @@ class SideReader {
     return indexes && buckets.finish();
   }
 
-  /** The index of each count; undefined if the spans do not match the counts, or one is negative. */
+  /**
+   * The index of each count; undefined if the spans do not match the counts, or one is negative.
+   */
   indexes(): readonly number[] | undefined {
     const { spans, counts } = this;
     if (counts.some((count) => count < 0)) return undefined;
@@ -289,7 +294,10 @@ class SideReader {
   }
 }
 
-/** Appends the bucket counts or bounds of a repeated protobuf field: a single number, or a packed list. */
+/**
+ * Appends the bucket counts or bounds of a repeated protobuf field: a single number, or a packed
+ * list.
+ */
 function readRepeated(
   reader: Reader,
   budget: InputBudget,
@@ -313,8 +321,8 @@ function readRepeated(
 const bucketLimit = "buckets of native histograms";
 
 /**
- * The finest native histogram schema (bucket resolution) that is accepted: the one that OpenTelemetry's
- * SDKs start with. Schemas above `schemaMax` are reduced to `schemaMax` on reading.
+ * The finest native histogram schema (bucket resolution) that is accepted: the one that
+ * OpenTelemetry's SDKs start with. Schemas above `schemaMax` are reduced to `schemaMax` on reading.
  */
 const finestSchema = 20;
 

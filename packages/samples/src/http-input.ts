@@ -16,8 +16,8 @@ export interface HttpRequest {
 }
 
 /**
- * The maximum size of a request body, compressed or decompressed. Prometheus sends about 500 KB at a
- * time.
+ * The maximum size of a request body, compressed or decompressed. Prometheus sends about 500 KB at
+ * a time.
  */
 export const maxInputBytes: number = 64 * 1024 * 1024;
 
@@ -43,7 +43,8 @@ export function inputProtocol(path: string): InputProtocol | undefined {
 }
 
 /**
- * Decompresses an HTTP request and detects its format. The samples are validated later, by `readInput`.
+ * Decompresses an HTTP request and detects its format. The samples are validated later, by
+ * `readInput`.
  *
  * @throws {@link InputError} with the HTTP status to respond with.
  */
@@ -52,7 +53,10 @@ export function httpInput(request: HttpRequest): Input {
   return { ...input, bytes: input.bytes ?? unpack(request.body, "snappy", maxInputBytes) };
 }
 
-/** Works like {@link httpInput}, but leaves a remote write body compressed for `readBatch` to decompress. */
+/**
+ * Works like {@link httpInput}, but leaves a remote write body compressed for `readBatch` to
+ * decompress.
+ */
 export function packedHttpInput(request: HttpRequest): PackedInput {
   const { method, path, body, source, receivedMillis } = request;
   const protocol = inputProtocol(path);

@@ -18,7 +18,10 @@ const text = { "content-type": "text/plain; charset=utf-8" };
 const json = { "content-type": "application/json" };
 const protobuf = { "content-type": "application/x-protobuf" };
 
-/** Builds the response to an accepted request. It reports any skipped samples as the format prescribes. */
+/**
+ * Builds the response to an accepted request. It reports any skipped samples as the format
+ * prescribes.
+ */
 export function responseToTaken(format: InputFormat, counts: InputCounts): HttpResponse {
   const { samples, histograms, exemplars, skipped } = counts;
   const left = skipped.reduce((sum, { count }) => sum + count, 0);
@@ -46,8 +49,8 @@ export function responseToTaken(format: InputFormat, counts: InputCounts): HttpR
         body: JSON.stringify({ status: "error", error: examples }),
       };
     default: {
-      // Remote write 2.0 senders need these headers. Without them they assume that the receiver only
-      // speaks 1.0.
+      // Remote write 2.0 senders need these headers. Without them they assume that the receiver
+      // only speaks 1.0.
       const written = {
         "x-prometheus-remote-write-samples-written": String(samples),
         "x-prometheus-remote-write-histograms-written": String(histograms),
@@ -55,8 +58,8 @@ export function responseToTaken(format: InputFormat, counts: InputCounts): HttpR
       };
       const headers = format === "prometheus-2" ? written : {};
       if (left === 0) return { status: 204, headers, body: "" };
-      // Both remote write versions require status 400 if any sample was skipped, even though the rest
-      // was ingested.
+      // Both remote write versions require status 400 if any sample was skipped, even though the
+      // rest was ingested.
       return { status: 400, headers: { ...headers, ...text }, body: `${examples}\n` };
     }
   }
@@ -65,8 +68,8 @@ export function responseToTaken(format: InputFormat, counts: InputCounts): HttpR
 /**
  * Builds the response to a request that failed as a whole.
  *
- * @param error - An {@link InputError} gives a 4xx status, which senders do not retry. Other errors give
- *   503 with `Retry-After`.
+ * @param error - An {@link InputError} gives a 4xx status, which senders do not retry. Other errors
+ *   give 503 with `Retry-After`.
  */
 export function responseToFailure(
   request: Pick<HttpRequest, "path" | "headers">,
@@ -98,8 +101,8 @@ export function responseToFailure(
 }
 
 /**
- * Encodes a protobuf message with a number as field 1 and a string as field 2. OTLP's partial success
- * and its error status both have this form.
+ * Encodes a protobuf message with a number as field 1 and a string as field 2. OTLP's partial
+ * success and its error status both have this form.
  */
 function encode(number: number, message: string): Uint8Array {
   const writer = new Writer(2 + int64Size(number) + stringSize(message));

@@ -1,4 +1,7 @@
-/** Reads samples in all the formats that the aggregator ingests: remote write, OTLP, StatsD and M3's JSON. */
+/**
+ * Reads samples in all the formats that the aggregator ingests: remote write, OTLP, StatsD and M3's
+ * JSON.
+ */
 export { type HttpResponse, responseToFailure, responseToTaken } from "./http-response.ts";
 export { httpInput, inputProtocol, maxInputBytes, type HttpRequest } from "./http-input.ts";
 export { readHttpBody } from "./http-body.ts";
@@ -7,8 +10,8 @@ export { decodeLabels, type SeriesKey } from "./labels.ts";
 // Deprecated aliases, kept for programs written against earlier releases.
 export { answerFailure, answerTaken, type HttpAnswer } from "./http-response.ts";
 
-// The exports below are meant for Quorate's other packages, and stay here because earlier releases had
-// them. New ones go into internal.ts.
+// The exports below are meant for Quorate's other packages, and stay here because earlier releases
+// had them. New ones go into internal.ts.
 export { inputPaths, parseTenant } from "./http-input.ts";
 export { InputError } from "./input-error.ts";
 export { type SkipReason, type InputCounts } from "./input-counts.ts";

@@ -4,7 +4,8 @@
  * - `invalid-labels`: the series has no name, a duplicate label, or text that is not UTF-8.
  * - `native-histogram`: a native histogram has an unknown schema, or is inconsistent.
  * - `invalid-line`: a line is not valid StatsD.
- * - `gauge-change`: a relative StatsD gauge such as `temperature:+2|g`. Only `readInput` skips these.
+ * - `gauge-change`: a relative StatsD gauge such as `temperature:+2|g`. Only `readInput` skips
+ *   these.
  * - `set`: a StatsD set such as `users:765|s`. Only `readInput` skips these.
  * - `event`: a DogStatsD event or service check.
  * - `rejected`: the sample is well-formed, but the program that read it rejects it.

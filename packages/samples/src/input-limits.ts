@@ -1,9 +1,9 @@
 import { InputError } from "./input-error.ts";
 
 /**
- * The limits on the contents of one request. A limit on its size would not bound the work: a message can
- * take two bytes and a bucket one, and remote write 2.0, OTLP and StatsD can reuse a label for many
- * series.
+ * The limits on the contents of one request. A limit on its size would not bound the work: a
+ * message can take two bytes and a bucket one, and remote write 2.0, OTLP and StatsD can reuse a
+ * label for many series.
  *
  * Typical requests are far smaller. Prometheus sends 2,000 samples at a time and vmagent 10,000.
  * OpenTelemetry's collector sends 8,192 points, which as histograms become about 150,000 series.
@@ -31,8 +31,8 @@ export const inputLimits = {
   /** More labels than this would not fit into the 64 KiB that a series' labels may take. */
   "labels in one series": 10_000,
   /**
-   * The limits `labels`, `labels that are not sorted` and `bytes of labels` apply to the sum over all
-   * series of a request.
+   * The limits `labels`, `labels that are not sorted` and `bytes of labels` apply to the sum over
+   * all series of a request.
    */
   labels: 4_000_000,
   "labels that are not sorted": 150_000,
@@ -42,7 +42,10 @@ export const inputLimits = {
 /** The name of a limit. Error messages use the same words. */
 export type InputLimit = keyof typeof inputLimits;
 
-/** Counts the contents of one request, and rejects the request when it exceeds one of {@link inputLimits}. */
+/**
+ * Counts the contents of one request, and rejects the request when it exceeds one of
+ * {@link inputLimits}.
+ */
 export class InputBudget {
   readonly isLimited: boolean;
   readonly #what: string;
@@ -50,8 +53,8 @@ export class InputBudget {
 
   /**
    * @param what - The name of the request's format, for error messages.
-   * @param isLimited - False turns the limits off, for a request that was already acknowledged, perhaps
-   *   under other limits.
+   * @param isLimited - False turns the limits off, for a request that was already acknowledged,
+   *   perhaps under other limits.
    */
   constructor(what: string, isLimited: boolean) {
     this.#what = what;
@@ -73,7 +76,9 @@ export class InputBudget {
     this.check(limit, total);
   }
 
-  /** Checks a count that the caller keeps itself. @throws {@link InputError} 413 above the limit. */
+  /**
+   * Checks a count that the caller keeps itself. @throws {@link InputError} 413 above the limit.
+   */
   check(limit: InputLimit, count: number): void {
     if (count > this.max(limit)) this.reject(`more than ${inputLimits[limit]} ${limit}`);
   }
@@ -85,7 +90,9 @@ export class InputBudget {
   }
 }
 
-/** A countdown for one limit of an {@link InputBudget}. It spares hot paths the budget's map lookup. */
+/**
+ * A countdown for one limit of an {@link InputBudget}. It spares hot paths the budget's map lookup.
+ */
 export class Allowance {
   readonly #budget: InputBudget;
   readonly #limit: InputLimit;
@@ -98,7 +105,8 @@ export class Allowance {
   }
 
   /**
-   * Subtracts `amount` from what the limit still allows. Call it before processing the counted items.
+   * Subtracts `amount` from what the limit still allows. Call it before processing the counted
+   * items.
    *
    * @throws {@link InputError} with status 413 if the limit is exceeded.
    */
@@ -109,8 +117,8 @@ export class Allowance {
 }
 
 /**
- * The countdowns for series, samples, exemplars and labels. They protect the readers of formats in which
- * a few bytes can expand into many series.
+ * The countdowns for series, samples, exemplars and labels. They protect the readers of formats in
+ * which a few bytes can expand into many series.
  */
 export class SeriesAllowance {
   readonly series: Allowance;
@@ -127,7 +135,10 @@ export class SeriesAllowance {
     this.#labelBytes = new Allowance(budget, "bytes of labels");
   }
 
-  /** Counts labels towards the request's limits. @param bytes - The total size of their names and values. */
+  /**
+   * Counts labels towards the request's limits.
+   * @param bytes - The total size of their names and values.
+   */
   spendLabels(count: number, bytes: number): void {
     this.#labels.spend(count);
     this.#labelBytes.spend(bytes);

@@ -24,7 +24,9 @@ export function parseJson(bytes: Uint8Array, what: string, budget: InputBudget):
   }
 }
 
-/** A value in untrusted JSON. It knows its path in the document, so that errors can say where it is. */
+/**
+ * A value in untrusted JSON. It knows its path in the document, so that errors can say where it is.
+ */
 export class JsonNode {
   readonly #value: unknown;
   /** The parent node. The root has the document's name here instead, such as `OTLP metrics`. */
@@ -63,7 +65,10 @@ export class JsonNode {
     );
   }
 
-  /** Yields the elements of this list one by one, so that a long list is not held twice; none if it is absent. */
+  /**
+   * Yields the elements of this list one by one, so that a long list is not held twice; none if it
+   * is absent.
+   */
   *list(): Generator<JsonNode, void> {
     const value = this.#value;
     if (!this.exists) return;
@@ -96,7 +101,10 @@ export class JsonNode {
     return typeof this.#value === "string" ? this.#value : this.fail("a string");
   }
 
-  /** Returns the value as a number; 0 if it is absent. Protobuf's JSON may write a number as a string. */
+  /**
+   * Returns the value as a number; 0 if it is absent. Protobuf's JSON may write a number as a
+   * string.
+   */
   number(): number {
     const value = this.#value;
     if (!this.exists) return 0;
@@ -110,7 +118,10 @@ export class JsonNode {
       : number;
   }
 
-  /** Returns the value as an integer of up to 64 bits, written as a number or a string; 0 if it is absent. */
+  /**
+   * Returns the value as an integer of up to 64 bits, written as a number or a string; 0 if it is
+   * absent.
+   */
   integer(): bigint {
     const value = this.#value;
     if (!this.exists) return 0n;

@@ -1,15 +1,15 @@
 import { type SeriesBatch, seriesLayout } from "./series-batch.ts";
 
 /**
- * The hash is the same in every process and release: routers choose the shard of a pass-through series by
- * it, so changing it would move series between shard sets.
+ * The hash is the same in every process and release: routers choose the shard of a pass-through
+ * series by it, so changing it would move series between shard sets.
  */
 const seed = 0x5bd1_e995;
 
 /**
- * Hashes the encoded labels between `begin` and `end`, and writes the 64-bit hash to `into[place]` and
- * `into[place + 1]`. Each round reads eight bytes. Labels are always longer than that, so the last round
- * may overlap the one before.
+ * Hashes the encoded labels between `begin` and `end`, and writes the 64-bit hash to `into[place]`
+ * and `into[place + 1]`. Each round reads eight bytes. Labels are always longer than that, so the
+ * last round may overlap the one before.
  *
  * @returns Whether all bytes are ASCII. Checking this here saves a second pass.
  */
@@ -46,8 +46,8 @@ export function hashLabels(
 
 /**
  * Returns a batch's index of series (`layout`) with each series' label hash written into it. Unless
- * `isHashed` is true, every call computes the hashes again. They have had no final mixing step, so the
- * caller must mix their bits before using them as an index into a hash table.
+ * `isHashed` is true, every call computes the hashes again. They have had no final mixing step, so
+ * the caller must mix their bits before using them as an index into a hash table.
  */
 export function hashedLayoutOf({ bytes, layout, seriesCount, isHashed }: SeriesBatch): Int32Array {
   if (isHashed) return layout;

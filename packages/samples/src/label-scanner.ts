@@ -2,8 +2,9 @@ import { hashLabels } from "./label-hash.ts";
 import { Text } from "./text.ts";
 
 /**
- * Checks whether the labels of a remote write series are already in canonical form: sorted by name, none
- * empty, and each length in the shortest encoding. Their bytes can then serve as the `SeriesKey`.
+ * Checks whether the labels of a remote write series are already in canonical form: sorted by name,
+ * none empty, and each length in the shortest encoding. Their bytes can then serve as the
+ * `SeriesKey`.
  *
  * ```text
  * 0a 0e | 0a 08 __name__ | 12 02 up    0a 08 | 0a 03 job | 12 01 a    12 ..
@@ -24,8 +25,8 @@ export class LabelScanner {
   /** The offset just past the varint that `#length` read last. */
   #at = 0;
   /**
-   * Offsets found by `#scanLong`: the start of the label's name, the end of the name, the end of the
-   * label.
+   * Offsets found by `#scanLong`: the start of the label's name, the end of the name, the end of
+   * the label.
    */
   #name = 0;
   #nameEnd = 0;
@@ -53,8 +54,8 @@ export class LabelScanner {
     this.#longCount = 0;
     // An encoded label takes at least six bytes.
     while (at + 6 <= limit) {
-      // Read four bytes at once: the label's tag and length, and the name's tag and length (0a .. 0a
-      // ..).
+      // Read four bytes at once: the label's tag and length, and the name's tag and length (0a ..
+      // 0a ..).
       const head = view.getInt32(at, true);
       if ((head & 0xff) !== 0x0a) break;
       let name = at + 4;
@@ -71,8 +72,8 @@ export class LabelScanner {
         if ((valueHead & 0xff) !== 0x12 || nameEnd + 2 + (valueHead >>> 8) !== end) break;
       }
       if (name === nameEnd) break;
-      // Check that this label's name sorts after the previous label's. Their first three bytes usually
-      // show that; otherwise compare the whole names.
+      // Check that this label's name sorts after the previous label's. Their first three bytes
+      // usually show that; otherwise compare the whole names.
       const nameBytes = nameEnd - name;
       const first = (view.getInt32(name) >>> 8) & (nameBytes < 3 ? -1 << (24 - 8 * nameBytes) : -1);
       if (first <= firstBefore && !this.#isAfter(before, beforeEnd, name, nameEnd)) break;
@@ -103,7 +104,10 @@ export class LabelScanner {
     return valueSize > 0 && this.#at + valueSize === this.#labelEnd;
   }
 
-  /** Reads a varint length of one or two bytes. Returns -1 for longer or padded varints, which are rare. */
+  /**
+   * Reads a varint length of one or two bytes. Returns -1 for longer or padded varints, which are
+   * rare.
+   */
   #length(at: number): number {
     const first = this.#bytes[at] ?? 0;
     this.#at = at + 1;
@@ -130,7 +134,10 @@ export class LabelScanner {
     return view.getInt32(at) === 0x5f5f6e61 && view.getInt32(at + 4) === 0x6d655f5f;
   }
 
-  /** Whether all label names and values are UTF-8. The tags and short lengths between them are ASCII. */
+  /**
+   * Whether all label names and values are UTF-8. The tags and short lengths between them are
+   * ASCII.
+   */
   #isText(begin: number): boolean {
     for (let index = 0; begin < this.end; index++) {
       const next = index < this.#longCount ? (this.#longLengths[index] ?? 0) : this.end;
@@ -145,8 +152,8 @@ export class LabelScanner {
 /**
  * Guesses that a metric is a counter if its name ends in `_total`, `_sum`, `_count` or `_bucket`.
  *
- * @returns Undefined for other names. Most of those are gauges, but older programs also have counters
- *   without such a suffix.
+ * @returns Undefined for other names. Most of those are gauges, but older programs also have
+ *   counters without such a suffix.
  */
 export function kindOfName(name: string): "counter" | undefined {
   return /_(total|sum|count|bucket)$/.test(name) ? "counter" : undefined;

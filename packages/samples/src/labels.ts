@@ -1,8 +1,9 @@
 import type { Tag } from "@quorate/rules";
 
 /**
- * A series' label set, encoded as in Prometheus' remote write and held in a string with one character
- * per byte. Equal label sets have equal keys, and a key can be sent on without encoding it again.
+ * A series' label set, encoded as in Prometheus' remote write and held in a string with one
+ * character per byte. Equal label sets have equal keys, and a key can be sent on without encoding
+ * it again.
  *
  * ```text
  * up{job="a"}    0a 0e | 0a 08 __name__ | 12 02 up    0a 08 | 0a 03 job | 12 01 a

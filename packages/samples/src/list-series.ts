@@ -2,7 +2,10 @@ import type { SeriesKind } from "./sample-sink.ts";
 import { NotesReader, type SeriesBatch, seriesLayout } from "./series-batch.ts";
 import { isStaleMarker } from "./stale-marker.ts";
 
-/** The metric types as `# TYPE` lines spell them, indexed by their number in remote write's metadata. */
+/**
+ * The metric types as `# TYPE` lines spell them, indexed by their number in remote write's
+ * metadata.
+ */
 export const familyTypes = [
   "unknown",
   "counter",
@@ -18,8 +21,8 @@ export const familyTypes = [
 export type StatedType = SeriesKind | "set" | `${"counter" | "gauge" | "delta"}-histogram`;
 
 /**
- * Calls `visit` for each series of a batch, except those that have no samples or end with a staleness
- * marker.
+ * Calls `visit` for each series of a batch, except those that have no samples or end with a
+ * staleness marker.
  *
  * @param visit - Gets the offsets of the series key in `batch.bytes`, and the declared type.
  */

@@ -29,7 +29,9 @@ export function readM3(request: JsonNode, writer: BatchWriter): void {
   }
 }
 
-/** Parses a timestamp into Unix milliseconds. Accepts Unix seconds, as a number or a string, and RFC 3339. */
+/**
+ * Parses a timestamp into Unix milliseconds. Accepts Unix seconds, as a number or a string, and RFC 3339.
+ */
 function timestampOf(node: JsonNode): number {
   const value = node.scalar();
   const seconds =

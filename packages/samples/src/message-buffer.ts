@@ -1,10 +1,15 @@
 import { varintSize, writeVarint, writeVarint64 } from "@quorate/encoding";
 import { Text } from "./text.ts";
 
-/** The number of bytes from which a native copy (`copyWithin`) is faster than a loop in JavaScript. */
+/**
+ * The number of bytes from which a native copy (`copyWithin`) is faster than a loop in JavaScript.
+ */
 const longBytes = 96;
 
-/** A reusable buffer for encoding one protobuf message at a time: a label set, an exemplar or metadata. */
+/**
+ * A reusable buffer for encoding one protobuf message at a time: a label set, an exemplar or
+ * metadata.
+ */
 // Hot: runs for every label of remote write 2.0, OTLP and StatsD.
 export class MessageBuffer {
   /** The number of bytes written. Set it to 0 to start the next message. */
@@ -101,7 +106,9 @@ export class MessageBuffer {
     writeVarint(this.#bytes, begin - 1, size);
   }
 
-  /** Returns the written bytes without copying them. They are valid until the next message starts. */
+  /**
+   * Returns the written bytes without copying them. They are valid until the next message starts.
+   */
   bytes(begin = 0, end: number = this.length): Uint8Array {
     return new Uint8Array(this.#buffer, begin, end - begin);
   }
@@ -111,7 +118,10 @@ export class MessageBuffer {
     return new Text(this.#view, begin, end - begin);
   }
 
-  /** Appends a tag and reserves eight bytes for a fixed-size value. @returns The offset of those bytes. */
+  /**
+   * Appends a tag and reserves eight bytes for a fixed-size value.
+   * @returns The offset of those bytes.
+   */
   #fixed(tag: number): number {
     this.#reserve(9);
     this.#bytes[this.length] = tag;

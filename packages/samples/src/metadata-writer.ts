@@ -25,8 +25,8 @@ export class MetadataWriter {
   }
 
   /**
-   * Writes a metric family's metadata, omitting a help or unit that is not UTF-8. Do not call it between
-   * the batch writer's `beginSeries` and `endSeries`: it would be read as an exemplar.
+   * Writes a metric family's metadata, omitting a help or unit that is not UTF-8. Do not call it
+   * between the batch writer's `beginSeries` and `endSeries`: it would be read as an exemplar.
    */
   describe(family: string, type: number, help: Text | undefined, unit: Text | undefined): void {
     if (this.#families.has(family)) return;

@@ -2,19 +2,20 @@
  * A Prometheus native histogram: counts of observations in exponential or custom buckets.
  *
  * Bucket `i` of schema `s` covers `(b^(i-1), b^i]`, where `b` is `2^(2^-s)`. Two adjacent buckets
- * therefore form one bucket of the next lower schema, and histograms with different schemas can be added
- * in the lowest:
+ * therefore form one bucket of the next lower schema, and histograms with different schemas can be
+ * added in the lowest:
  *
  * ```text
  * schema 1    | 1: (1, 1.41]  2: (1.41, 2] | 3: (2, 2.83]  4: (2.83, 4] |
  * schema 0    | 1: (1, 2]                  | 2: (2, 4]                  |
  * ```
  *
- * Values up to the zero threshold are counted in the zero bucket. A sum of histograms uses the largest
- * threshold, raised to the end of any bucket that it would split.
+ * Values up to the zero threshold are counted in the zero bucket. A sum of histograms uses the
+ * largest threshold, raised to the end of any bucket that it would split.
  *
- * A histogram with custom buckets lists its bounds instead, as a classic histogram does. A sum of such
- * histograms keeps the bounds that all of them have. The two sorts cannot be added to each other.
+ * A histogram with custom buckets lists its bounds instead, as a classic histogram does. A sum of
+ * such histograms keeps the bounds that all of them have. The two sorts cannot be added to each
+ * other.
  *
  * Histograms are immutable. The semantics are those of Prometheus' `model/histogram`.
  */
@@ -31,11 +32,15 @@ export interface NativeHistogram {
   readonly hasReset: boolean;
   readonly count: number;
   readonly sum: number;
-  /** The resolution of the buckets, from {@link schemaMin} to {@link schemaMax}, or {@link customSchema}. */
+  /**
+   * The resolution of the buckets, from {@link schemaMin} to {@link schemaMax}, or
+   * {@link customSchema}.
+   */
   readonly schema: number;
   /**
-   * The upper bounds of custom buckets, in ascending order and without +Inf; absent if the buckets are
-   * exponential. Custom buckets are all in `positive`, indexed from 0, and there is no zero bucket.
+   * The upper bounds of custom buckets, in ascending order and without +Inf; absent if the buckets
+   * are exponential. Custom buckets are all in `positive`, indexed from 0, and there is no zero
+   * bucket.
    */
   readonly customValues?: readonly number[] | undefined;
   readonly zeroThreshold: number;
@@ -57,7 +62,10 @@ export const noBuckets: Buckets = { indexes: [], counts: [] };
 
 /** The coarsest schema: each bucket's upper bound is 65536 times its lower bound. */
 export const schemaMin = -4;
-/** The finest schema that Prometheus stores: each bucket's upper bound is 1.0027 times its lower bound. */
+/**
+ * The finest schema that Prometheus stores: each bucket's upper bound is 1.0027 times its lower
+ * bound.
+ */
 export const schemaMax = 8;
 /** The schema number that marks a native histogram with custom buckets. */
 export const customSchema = -53;
@@ -67,11 +75,14 @@ export function canAddHistograms(one: NativeHistogram, other: NativeHistogram): 
   return (one.schema === customSchema) === (other.schema === customSchema);
 }
 
-/** Whether `one` has a bucket boundary that its sum with `other` would lose. They must be addable. */
+/**
+ * Whether `one` has a bucket boundary that its sum with `other` would lose. They must be addable.
+ */
 export function isFinerHistogram(one: NativeHistogram, other: NativeHistogram): boolean {
   if (one.customValues !== undefined)
     return commonBounds(one.customValues, other.customValues).length < one.customValues.length;
-  // A sum may raise a zero threshold to the end of its bucket, so less than one bucket is no difference.
+  // A sum may raise a zero threshold to the end of its bucket, so less than one bucket is no
+  // difference.
   const raised = one.zeroThreshold * 2 ** (2 ** -other.schema);
   return one.schema > other.schema || (other.zeroThreshold > 0 && raised <= other.zeroThreshold);
 }
@@ -98,8 +109,8 @@ export function limitBuckets(histogram: NativeHistogram, maxBuckets: number): Na
 /**
  * Adds native histograms, using their lowest schema and widest zero bucket, or their common bounds.
  *
- * @param histograms - At least one, all of the same kind. Their order can affect the rounding of float
- *   counts.
+ * @param histograms - At least one, all of the same kind. Their order can affect the rounding of
+ *   float counts.
  * @throws RangeError if some have custom buckets and others exponential ones.
  */
 export function sumOfHistograms(histograms: readonly NativeHistogram[]): NativeHistogram {
@@ -114,7 +125,8 @@ export function sumOfHistograms(histograms: readonly NativeHistogram[]): NativeH
     schema = Math.min(schema, each.schema);
     zeroThreshold = Math.max(zeroThreshold, each.zeroThreshold);
   }
-  // Raising the threshold for one histogram may split a bucket of another, so repeat until it is stable.
+  // Raising the threshold for one histogram may split a bucket of another, so repeat until it is
+  // stable.
   for (let before = Number.NaN; before !== zeroThreshold;) {
     before = zeroThreshold;
     for (const each of histograms) zeroThreshold = wholeThreshold(each, zeroThreshold);
@@ -153,9 +165,9 @@ export function toSchema(histogram: NativeHistogram, schema: number): NativeHist
 }
 
 /**
- * Subtracts `previous` from `current`. Returns undefined after a counter reset, which shows as a reset
- * hint, a decreased count, narrower exponential buckets, or a change to or from custom buckets. Custom
- * buckets are compared at the bounds that both samples have.
+ * Subtracts `previous` from `current`. Returns undefined after a counter reset, which shows as a
+ * reset hint, a decreased count, narrower exponential buckets, or a change to or from custom
+ * buckets. Custom buckets are compared at the bounds that both samples have.
  */
 function subtract(
   current: NativeHistogram,
@@ -209,7 +221,8 @@ function toBounds(histogram: NativeHistogram, bounds: readonly number[]): Native
 /**
  * Moves each bucket to a new index, and merges those that get the same one.
  *
- * @param indexOf - Is called in ascending order and must keep that order. Undefined removes the bucket.
+ * @param indexOf - Is called in ascending order and must keep that order. Undefined removes the
+ *   bucket.
  */
 function merged(
   buckets: Buckets,
@@ -263,7 +276,9 @@ function widen(
   return { zeroCount: zeros, ...sides };
 }
 
-/** Returns the bucket counts `a + b` if `sign` is 1, or `a - b` if it is -1, without empty buckets. */
+/**
+ * Returns the bucket counts `a + b` if `sign` is 1, or `a - b` if it is -1, without empty buckets.
+ */
 function combine(a: Buckets, b: Buckets, sign: 1 | -1): Buckets {
   if (b.indexes.length === 0) return a;
   const indexes: number[] = [];

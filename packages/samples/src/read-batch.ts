@@ -30,11 +30,11 @@ const titles: Readonly<Record<InputFormat, string>> = {
 };
 
 /**
- * Translates a request of any format into a batch in normal form (see `batch-writer.ts`). The result
- * depends only on the request, not on the clock or on earlier requests.
+ * Translates a request of any format into a batch in normal form (see `batch-writer.ts`). The
+ * result depends only on the request, not on the clock or on earlier requests.
  *
- * @param options - `isConfirmed`: the request was already acknowledged, so no limits apply. `scratch`:
- *   memory to reuse; the batch is then valid only until the next one is read into it.
+ * @param options - `isConfirmed`: the request was already acknowledged, so no limits apply.
+ *   `scratch`: memory to reuse; the batch is then valid only until the next one is read into it.
  * @throws {@link InputError} if the request is malformed or exceeds a limit.
  */
 export function readBatch(
@@ -57,8 +57,8 @@ export function readBatch(
       const sorted = scanner.scan(undefined, []);
       if (!scanner.needsRewrite) return withoutInvalid(sorted);
     }
-    // Estimate the translated size. Remote write 2.0 expands most, because it sends each string only
-    // once.
+    // Estimate the translated size. Remote write 2.0 expands most, because it sends each string
+    // only once.
     const expectedBytes = Math.min((format === "prometheus-2" ? 8 : 2) * bytes.length, 2 ** 24);
     const writer = new BatchWriter(createBudget(), scratch.take("written", expectedBytes));
     translate({ ...input, bytes }, writer, scratch);
@@ -73,7 +73,8 @@ export function readBatch(
 }
 
 /**
- * Rebuilds a batch from the `bytes` of a batch that {@link readBatch} returned earlier. No limits apply.
+ * Rebuilds a batch from the `bytes` of a batch that {@link readBatch} returned earlier. No limits
+ * apply.
  *
  * @throws DecodeError if the bytes are not valid protobuf.
  */
@@ -82,7 +83,10 @@ export function rereadBatch(bytes: Uint8Array, scratch: Scratch = new Scratch())
   return new BatchScanner(bytes, budget, true, scratch).scan(undefined, []);
 }
 
-/** Skips the native histograms that Prometheus would reject, and the series that have no other sample. */
+/**
+ * Skips the native histograms that Prometheus would reject, and the series that have no other
+ * sample.
+ */
 function withoutInvalid(batch: SeriesBatch): SeriesBatch {
   const { bytes, layout, histograms } = batch;
   if (![...histograms.values()].some((each) => "isInvalid" in each)) return batch;

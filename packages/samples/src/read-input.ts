@@ -6,10 +6,15 @@ import type { Input, SampleSink } from "./sample-sink.ts";
 import { NotesReader, seriesLayout } from "./series-batch.ts";
 import { nameOf } from "./series-key.ts";
 
-/** The most extra samples that one request may produce by repeating the values of sampled StatsD timers. */
+/**
+ * The most extra samples that one request may produce by repeating the values of sampled StatsD
+ * timers.
+ */
 const repeatedMax = 2_000_000;
 
-/** The messages for StatsD samples that are skipped because a `SampleSink` cannot represent them. */
+/**
+ * The messages for StatsD samples that are skipped because a `SampleSink` cannot represent them.
+ */
 const unsupportedBySinks = {
   set: "A StatsD line is a set, expected a counter",
   "gauge-change": "A StatsD line changes a gauge relatively, expected a value without a sign",
@@ -17,12 +22,13 @@ const unsupportedBySinks = {
 } as const;
 
 /**
- * Reads one request and hands its samples to `sink`. The samples depend only on the request, not on the
- * clock or on earlier requests.
+ * Reads one request and hands its samples to `sink`. The samples depend only on the request, not on
+ * the clock or on earlier requests.
  *
  * @param sink - Is called only after the whole request has been parsed.
  * @param options - `isConfirmed`: the request was already acknowledged, so no limits apply.
- * @throws InputError if the request is malformed or exceeds a limit. The sink has then received nothing.
+ * @throws InputError if the request is malformed or exceeds a limit. The sink has then received
+ *   nothing.
  */
 export function readInput(
   input: Input,
@@ -43,8 +49,8 @@ export function readInput(
     notes.read(placeOf("notesBegin"), placeOf("end"));
     const { kind } = notes;
     const count = placeOf("samplesEnd") - sample;
-    // A sink cannot be told a StatsD sample rate, so a timer value sent with rate 0.1 is repeated ten
-    // times.
+    // A sink cannot be told a StatsD sample rate, so a timer value sent with rate 0.1 is repeated
+    // ten times.
     const repeats = Math.round(notes.weight);
     const hasRoom = repeated + count * (repeats - 1) <= repeatedMax;
     if (kind === "set" || notes.isChange || !hasRoom) {

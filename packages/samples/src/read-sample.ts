@@ -30,8 +30,8 @@ export function readSample(reader: Reader, view: DataView, consumer: SampleConsu
 }
 
 /**
- * Fast path for the usual encoding of a sample: a value unless it is 0, then a six-byte timestamp. Returns
- * false for others.
+ * Fast path for the usual encoding of a sample: a value unless it is 0, then a six-byte timestamp.
+ * Returns false for others.
  *
  * ```text
  * 10 | 09 .. .. .. .. .. .. .. .. | 10 .. .. .. .. .. ..
@@ -47,8 +47,8 @@ function readUsualSample(reader: Reader, view: DataView, consumer: SampleConsume
   const low = view.getInt32(time, true);
   const fifth = bytes[time + 4] ?? 0;
   const sixth = bytes[time + 5] ?? 0;
-  // The timestamp is a six-byte varint if the first five bytes have the continuation bit and the sixth
-  // does not.
+  // The timestamp is a six-byte varint if the first five bytes have the continuation bit and the
+  // sixth does not.
   if ((low & 0x80808080) !== (0x80808080 | 0) || fifth < 0x80 || sixth >= 0x80) return false;
   const first28 =
     (low & 0x7f) | ((low >>> 1) & 0x3f80) | ((low >>> 2) & 0x1fc000) | ((low >>> 3) & 0xfe00000);

@@ -51,7 +51,10 @@ function rewriteSeries(reader: Reader, scanner: LabelScanner, writer: BatchWrite
   writer.endSeries();
 }
 
-/** Decodes the labels of a series in any order, and returns its series key or the reason it is invalid. */
+/**
+ * Decodes the labels of a series in any order, and returns its series key or the reason it is
+ * invalid.
+ */
 function readLabels(
   reader: Reader,
   begin: number,

@@ -23,11 +23,14 @@ export interface SampleSink {
   /**
    * Receives a float sample.
    *
-   * @param value - May be a staleness marker, which a plain JavaScript array turns into an ordinary NaN.
-   *   Store it in a `Float64Array`, or test it with `isStaleMarker` first.
+   * @param value - May be a staleness marker, which a plain JavaScript array turns into an ordinary
+   *   NaN. Store it in a `Float64Array`, or test it with `isStaleMarker` first.
    */
   sample(timestampMillis: number, value: number): void;
-  /** Receives a native histogram sample. The series' staleness marker arrives through `sample` instead. */
+  /**
+   * Receives a native histogram sample. The series' staleness marker arrives through `sample`
+   * instead.
+   */
   histogram(timestampMillis: number, histogram: NativeHistogram): void;
 }
 
@@ -50,8 +53,8 @@ export interface Input {
    */
   readonly tenant?: string | undefined;
   /**
-   * The mappings for StatsD lines. If set, names, labels and units are translated as statsd_exporter
-   * does.
+   * The mappings for StatsD lines. If set, names, labels and units are translated as
+   * statsd_exporter does.
    */
   readonly statsd?: StatsdMappings | undefined;
   readonly otlp?: OtlpSettings | undefined;
@@ -59,7 +62,9 @@ export interface Input {
 
 /** Settings for translating OTLP into Prometheus series. */
 export interface OtlpSettings {
-  /** Resource attributes that become labels on all series of the resource, such as `k8s.pod.name`. */
+  /**
+   * Resource attributes that become labels on all series of the resource, such as `k8s.pod.name`.
+   */
   readonly promotedAttributes: readonly string[];
 }
 

@@ -2,16 +2,16 @@
 const maxKeptBytes = 8 * 1024 * 1024;
 
 /**
- * Reusable buffers for reading one batch after another. Allocating new buffers for each request costs
- * more than parsing it: their pages must be mapped, and V8 runs a full garbage collection for every 64
- * MB allocated.
+ * Reusable buffers for reading one batch after another. Allocating new buffers for each request
+ * costs more than parsing it: their pages must be mapped, and V8 runs a full garbage collection for
+ * every 64 MB allocated.
  */
 export class Scratch {
   readonly #buffers = new Map<string, ArrayBuffer>();
 
   /**
-   * Returns an uncleared buffer of at least `sizeBytes`. It is valid until the next call with the same
-   * `use`.
+   * Returns an uncleared buffer of at least `sizeBytes`. It is valid until the next call with the
+   * same `use`.
    */
   take(
     use: "unpacked" | "labels" | "written" | "layout" | "numbers" | "selected",

@@ -21,8 +21,8 @@ export interface OpaqueHistogram {
 }
 
 /**
- * The column numbers of a batch's index of series ({@link SeriesBatch.layout}), which has one row of
- * `stride` integers for each series. Most columns hold offsets into the batch's bytes.
+ * The column numbers of a batch's index of series ({@link SeriesBatch.layout}), which has one row
+ * of `stride` integers for each series. Most columns hold offsets into the batch's bytes.
  */
 export const seriesLayout = {
   /** The offset of the series' protobuf tag. */
@@ -35,16 +35,16 @@ export const seriesLayout = {
   samplesEnd: 5,
   exemplars: 6,
   /**
-   * The first of two columns for the 64-bit hash of the series' labels. Call `hashedLayoutOf` before
-   * reading them, since they may not be filled in yet.
+   * The first of two columns for the 64-bit hash of the series' labels. Call `hashedLayoutOf`
+   * before reading them, since they may not be filled in yet.
    */
   hash: 7,
   stride: 9,
 } as const;
 
 /**
- * A validated request in normal form (see `batch-writer.ts`), with an index of where each series lies in
- * the bytes. No object or string is allocated per series or sample.
+ * A validated request in normal form (see `batch-writer.ts`), with an index of where each series
+ * lies in the bytes. No object or string is allocated per series or sample.
  */
 export interface SeriesBatch {
   readonly bytes: Uint8Array;
@@ -57,13 +57,16 @@ export interface SeriesBatch {
    */
   readonly layout: Int32Array;
   /**
-   * Whether each series' label hash was written into the index (`layout`) when the batch was read. If
-   * false, `hashedLayoutOf` computes the hashes, but leaves this flag false.
+   * Whether each series' label hash was written into the index (`layout`) when the batch was read.
+   * If false, `hashedLayoutOf` computes the hashes, but leaves this flag false.
    */
   readonly isHashed: boolean;
   /** The number of samples, including native histograms. */
   readonly sampleCount: number;
-  /** The samples as a flat list: timestamp, value, and so on. A typed array preserves staleness markers. */
+  /**
+   * The samples as a flat list: timestamp, value, and so on. A typed array preserves staleness
+   * markers.
+   */
   readonly numbers: Float64Array;
   /** The native histograms, keyed by the index of their sample. */
   readonly histograms: ReadonlyMap<number, NativeHistogram | OpaqueHistogram>;
@@ -71,13 +74,16 @@ export interface SeriesBatch {
   readonly metadata: readonly FamilyMetadata[];
   /** The parts of the request that were skipped, and so are not in this batch. */
   readonly skipped: readonly Skipped[];
-  /** Whether a `BatchSelection` has put start times into the samples, as remote write 2.0 has them. */
+  /**
+   * Whether a `BatchSelection` has put start times into the samples, as remote write 2.0 has them.
+   */
   readonly hasStartTimes?: boolean;
 }
 
 /**
- * Decodes the extra fields (notes) that Quorate adds to a remote write series, such as its type, start
- * time and StatsD sample rate. Each `read` overwrites this object's properties with those of one series.
+ * Decodes the extra fields (notes) that Quorate adds to a remote write series, such as its type,
+ * start time and StatsD sample rate. Each `read` overwrites this object's properties with those of
+ * one series.
  */
 export class NotesReader implements SeriesNotes {
   kind: SeriesNotes["kind"];
@@ -87,8 +93,8 @@ export class NotesReader implements SeriesNotes {
   weight = 1;
   deltaId = 0;
   /**
-   * The offsets, in the batch's bytes, of the id that tells apart series with equal labels (`stream`).
-   * Both are 0 if the series has no such id.
+   * The offsets, in the batch's bytes, of the id that tells apart series with equal labels
+   * (`stream`). Both are 0 if the series has no such id.
    */
   streamBegin = 0;
   streamEnd = 0;
@@ -104,8 +110,8 @@ export class NotesReader implements SeriesNotes {
   }
 
   /**
-   * Decodes one series' extra fields, such as its type and start time, into this object's properties.
-   * `begin` and `end` are the offsets of those fields in the batch's bytes.
+   * Decodes one series' extra fields, such as its type and start time, into this object's
+   * properties. `begin` and `end` are the offsets of those fields in the batch's bytes.
    */
   read(begin: number, end: number): void {
     const isSame = this.#isLikeLast(begin, end);
@@ -117,7 +123,9 @@ export class NotesReader implements SeriesNotes {
     this.streamEnd += shift;
   }
 
-  /** Whether some notes have the bytes of the last ones, as the series of an OTLP metric mostly do. */
+  /**
+   * Whether some notes have the bytes of the last ones, as the series of an OTLP metric mostly do.
+   */
   #isLikeLast(begin: number, end: number): boolean {
     const length = end - begin;
     if (length !== this.#end - this.#begin) return false;

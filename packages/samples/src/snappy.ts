@@ -1,6 +1,6 @@
 /**
- * Decompresses Snappy's block format (`format_description.txt` in google/snappy). Unlike the `snappy`
- * library, it can write into a buffer that the caller reuses.
+ * Decompresses Snappy's block format (`format_description.txt` in google/snappy). Unlike the
+ * `snappy` library, it can write into a buffer that the caller reuses.
  *
  * ```text
  * decompressed length (varint) | element | element …
@@ -8,7 +8,10 @@
  * ```
  */
 
-/** Spare bytes at the end of the output, because copying four bytes at a time can overrun an element. */
+/**
+ * Spare bytes at the end of the output, because copying four bytes at a time can overrun an
+ * element.
+ */
 const slackBytes = 4;
 /** The number of bytes from which a native copy is faster than a loop in JavaScript. */
 const longBytes = 96;
@@ -17,7 +20,8 @@ const longBytes = 96;
  * Decompresses a Snappy block.
  *
  * @param allocate - Returns an output buffer of at least the given size.
- * @throws RangeError if the result is longer than `maxBytes`; SyntaxError if the input is not Snappy.
+ * @throws RangeError if the result is longer than `maxBytes`; SyntaxError if the input is not
+ *   Snappy.
  */
 export function uncompressSnappy(
   packed: Uint8Array,
@@ -77,7 +81,8 @@ function readElements(packed: Uint8Array, begin: number, output: Uint8Array, end
       distance = ((tag >>> 5) << 8) | from.getUint8(at);
     } else distance = kind === 2 ? from.getUint16(at, true) : littleEndian(packed, at, 4);
     at = next;
-    // Snappy splits a long copy into elements of up to 64 bytes. Join those that have the same distance.
+    // Snappy splits a long copy into elements of up to 64 bytes. Join those that have the same
+    // distance.
     while (length >= 60 && at + 3 <= packedEnd && (from.getUint8(at) & 3) === 2) {
       if (from.getUint16(at + 1, true) !== distance) break;
       length += (from.getUint8(at) >>> 2) + 1;

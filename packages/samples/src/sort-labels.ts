@@ -1,24 +1,30 @@
 /**
- * Sorts the labels of remote write 1.0 and drops the empty ones, without decoding any. vmagent sends labels in
- * the order in which it has added them, unless it runs with `-sortLabels`.
+ * Sorts the labels of remote write 1.0 and drops the empty ones, without decoding any. vmagent
+ * sends labels in the order in which it has added them, unless it runs with `-sortLabels`.
  */
 import { Reader } from "@quorate/api";
 import { writeVarint } from "@quorate/encoding";
 import type { InputBudget } from "./input-limits.ts";
 import type { Scratch } from "./scratch.ts";
 
-/** Series with more labels are left to `rewriteRemoteWrite`, because the sort here can take quadratic time. */
+/**
+ * Series with more labels are left to `rewriteRemoteWrite`, because the sort here can take
+ * quadratic time.
+ */
 const maxLabels = 128;
 
 /** The offsets of each label of a series, and of its name's length. */
 const begins = new Int32Array(maxLabels);
 const ends = new Int32Array(maxLabels);
 const names = new Int32Array(maxLabels);
-/** The sorted order of the last series with each number of labels, which mostly fits the next one. */
+/**
+ * The sorted order of the last series with each number of labels, which mostly fits the next one.
+ */
 const orders: Uint8Array[] = [];
 
 /**
- * Copies a request. Nothing is validated: from the first unusual label on, a series is copied as it is.
+ * Copies a request. Nothing is validated: from the first unusual label on, a series is copied as it
+ * is.
  *
  * @throws DecodeError if the request is not protobuf; InputError if it has too many series.
  */
@@ -40,7 +46,10 @@ export function sortLabels(bytes: Uint8Array, budget: InputBudget, scratch: Scra
   return sorted.subarray(0, to + bytes.length - reader.offset);
 }
 
-/** Writes the series whose content lies from `at` to `limit` at the offset `to`. @returns The end offset. */
+/**
+ * Writes the series whose content lies from `at` to `limit` at the offset `to`.
+ * @returns The end offset.
+ */
 // Hot: runs for every label of such a sender.
 function sortSeries(
   view: DataView,

@@ -1,8 +1,8 @@
 import { isUtf8 } from "node:buffer";
 
 /**
- * A string as a range of bytes in a request. Decoding it to a JavaScript string would cost more than all
- * other work on it.
+ * A string as a range of bytes in a request. Decoding it to a JavaScript string would cost more
+ * than all other work on it.
  */
 // Hot: used for every label of remote write 2.0, OTLP and StatsD.
 export class Text {

@@ -8,8 +8,8 @@ const skippableMagic = 0x184d2a50;
 const framesMax = 1_000;
 
 /**
- * Splits Zstandard data into its frames (RFC 8878, section 3.1). Node's decompressor stops after the
- * first frame and accepts a truncated one. Both would lose samples silently.
+ * Splits Zstandard data into its frames (RFC 8878, section 3.1). Node's decompressor stops after
+ * the first frame and accepts a truncated one. Both would lose samples silently.
  *
  * @throws Error unless the bytes are whole frames; RangeError if there are too many.
  */

@@ -38,7 +38,10 @@ export interface NormalSeries {
   readonly stream: string | undefined;
 }
 
-/** Translates an input into the normal form, and decodes that with an independent protobuf implementation. */
+/**
+ * Translates an input into the normal form, and decodes that with an independent protobuf
+ * implementation.
+ */
 export function normalForm(
   format: InputFormat,
   bytes: Uint8Array,

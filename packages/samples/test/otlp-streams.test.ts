@@ -1,4 +1,7 @@
-/** Tests the parts of OTLP other than names and values: resources, start times, exemplars and metadata. */
+/**
+ * Tests the parts of OTLP other than names and values: resources, start times, exemplars and
+ * metadata.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fc } from "../../../test/support/property.ts";

@@ -34,7 +34,9 @@ export function read(
   return { series, counts };
 }
 
-/** Formats a histogram with each bucket's sign, index and count: `-[4]1` is one value in [-16, -8). */
+/**
+ * Formats a histogram with each bucket's sign, index and count: `-[4]1` is one value in [-16, -8).
+ */
 function print(histogram: NativeHistogram): string {
   const { kind, hasReset, count, sum, schema, zeroCount, zeroThreshold } = histogram;
   const bucketsOf = ({ indexes, counts }: Buckets, sign: string): readonly string[] =>

@@ -224,7 +224,8 @@ describe("readInput of remote write", () => {
       const bytes = request(format, [{ labels: labels("__name__=up"), samples: values }]);
       const found: boolean[] = [];
       const input = { format, source: "", receivedMillis: 0, bytes };
-      // Repeat until V8 optimises the reader, since optimised code must preserve the NaN's bits too.
+      // Repeat until V8 optimises the reader, since optimised code must preserve the NaN's bits
+      // too.
       for (let round = 0; round < 10_000; round++) {
         found.length = 0;
         readInput(input, {

@@ -1,7 +1,10 @@
 import type { Tag } from "@quorate/rules";
 import { validLabelName } from "../src/valid-names.ts";
 
-/** A simple model of label translation: values whose names collide are joined, ordered by original name. */
+/**
+ * A simple model of label translation: values whose names collide are joined, ordered by original
+ * name.
+ */
 export function validLabels(attributes: readonly Tag[]): Map<string, string> {
   const labels = new Map<string, string>();
   const sorted =

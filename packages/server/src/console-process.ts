@@ -1,15 +1,16 @@
 /**
- * The web console of a member. It is `quoratectl console`, in a process of its own that runs only while
- * somebody looks, so that its work and its faults stay away from the member.
+ * The web console of a member. It is `quoratectl console`, in a process of its own that runs only
+ * while somebody looks, so that its work and its faults stay away from the member.
  *
  * ```text
  * browser ─► client port, /console/ ─► socket "console" ─► quoratectl ─► socket "store" ─► the member's RPCs
  * ```
  *
- * The member serves the page's few files itself, so that the browser loads them while that process starts.
+ * The member serves the page's few files itself, so that the browser loads them while that process
+ * starts.
  *
- * The sockets are in a folder that only this user can enter. Calls through them carry the token of the
- * browser's user and no certificate, so the console can do nothing that its user could not.
+ * The sockets are in a folder that only this user can enter. Calls through them carry the token of
+ * the browser's user and no certificate, so the console can do nothing that its user could not.
  */
 import { existsSync, realpathSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
@@ -51,7 +52,9 @@ interface Running {
 const idleMillis = 600_000;
 const startMillis = 30_000;
 const silenceMillis = 120_000;
-/** The console gets 40 % of the member's share of a busy core. With much less, its calls time out. */
+/**
+ * The console gets 40 % of the member's share of a busy core. With much less, its calls time out.
+ */
 const niceness = 4;
 const heapMebibytes = 1_024;
 
@@ -148,7 +151,9 @@ function pass(
     .catch(fail);
 }
 
-/** @throws Error if the page is not installed beside the member. Then the process has to say why. */
+/**
+ * @throws Error if the page is not installed beside the member. Then the process has to say why.
+ */
 async function readSite(): Promise<Router> {
   const routes = await siteRoutes(findInstalled("@quorate/console", "dist/site"));
   const guard = { allowedHosts: ["*"], corsOrigins: [] };

@@ -1,13 +1,17 @@
 /**
- * `--force-new-cluster` works once. If it stayed in the settings, a later restart without the other members would make
- * this one go on alone with whatever it has. The file `member/forced` says that the flag has been used.
+ * `--force-new-cluster` works once. If it stayed in the settings, a later restart without the other
+ * members would make this one go on alone with whatever it has. The file `member/forced` says that
+ * the flag has been used.
  */
 import { forceNewCluster, type OpenedStorage } from "@quorate/member";
 import { replaceFile } from "@quorate/platform/internal";
 import type { MemberOptions } from "./config/options.ts";
 import { checkMajorityIsLost, type JoinDependencies } from "./join.ts";
 
-/** Removes all other members, if the flag is set and was not at the last start. @returns The storage to start from. */
+/**
+ * Removes all other members, if the flag is set and was not at the last start.
+ * @returns The storage to start from.
+ */
 export async function forceOnce(
   storage: OpenedStorage,
   { isNewClusterForced, dataDirectory }: MemberOptions,

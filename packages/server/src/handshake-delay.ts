@@ -2,10 +2,11 @@ import { services } from "@quorate/api";
 import type { BidiStream, PortServer, RpcMethod } from "@quorate/grpc";
 
 /**
- * Reports how long a connection has waited for its TLS handshake, when that connection first renews leases.
+ * Reports how long a connection has waited for its TLS handshake, when that connection first renews
+ * leases.
  *
- * After an outage, that keeps the leases of the holders who are still in the queue. The connections of a batch job
- * wait only for each other, and must not keep the lock of a dead holder.
+ * After an outage, that keeps the leases of the holders who are still in the queue. The connections
+ * of a batch job wait only for each other, and must not keep the lock of a dead holder.
  */
 export function noteHandshakeDelay(
   method: RpcMethod,

@@ -142,7 +142,10 @@ export async function identify(
   return isNew ? join({ cluster, member }, others, dependencies) : identityInLog;
 }
 
-/** The bootstrap of a log without entries: the log's own ids count, and the entries come from the leader. */
+/**
+ * The bootstrap of a log without entries: the log's own ids count, and the entries come from the
+ * leader.
+ */
 const identityInLog: Bootstrap = { memberId: 1n, clusterId: 0n, initialCluster: undefined };
 
 /**

@@ -1,8 +1,9 @@
 /**
  * Accepts connections while a member restarts, as etcd does, and keeps them for its listeners.
  *
- * A gRPC client that is refused waits longer each time: it tries after 1, 2.6, 5.2 and 9.3 s. With little
- * processor time, a member that serves after 5.5 s would so cost a client that knows no other its lock of 10 s.
+ * A gRPC client that is refused waits longer each time: it tries after 1, 2.6, 5.2 and 9.3 s. With
+ * little processor time, a member that serves after 5.5 s would so cost a client that knows no
+ * other its lock of 10 s.
  */
 import { once } from "node:events";
 import { createServer, type Server, type Socket } from "node:net";
@@ -14,13 +15,18 @@ export interface Reservation {
   readonly sockets: readonly Socket[];
 }
 
-/** A start that takes longer refuses connections again. gRPC clients have given up connecting by then. */
+/**
+ * A start that takes longer refuses connections again. gRPC clients have given up connecting by
+ * then.
+ */
 const holdMillis = 20_000;
 
 /** The reservations by their addresses. Like the ports, they belong to the process. */
 const reservations = new Map<string, Reservation>();
 
-/** Listens at an address until it is taken. A failure is left to the listener, which explains it. */
+/**
+ * Listens at an address until it is taken. A failure is left to the listener, which explains it.
+ */
 export async function reservePort(address: ListenAddress): Promise<void> {
   if (address.kind !== "tcp" || address.port === 0) return;
   const sockets: Socket[] = [];

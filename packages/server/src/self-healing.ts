@@ -106,7 +106,10 @@ export class SelfHealingServer {
     this.#host = world.host;
   }
 
-  /** Starts the first server, however long the process stands by before. @throws the errors of `startServer` */
+  /**
+   * Starts the first server, however long the process stands by before.
+   * @throws the errors of `startServer`
+   */
   async start(): Promise<void> {
     await this.#host?.open();
     const started = deferred();
@@ -120,7 +123,10 @@ export class SelfHealingServer {
     await this.#host?.close();
   }
 
-  /** @throws What ends the process before its first server has started. Later errors go to `onFatal`. */
+  /**
+   * @throws What ends the process before its first server has started. Later errors go to
+   *   `onFatal`.
+   */
   async #run(onStarted: () => void): Promise<void> {
     try {
       while (!this.#closed.signal.aborted) {
@@ -191,8 +197,8 @@ export class SelfHealingServer {
       return false;
     }
     if (error instanceof OverruledError) {
-      // No waiting: the others may lack a majority because this member has stopped voting. If the data
-      // stay in place, the member stays quarantined and keeps voting.
+      // No waiting: the others may lack a majority because this member has stopped voting. If the
+      // data stay in place, the member stays quarantined and keeps voting.
       await this.#rebuild(cause, {});
       this.#retryAtMillis = this.#world.clock.monotonicMillis() + retryMillis;
       return true;
@@ -216,7 +222,10 @@ export class SelfHealingServer {
     throw error;
   }
 
-  /** The wait for a majority can last a minute, in which the operator may want to recover the cluster. */
+  /**
+   * The wait for a majority can last a minute, in which the operator may want to recover the
+   * cluster.
+   */
   async #rebuildRemoved(cause: Cause, patience: Patience): Promise<boolean> {
     using _peers = await this.#host?.listenToPeers();
     return await this.#rebuild({ ...cause, isRemoved: true }, patience);

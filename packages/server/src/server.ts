@@ -269,7 +269,8 @@ async function startOn(
     if (hasMoved) publisher.publishPeerUrls(advertisePeerUrls);
   });
   void ready.then(() => {
-    // A restore by hand may name another host's URL, at which newcomers would ask this leader in vain.
+    // A restore by hand may name another host's URL, at which newcomers would ask this leader in
+    // vain.
     const [sole, other] = member.state.members.members;
     const isElsewhere = sole?.peerUrls.some((url) => advertisePeerUrls.includes(url)) === false;
     if (joining && isElsewhere && other === undefined) publisher.publishPeerUrls(advertisePeerUrls);
@@ -331,7 +332,10 @@ function createCompactor(
   return new AutoCompactor(autoCompaction, target, runtime);
 }
 
-/** Transfers leadership to a connected voter, so that the others need no election, and then the leases. */
+/**
+ * Transfers leadership to a connected voter, so that the others need no election, and then the
+ * leases.
+ */
 async function transferLeadership(member: Member, timeoutMillis: number): Promise<void> {
   const { configuration, leadership } = member.status();
   const [best] = (leadership?.followers ?? [])

@@ -104,7 +104,9 @@ const calls: readonly fc.Arbitrary<Call>[] = [
 /** INTERNAL, UNKNOWN and DATA_LOSS: the server is at fault. */
 const brokenCodes = new Set([2, 13, 15]);
 
-/** Whether the server is at fault. etcd uses such codes for some refusals, which have known texts. */
+/**
+ * Whether the server is at fault. etcd uses such codes for some refusals, which have known texts.
+ */
 function isBroken({ status }: RecordedStream): boolean {
   if (status === undefined || status === "ok") return false;
   const { code, message }: RpcStatus = status;

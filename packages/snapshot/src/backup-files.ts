@@ -56,7 +56,8 @@ export async function listBackupFiles(
 }
 
 /**
- * The member's newest backup, or else the newest under any name, since the member may have been renamed.
+ * The member's newest backup, or else the newest under any name, since the member may have been
+ * renamed.
  * @throws FileSystemError
  */
 export async function findNewestBackup(
@@ -101,7 +102,10 @@ export async function setAsideIfDamaged(
     await writeLast(fileSystem, dirname(path), name, { ...last, revision: 0, appliedIndex: 0 });
 }
 
-/** Reads `.NAME.last`. Releases up to 0.2.0 recorded no index, and 0.3.0 neither URLs nor the member. */
+/**
+ * Reads `.NAME.last`. Releases up to 0.2.0 recorded no index, and 0.3.0 neither URLs nor the
+ * member.
+ */
 export async function readLast(
   fileSystem: FileSystem,
   directory: string,

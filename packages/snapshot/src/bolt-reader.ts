@@ -31,7 +31,9 @@ export function damaged(what: string, cause?: unknown): BoltError {
   return new BoltError(`it is damaged: ${what}`, { cause });
 }
 
-/** The formats in which backups get packed, with the offset and the hex digits of their signatures. */
+/**
+ * The formats in which backups get packed, with the offset and the hex digits of their signatures.
+ */
 const packings = [
   ["gzip", 0, "1f8b"],
   ["zstd", 0, "28b52ffd"],

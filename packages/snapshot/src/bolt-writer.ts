@@ -39,8 +39,8 @@ interface Level {
 }
 
 /**
- * Builds the pages of a file. Call `bucket` and `add` in the order of keys, and `finish` at the end.
- * It keeps one page for each level of the tree, and the pages that were not taken yet.
+ * Builds the pages of a file. Call `bucket` and `add` in the order of keys, and `finish` at the
+ * end. It keeps one page for each level of the tree, and the pages that were not taken yet.
  */
 export class BoltWriter {
   readonly #isDryRun: boolean;
@@ -55,7 +55,9 @@ export class BoltWriter {
   #leafSize = headerSize;
   readonly #pages = new Bytes();
 
-  /** @param isDryRun - Only find out where the pages would be: no value is read, no page is made. */
+  /**
+   * @param isDryRun - Only find out where the pages would be: no value is read, no page is made.
+   */
   constructor(isDryRun = false) {
     this.#isDryRun = isDryRun;
     this.#addPage(freelistPage, 0, headerSize);
@@ -83,8 +85,8 @@ export class BoltWriter {
   }
 
   /**
-   * Takes the pages that are complete, borrowed until the next call. They belong after what was taken
-   * before, from page 2 on.
+   * Takes the pages that are complete, borrowed until the next call. They belong after what was
+   * taken before, from page 2 on.
    */
   take(): Buffer {
     return this.#pages.take();

@@ -64,7 +64,8 @@ const chunkBytes = 256 * 1024;
  * Streams a snapshot as `etcdctl snapshot save` stores it: the database, then its SHA-256.
  *
  * @returns The size of the database.
- * @throws {@link StateReplacedError}, the reason of the signal, errors of the backend and of `send`.
+ * @throws {@link StateReplacedError}, the reason of the signal, errors of the backend and of
+ *   `send`.
  */
 export async function streamEtcdSnapshot(
   source: SnapshotSource,

@@ -1,17 +1,22 @@
 /**
- * The revision at which restored data go on. A lost cluster may have reached a revision that nobody reports, so a recovery
- * takes the microseconds since 2026, which outrun any write rate. That works only if no revision is ever ahead of them.
+ * The revision at which restored data go on. A lost cluster may have reached a revision that nobody
+ * reports, so a recovery takes the microseconds since 2026, which outrun any write rate. That works
+ * only if no revision is ever ahead of them.
  */
 import { clockRevisionMin } from "@quorate/member/internal";
 import { RestoreError } from "./restore-directory.ts";
 
-/** The first revision of a recovered cluster. It jumps from the highest known one only if the clock is behind. */
+/**
+ * The first revision of a recovered cluster. It jumps from the highest known one only if the clock
+ * is behind.
+ */
 export function firstRevision(known: number, wallMillis: number): number {
   return clockAbove(known, wallMillis) ?? known + 1e9;
 }
 
 /**
- * The first revision after a restore by hand. All hosts must get the same, so none may lower the bump by its own clock.
+ * The first revision after a restore by hand. All hosts must get the same, so none may lower the
+ * bump by its own clock.
  *
  * @throws {@link RestoreError}
  */

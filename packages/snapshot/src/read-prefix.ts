@@ -1,4 +1,7 @@
-/** Reads the keys under one prefix from a backup, or from a member's old data. Memory grows only with that prefix. */
+/**
+ * Reads the keys under one prefix from a backup, or from a member's old data. Memory grows only
+ * with that prefix.
+ */
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -35,7 +38,9 @@ export interface PrefixPairs {
 
 const sliceBytes = 1024 * 1024;
 
-/** Reads a backup. @throws {@link BoltError} if it is damaged; FileSystemError; the signal's reason. */
+/**
+ * Reads a backup. @throws {@link BoltError} if it is damaged; FileSystemError; the signal's reason.
+ */
 export async function readPrefixOfBackup(
   path: string,
   { prefix, signal, onProgress }: PrefixQuery,
@@ -80,7 +85,8 @@ export async function readPrefixOfBackup(
 /**
  * Reads a folder `old-SECONDS`, with all entries of its log applied. It works on a temporary copy.
  *
- * @param walDirectory - Where its log is. @throws As {@link readPrefixOfBackup}, and what opening a member throws.
+ * @param walDirectory - Where its log is.
+ * @throws As {@link readPrefixOfBackup}, and what opening a member throws.
  */
 export async function readPrefixOfOldData(
   directory: string,

@@ -1,8 +1,8 @@
 /**
  * Turns a member's data directory into that of a new cluster of one, for `quoratectl recover`.
  *
- * Every recovery is a restore: a survivor is first saved as a snapshot. So each gets a new cluster id and a higher
- * revision, by which peers and clients tell it from the cluster that it replaces.
+ * Every recovery is a restore: a survivor is first saved as a snapshot. So each gets a new cluster
+ * id and a higher revision, by which peers and clients tell it from the cluster that it replaces.
  *
  *     <data-dir>/recovering/new       built here, while the old data stay as they are
  *     <data-dir>/recovering/ready     from now on, a start completes the recovery
@@ -81,7 +81,10 @@ export async function prepareRecovery(
   }
 }
 
-/** Puts prepared data in place of the old ones, or removes those of an interrupted preparation. Call it before each start. */
+/**
+ * Puts prepared data in place of the old ones, or removes those of an interrupted preparation. Call
+ * it before each start.
+ */
 export async function completeRecovery(
   target: Directories,
   { fileSystem, clock }: Pick<RecoverDependencies, "fileSystem" | "clock">,
@@ -119,8 +122,8 @@ function stagingOf({ dataDirectory }: Directories): string {
 }
 
 /**
- * Saves the state with all entries of the log applied. A member learns late how far its log is committed, so
- * acknowledged entries cannot be told from the others.
+ * Saves the state with all entries of the log applied. A member learns late how far its log is
+ * committed, so acknowledged entries cannot be told from the others.
  */
 export async function saveWholeLog(
   storage: OpenedStorage,

@@ -46,7 +46,10 @@ export class RestoreError extends Error {
   override readonly name = "RestoreError";
 }
 
-/** Makes a member's directories from a snapshot. @throws {@link RestoreError}, the reason of the signal */
+/**
+ * Makes a member's directories from a snapshot.
+ * @throws {@link RestoreError}, the reason of the signal
+ */
 export async function restoreDirectory(
   source: RestoreSource,
   target: Directories,
@@ -85,7 +88,8 @@ async function checkEmpty(target: Directories, fileSystem: FileSystem): Promise<
     if (names?.every((name) => allowed.includes(name)) !== true)
       throw new RestoreError(`Cannot restore to "${path}": expected an empty directory`);
   };
-  // A new volume has lost+found. A restore, or a member that waited to join, has left files when it was killed.
+  // A new volume has lost+found. A restore, or a member that waited to join, has left files when it
+  // was killed.
   const allowed = ["lost+found", restoringName, recoverySocketName];
   if (target.walDirectory !== undefined) {
     await check(target.walDirectory, []);

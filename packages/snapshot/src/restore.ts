@@ -1,6 +1,6 @@
 /**
- * Makes the data directory of a new member from a snapshot: one that `etcdctl snapshot save` took, of
- * Quorate or of etcd 3.4 and later.
+ * Makes the data directory of a new member from a snapshot: one that `etcdctl snapshot save` took,
+ * of Quorate or of etcd 3.4 and later.
  *
  * Each member of the new cluster is made from the same file, with the same `--initial-cluster`. The
  * cluster begins with the keys, leases, users and revisions of the snapshot, and a compacted log.

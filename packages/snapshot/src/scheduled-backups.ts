@@ -7,13 +7,13 @@
  * one-2026-12-21T03-00-00Z.db
  * ```
  *
- * They are files as `etcdctl snapshot save` writes them. A restart does not reset the interval, which counts
- * from the time in the last file name. Files dated in the future are neither counted nor deleted, because
- * either they or the clock may be wrong.
+ * They are files as `etcdctl snapshot save` writes them. A restart does not reset the interval,
+ * which counts from the time in the last file name. Files dated in the future are neither counted
+ * nor deleted, because either they or the clock may be wrong.
  *
- * `.one.last` has the cluster, the revision and the members' URLs of the last backup. If the member's data do
- * not continue that backup, as after all disks were lost, the earlier backups are moved aside and never
- * deleted.
+ * `.one.last` has the cluster, the revision and the members' URLs of the last backup. If the
+ * member's data do not continue that backup, as after all disks were lost, the earlier backups are
+ * moved aside and never deleted.
  */
 import { stat } from "node:fs/promises";
 import { basename, join } from "node:path";
@@ -82,7 +82,9 @@ type BackupSource = SnapshotSource &
 
 /** Follows the name of a backup that is being written. */
 const partSuffix = ".part";
-/** The pause after a failure. It is also the longest wait, so that a step of the clock is noticed. */
+/**
+ * The pause after a failure. It is also the longest wait, so that a step of the clock is noticed.
+ */
 const retryMillis = 60_000;
 /** A file is flushed in steps, because one large flush holds up those of the log. */
 const syncStepBytes = 8 * 1024 * 1024;
@@ -163,7 +165,8 @@ export class ScheduledBackups {
     const before = await readLast(fileSystem, directory, this.#name);
     const isCurrent = this.#member.hasJoined && !this.#member.isRestoring;
     const isForeign = before !== undefined && (!isCurrent || isOfOtherData(before, this.#position));
-    // A recovered cluster needs a backup of its own at once, and so does one whose last backup lacks its users.
+    // A recovered cluster needs a backup of its own at once, and so does one whose last backup
+    // lacks its users.
     if (left > 0 && !isForeign && !(this.#isLastOpen && hasUsers)) return left;
     // One that is still joining has nothing to save.
     if (!this.#member.hasJoined || this.#member.isRestoring) return 1_000;
@@ -211,7 +214,9 @@ export class ScheduledBackups {
     return isOther;
   }
 
-  /** Deletes what a failure has left, and resumes the command. @returns The backups, oldest first. */
+  /**
+   * Deletes what a failure has left, and resumes the command. @returns The backups, oldest first.
+   */
   async #tidy(): Promise<readonly BackupFile[]> {
     const { fileSystem } = this.#runtime;
     const { directory } = this.#options;
@@ -223,7 +228,8 @@ export class ScheduledBackups {
     }
     if (this.#isFirstLook && this.#command !== undefined) {
       const pending = files.flatMap(({ path }) => markers.get(path) ?? []);
-      // A new command runs on the newest backup, so that a mistake in it does not stay hidden until the next.
+      // A new command runs on the newest backup, so that a mistake in it does not stay hidden until
+      // the next.
       const isNew = (await readLast(fileSystem, directory, this.#name))?.hasCommand !== true;
       const newest = isNew ? backups.slice(-1) : [];
       this.#command.add([...pending, ...newest.map(({ path }) => path)]);

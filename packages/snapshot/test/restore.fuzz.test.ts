@@ -29,7 +29,10 @@ function emptiesBucket(file: Buffer): boolean {
   return [7, 9, 10, 11].some((id) => rest(file, id).equals(Buffer.alloc(page - 9)));
 }
 
-/** Reads all buckets, as a restore does. A bucket that names the page of a later one shows only there. */
+/**
+ * Reads all buckets, as a restore does. A bucket that names the page of a later one shows only
+ * there.
+ */
 function rowCountsOf(file: Buffer): readonly number[] {
   const reader = readerOf(file);
   return Object.keys(usualBuckets).map((bucket) => [...reader.rows(bucket)].length);
@@ -75,7 +78,9 @@ fuzz("a restore is whole or refused", { inputs: damages, runs: 60 }, async (how)
   }
 });
 
-/** A database whose pages from 2 on are branches, each leading to the pages that `children` names. */
+/**
+ * A database whose pages from 2 on are branches, each leading to the pages that `children` names.
+ */
 function branches(size: number, children: (id: number) => readonly number[]): Buffer {
   const file = Buffer.alloc(size);
   whole.copy(file, 0, 0, 2 * page);

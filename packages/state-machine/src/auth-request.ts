@@ -39,7 +39,10 @@ export type AuthChange = {
 /** A request of a user who is signed in; permissions are checked when it is applied. */
 export interface UserRequest<Request> {
   readonly user: string;
-  /** The auth revision of the user's token. The request is refused if users or roles have changed since. */
+  /**
+   * The auth revision of the user's token. The request is refused if users or roles have changed
+   * since.
+   */
   readonly authRevision: number;
   readonly request: Request;
 }

@@ -1,4 +1,6 @@
-/** What applied requests did to keys, and who asked for it: the facts of an audit log. No values. */
+/**
+ * What applied requests did to keys, and who asked for it: the facts of an audit log. No values.
+ */
 import type { DeleteRangeRequest, TxnRequest } from "@quorate/api";
 import { keyFromBytes, type Key } from "@quorate/mvcc";
 import type { AuthChange } from "./auth-request.ts";

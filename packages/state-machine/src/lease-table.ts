@@ -93,7 +93,10 @@ export class LeaseTable {
     return typeof keys === "string" ? [keys] : [...keys].sort();
   }
 
-  /** Whether all keys of a lease pass a test. Unlike {@link LeaseTable.keysOf}, it neither copies nor sorts them. */
+  /**
+   * Whether all keys of a lease pass a test. Unlike {@link LeaseTable.keysOf}, it neither copies
+   * nor sorts them.
+   */
   everyKey(id: bigint, test: (key: Key) => boolean): boolean {
     const keys = this.#leases.get(id)?.keys ?? [];
     if (typeof keys === "string") return test(keys);

@@ -96,7 +96,9 @@ export class MemberTable implements MemberView {
     return [...this.#removed].sort((left, right) => (left < right ? -1 : 1));
   }
 
-  /** Members that were added to vote, but count as learners until they have responded to the leader. */
+  /**
+   * Members that were added to vote, but count as learners until they have responded to the leader.
+   */
   get awaitedVoters(): ReadonlySet<bigint> {
     return this.#awaitedVoters;
   }

@@ -3,7 +3,8 @@ import { AsyncLocalStorageContextManager } from "@opentelemetry/context-async-ho
 import { W3CTraceContextPropagator } from "@opentelemetry/core";
 
 /**
- * A request may start a timer or a watch. What those do after the request has ended is not part of its trace.
+ * A request may start a timer or a watch. What those do after the request has ended is not part of
+ * its trace.
  */
 class OpenSpanContexts extends AsyncLocalStorageContextManager {
   override active(): Context {

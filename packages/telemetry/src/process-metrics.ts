@@ -13,7 +13,8 @@ export function collectProcessMetrics({ prometheus }: MetricRegistry): void {
     register: prometheus,
     eventLoopMonitoringPrecision: eventLoopSampleMillis,
   });
-  // prom-client names three gauges like counters. They are kept for existing queries, but declared untyped.
+  // prom-client names three gauges like counters. They are kept for existing queries, but declared
+  // untyped.
   for (const name of ["handles", "requests", "resources"].map((kind) => `nodejs_active_${kind}`)) {
     const deprecated = { type: "untyped", help: `Deprecated: the sum of ${name}.` };
     Object.assign(prometheus.getSingleMetric(`${name}_total`) ?? {}, deprecated);

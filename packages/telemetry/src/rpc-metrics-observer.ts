@@ -55,7 +55,9 @@ const failureApis = {
   "/etcdserverpb.Lease/LeaseKeepAlive": "lease-keepalive",
 } as const;
 
-/** The most versions in `etcd_server_client_requests_total`, because clients can send any version. */
+/**
+ * The most versions in `etcd_server_client_requests_total`, because clients can send any version.
+ */
 const maxClientVersions = 50;
 
 const grpcTypes = {

@@ -61,7 +61,10 @@ export interface SegmentHead {
 export interface WalAppend {
   /** A snapshot received from the leader; it replaces the whole log before `entries`. */
   readonly snapshot?: SnapshotMark | undefined;
-  /** Entries, ascending without gaps; an index at or below the last one replaces it and what follows. */
+  /**
+   * Entries, ascending without gaps; an index at or below the last one replaces it and what
+   * follows.
+   */
   readonly entries: readonly Entry[];
   readonly hardState?: HardState | undefined;
 }

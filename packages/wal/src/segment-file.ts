@@ -84,8 +84,8 @@ export class PreparedSegment {
    * Fills the file with zeros until the segment is taken.
    *
    * Syncing data in allocated blocks changes no metadata, which makes syncs of batches up to
-   * three times as fast. Each step is synced at once, so that other syncs never have to wait for many
-   * zeros.
+   * three times as fast. Each step is synced at once, so that other syncs never have to wait for
+   * many zeros.
    */
   fill(): Promise<void> {
     this.#filled ??= this.#fill();

@@ -1,6 +1,11 @@
-/** Judges a day by comparing its plays. It knows what users feel, and none of Quorate's thresholds. */
+/**
+ * Judges a day by comparing its plays. It knows what users feel, and none of Quorate's thresholds.
+ */
 
-/** How long a dead holder's lock or a dead host's instance has stayed: at least so long, if it is not gone. */
+/**
+ * How long a dead holder's lock or a dead host's instance has stayed: at least so long, if it is
+ * not gone.
+ */
 export interface Gone {
   readonly seconds: number;
   readonly isGone: boolean;

@@ -1,4 +1,6 @@
-/** `npm run ordinary-days`: plays days on the subject and, where that is not perfect, on its peers. */
+/**
+ * `npm run ordinary-days`: plays days on the subject and, where that is not perfect, on its peers.
+ */
 import { spawn } from "node:child_process";
 import { randomInt } from "node:crypto";
 import { once } from "node:events";

@@ -2,7 +2,9 @@
 import { SeededRandom } from "@quorate/platform/sim";
 import { type Trouble, troubles, usualTroubles } from "./troubles.ts";
 
-/** Members are named by the roles in which the trouble finds them, so that plays of a day are alike. */
+/**
+ * Members are named by the roles in which the trouble finds them, so that plays of a day are alike.
+ */
 export const roles = ["the leader", "follower 1", "follower 2"] as const;
 const choices = [...roles, "all members"] as const;
 export type Members = (typeof choices)[number];
@@ -53,14 +55,19 @@ export interface Plan {
   readonly instances: readonly Mortal[];
   readonly job: Job | undefined;
   readonly slowReader: SlowReader | undefined;
-  /** Whether all clients reach the members through {@link proxyHost}, and the job has their user. */
+  /**
+   * Whether all clients reach the members through {@link proxyHost}, and the job has their user.
+   */
   readonly isProxied: boolean;
   readonly troubles: readonly Trouble[];
 }
 
 type Clients = Omit<Plan, "troubles">;
 
-/** The hosts of modest clients and holders. Nothing else runs there, so an address says who is meant. */
+/**
+ * The hosts of modest clients and holders. Nothing else runs there, so an address says who is
+ * meant.
+ */
 export const modestHosts = ["c1", "c2", "c3"];
 
 export const proxyHost = "l1";

@@ -1,4 +1,7 @@
-/** Plays a day on one store, and writes `outcome.json`. `main.ts` runs this in namespaces that end with it. */
+/**
+ * Plays a day on one store, and writes `outcome.json`. `main.ts` runs this in namespaces that end
+ * with it.
+ */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { Day } from "../day.ts";
 import { hostsOf, operator } from "../hosts.ts";
@@ -18,7 +21,10 @@ export interface PlayOptions {
   readonly logFolder: string;
 }
 
-/** The least length of the troubles, the time after a rolling restart, and the longest wait for the dead to go. */
+/**
+ * The least length of the troubles, the time after a rolling restart, and the longest wait for the
+ * dead to go.
+ */
 const seconds = { day: 55, afterRestart: 15, afterDeath: 60 };
 
 const { seed, only, store, logFolder } = JSON.parse(process.argv[2] ?? "") as PlayOptions;

@@ -1,4 +1,7 @@
-/** The mild troubles of an ordinary day. Each lasts until the play ends, except for a rolling restart. */
+/**
+ * The mild troubles of an ordinary day. Each lasts until the play ends, except for a rolling
+ * restart.
+ */
 import type { SeededRandom } from "@quorate/platform/sim";
 import { operator } from "../hosts.ts";
 import { between } from "../network.ts";
@@ -81,7 +84,10 @@ export const troubles: Readonly<Record<string, (random: SeededRandom) => Trouble
   },
 };
 
-/** What a seed draws from. The troubles of a member's machine have the widest ranges, and so more turns. */
+/**
+ * What a seed draws from. The troubles of a member's machine have the widest ranges, and so more
+ * turns.
+ */
 export const usualTroubles = [
   ...["slow-disk", "slow-disk", "slow-disk", "stalls", "stalls", "stalls"],
   ...["processor-limit", "processor-limit", "rolling-restart", "rolling-restart"],

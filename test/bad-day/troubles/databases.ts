@@ -4,7 +4,10 @@ import { between } from "../network.ts";
 import { findRole, retrySeconds } from "../witnesses/patroni.ts";
 import { restart, type Trouble, wait } from "./trouble.ts";
 
-/** Patroni's time for retries runs on until a request succeeds, so troubles in quick succession would add up. */
+/**
+ * Patroni's time for retries runs on until a request succeeds, so troubles in quick succession
+ * would add up.
+ */
 export function withRest(trouble: Trouble): Trouble {
   return (random, hosts) => {
     const { says, play } = trouble(random, hosts);

@@ -1,4 +1,7 @@
-/** Data are lost for good, and the operator follows deploy/manual/runbook.md. All clients keep running. */
+/**
+ * Data are lost for good, and the operator follows deploy/manual/runbook.md. All clients keep
+ * running.
+ */
 import { cpSync, rmSync } from "node:fs";
 import { op } from "@quorate/client";
 import type { Day } from "../day.ts";
@@ -69,8 +72,8 @@ export const lostVolumes: Trouble = (random, { clients, aggregators }) => {
 };
 
 /**
- * The members have no evidence of their past, so they found a new cluster, which nobody may trust. The only copy
- * that is left is from before the first users, and so from before everything else.
+ * The members have no evidence of their past, so they found a new cluster, which nobody may trust.
+ * The only copy that is left is from before the first users, and so from before everything else.
  */
 export const lostBackups: Trouble = (random, { clients, aggregators }) => {
   const others = [random.pick(clients.slice(0, -1)), random.pick(aggregators)];
@@ -97,7 +100,9 @@ export const lostBackups: Trouble = (random, { clients, aggregators }) => {
   };
 };
 
-/** The operator empties all members, and begins anew. Agents and aggregators keep their directories. */
+/**
+ * The operator empties all members, and begins anew. Agents and aggregators keep their directories.
+ */
 export const wipe: Trouble = (random) => {
   const seconds = random.between(6, 10);
   return {
@@ -106,7 +111,8 @@ export const wipe: Trouble = (random) => {
       const outage = await loseVolumes(day, [dataOf, backupsOf], []);
       await wait(seconds);
       await awaitDiagnosis(day, "users-missing", "quoratectl init FILE --users --anew");
-      // Fencing tokens would start again at 1, and the checkers could not tell the two histories apart.
+      // Fencing tokens would start again at 1, and the checkers could not tell the two histories
+      // apart.
       await recoverWith(day, `${recover} --empty --yes`, () => ({ backupRevision: 0 }));
       await applyRules(day);
       await using root = day.connect();
@@ -146,7 +152,10 @@ export const oldImages: Trouble = (random, { members }) => {
   };
 };
 
-/** A restore in etcd's way, with the usual bump. After a recovery its revisions stay far above those of a new cluster. */
+/**
+ * A restore in etcd's way, with the usual bump. After a recovery its revisions stay far above those
+ * of a new cluster.
+ */
 export const restoreByHand: Trouble = (random, hosts) => {
   const { says, play } = restore(random, hosts);
   return { says, play: (day) => play(day).then(() => awaitComeback(day)) };
@@ -168,7 +177,10 @@ export const deletedPrefix: Trouble = () => ({
   },
 });
 
-/** The road of deploy/manual/init.md. Only a program that `install` restarts is excused, and only meanwhile. */
+/**
+ * The road of deploy/manual/init.md. Only a program that `install` restarts is excused, and only
+ * meanwhile.
+ */
 export const lostFolder: Trouble = (random, { all }) => {
   const order = random.shuffle([...all]);
   const replace = "quoratectl init cluster.yaml --replace-authority";
@@ -199,7 +211,10 @@ export const lostFolder: Trouble = (random, { all }) => {
   };
 };
 
-/** Kills the members and some other programs, and starts them without these directories of the members. */
+/**
+ * Kills the members and some other programs, and starts them without these directories of the
+ * members.
+ */
 async function loseVolumes(
   day: Day,
   directories: readonly ((day: Day, host: string) => string)[],

@@ -10,7 +10,10 @@ import { holdUp } from "../witnesses/freshness.ts";
 import { failOver } from "./metrics.ts";
 import { restart, type Trouble, wait } from "./trouble.ts";
 
-/** Two rounds of counting, the propagation delay, the wait for a window, that window, and its lateness. */
+/**
+ * Two rounds of counting, the propagation delay, the wait for a window, that window, and its
+ * lateness.
+ */
 const answerMillis = 360_000;
 
 export const explosion: Trouble = (random) => {
@@ -20,7 +23,8 @@ export const explosion: Trouble = (random) => {
     says: `user_id gets 12,000 values in 45 s, and after ${after} s all leaders are killed for ${seconds} s`,
     play: async (day) => {
       await applyBudget(day);
-      // A job has a usual size two minutes after its first round of counting. That matters if this trouble is the first.
+      // A job has a usual size two minutes after its first round of counting. That matters if this
+      // trouble is the first.
       await wait(Math.max(15, 260 - now() / 1_000));
       explode(day);
       await wait(after);
@@ -37,7 +41,8 @@ export const incidentInExplosion: Trouble = (random) => {
   return {
     says: `user_id gets 12,000 values in 45 s, and after ${after} s the logins of that job surge`,
     play: async (day) => {
-      // The job's usual size takes two minutes of counting, which resumes up to three rounds after the store.
+      // The job's usual size takes two minutes of counting, which resumes up to three rounds after
+      // the store.
       await wait(Math.max(100, 260 - now() / 1_000));
       explode(day);
       await wait(after);
@@ -51,7 +56,8 @@ export const incidentInExplosion: Trouble = (random) => {
 
 function explode(day: Day): void {
   jobs.explode(4_000, 3);
-  // Prometheus sends such a scrape as 24 requests in a row, and starts the deadline of the rest only after those.
+  // Prometheus sends such a scrape as 24 requests in a row, and starts the deadline of the rest
+  // only after those.
   holdUp(day, 1, { only: "pass-through sample", lasts: true });
 }
 

@@ -1,4 +1,6 @@
-/** Troubles that last until the [doctor](../witnesses/doctor.ts) names them. Then they are mended. */
+/**
+ * Troubles that last until the [doctor](../witnesses/doctor.ts) names them. Then they are mended.
+ */
 import { randomBytes } from "node:crypto";
 import { type Day, diskBytes } from "../day.ts";
 import { addressOf, operator } from "../hosts.ts";

@@ -133,7 +133,10 @@ export const changedRules: Trouble = (random) => {
   };
 };
 
-/** The troubles in which some replica gets all samples on time, so that recorded rates must be right. */
+/**
+ * The troubles in which some replica gets all samples on time, so that recorded rates must be
+ * right.
+ */
 export const troublesWithSamples: Readonly<Record<string, Trouble>> = {
   "killed-leader": killedLeader,
   "resigning-leader": resigningLeader,
@@ -165,7 +168,8 @@ async function delay(day: Day, replicas: readonly string[], seconds: number): Pr
     using _cut = day.network.shape(between([scraper], replicas), { loss: 1 });
     await wait(seconds);
   }
-  // TCP's back-off would prolong the trouble by an unknown time. Prometheus retries within five seconds.
+  // TCP's back-off would prolong the trouble by an unknown time. Prometheus retries within five
+  // seconds.
   await day.execute(scraper, [...resetAll, "dport", "7206"]);
   await wait(5);
 }

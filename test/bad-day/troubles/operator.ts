@@ -1,4 +1,7 @@
-/** What the operator does in a disaster: ask the doctor, type what it and the manual say, and see all come back. */
+/**
+ * What the operator does in a disaster: ask the doctor, type what it and the manual say, and see
+ * all come back.
+ */
 import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
 import type { Diagnosis, Finding } from "@quorate/operations/doctor";
@@ -12,7 +15,10 @@ const manual = ["runbook", "init"].map((page) => {
   return readFileSync(new URL(`../../../deploy/manual/${page}.md`, import.meta.url), "utf8");
 });
 
-/** Runs a command beside the list of hosts, with root's profile. @returns Its output, however it ends. */
+/**
+ * Runs a command beside the list of hosts, with root's profile.
+ * @returns Its output, however it ends.
+ */
 export function attempt(
   day: Day,
   command: string,
@@ -52,8 +58,8 @@ export async function awaitDiagnosis(day: Day, code: string, command: string): P
 }
 
 /**
- * Waits until every program and witness works again, without any help, and the doctor is content. So the next
- * disaster does not cut short the time in which the checkers expect that.
+ * Waits until every program and witness works again, without any help, and the doctor is content.
+ * So the next disaster does not cut short the time in which the checkers expect that.
  */
 export async function awaitComeback(day: Day): Promise<void> {
   const since = now();
@@ -87,7 +93,10 @@ export async function awaitComeback(day: Day): Promise<void> {
   day.journal.announce(operator, "all is back, and the doctor finds no problem");
 }
 
-/** Whether a finding is the machine's or the witnesses' own doing: `batch` dies, and a caller has no certificate. */
+/**
+ * Whether a finding is the machine's or the witnesses' own doing: `batch` dies, and a caller has no
+ * certificate.
+ */
 function isExpected({ code, summary, details }: Finding): boolean {
   if (code === "service-down") return ![summary, ...details].join().includes("web");
   if (code === "client-certificate-refused")

@@ -1,4 +1,7 @@
-/** Troubles of other senders, other jobs and the store. None of them may delay a sample that is on time. */
+/**
+ * Troubles of other senders, other jobs and the store. None of them may delay a sample that is on
+ * time.
+ */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -84,7 +87,9 @@ export const backlog: Trouble = (random) => {
   };
 };
 
-/** Sends a metric that a rule reads and one that passes through, in order, for the rest of the day. */
+/**
+ * Sends a metric that a rule reads and one that passes through, in order, for the rest of the day.
+ */
 async function sendFrom(day: Day, beginMillis: number, speed: number): Promise<never> {
   const { scrapeSeconds } = shopSender;
   const startMillis = Date.now();
@@ -102,7 +107,8 @@ async function sendFrom(day: Day, beginMillis: number, speed: number): Promise<n
 }
 
 /**
- * Writes straight to a router, since all senders behind the load balancer have one address and look like one.
+ * Writes straight to a router, since all senders behind the load balancer have one address and look
+ * like one.
  *
  * @returns Whether the request need not be repeated.
  */

@@ -1,4 +1,6 @@
-/** Nothing dies, and no link fails: members only get too little processor time, or too much work. */
+/**
+ * Nothing dies, and no link fails: members only get too little processor time, or too much work.
+ */
 import { throttle, usedMillis } from "../../support/throttle.ts";
 import type { Day } from "../day.ts";
 import { operator } from "../hosts.ts";

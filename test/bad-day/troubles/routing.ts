@@ -1,4 +1,6 @@
-/** Troubles behind one URL: at the routers, between them and the shard sets, and in the placement. */
+/**
+ * Troubles behind one URL: at the routers, between them and the shard sets, and in the placement.
+ */
 import { PlacementStore } from "@quorate/placement";
 import { checkMillis } from "../balancer.ts";
 import type { Day } from "../day.ts";

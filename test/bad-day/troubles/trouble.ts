@@ -19,7 +19,9 @@ export function drawMember(random: SeededRandom, { members }: Hosts): string {
   return random.chance(0.5) ? "the leader" : random.pick(members);
 }
 
-/** Seconds near an election timeout, near a lease's TTL, or beyond that and the checkers' limits. */
+/**
+ * Seconds near an election timeout, near a lease's TTL, or beyond that and the checkers' limits.
+ */
 export function drawSeconds(random: SeededRandom): number {
   return random.pick([random.between(1, 3), random.between(4, 11), random.between(16, 20)]);
 }

@@ -18,7 +18,10 @@ import { receiverOf } from "../platform.ts";
 import type { Witness } from "./witness.ts";
 
 const rules = { rules: [{ match: "connections_open", without: ["pod"], interval: "5s" }] };
-/** A rule applies after its propagation delay, from the next window on. Until then its inputs pass through. */
+/**
+ * A rule applies after its propagation delay, from the next window on. Until then its inputs pass
+ * through.
+ */
 const cutOverMillis = 6_000;
 const pods = { "cart-0": 3, "cart-1": 4 };
 const sum = 7;

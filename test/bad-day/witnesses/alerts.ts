@@ -1,4 +1,7 @@
-/** The [judge of alerts](../../support/alerts/judge.ts), with the defaults of the aggregator and of remote write. */
+/**
+ * The [judge of alerts](../../support/alerts/judge.ts), with the defaults of the aggregator and of
+ * remote write.
+ */
 import { tmpdir } from "node:os";
 import { setTimeout as pause } from "node:timers/promises";
 import { Judge } from "../../support/alerts/judge.ts";

@@ -1,6 +1,6 @@
 /**
- * A service on `join`, which leads, locks and calls its peers all day. With the argument `victim` it only serves,
- * and kills itself after 20 seconds.
+ * A service on `join`, which leads, locks and calls its peers all day. With the argument `victim`
+ * it only serves, and kills itself after 20 seconds.
  */
 import { createServer } from "node:http";
 import { setTimeout as pause } from "node:timers/promises";

@@ -1,6 +1,7 @@
 /**
- * Services on `join` lead, lock and call each other, while one more of them is killed again and again. The store
- * lets no write through after one with a greater token, one leads within 5 s once it serves, and no GET fails.
+ * Services on `join` lead, lock and call each other, while one more of them is killed again and
+ * again. The store lets no write through after one with a greater token, one leads within 5 s once
+ * it serves, and no GET fails.
  */
 import { type History, silences, type Span } from "../history.ts";
 import { addressOf } from "../hosts.ts";
@@ -49,7 +50,8 @@ function checkVacancies(history: History, name: string): Finding[] {
     ({ kind, error }) => kind === "write" && error === undefined,
   );
   const limit = (vacancy: Span): number => {
-    // The lease of a candidate that is dead, cut off or in a backup has to expire, and gets its TTL anew at each election.
+    // The lease of a candidate that is dead, cut off or in a backup has to expire, and gets its TTL
+    // anew at each election.
     const before = { begin: vacancy.begin - 3 * ttlMillis, end: vacancy.end };
     const awayMillis = servedSince(served, vacancy) - vacancy.begin;
     const mustExpire = history.hasRestore(before) || !areWell(history, before, ["h1", "h2"]);

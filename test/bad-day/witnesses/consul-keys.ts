@@ -1,6 +1,6 @@
 /**
- * On each host Consul's Go client reads, waits for, writes and swaps three keys through the agent. What
- * they see is linearizable (K5), and each agent serves them while it can reach a majority.
+ * On each host Consul's Go client reads, waits for, writes and swaps three keys through the agent.
+ * What they see is linearizable (K5), and each agent serves them while it can reach a majority.
  */
 import { type History, silences } from "../history.ts";
 import { groupBy } from "../journal.ts";

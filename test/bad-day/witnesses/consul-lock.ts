@@ -1,6 +1,6 @@
 /**
- * Each host runs Consul's own `consul lock` again and again, with its default settings. Two jobs never
- * run at once (K6), none is stopped without a cause, and there always is one again soon.
+ * Each host runs Consul's own `consul lock` again and again, with its default settings. Two jobs
+ * never run at once (K6), none is stopped without a cause, and there always is one again soon.
  */
 import { type History, silences } from "../history.ts";
 import type { Finding } from "../journal.ts";
@@ -8,7 +8,10 @@ import { consulProgram, goProgram } from "../prepare.ts";
 import { runClient, type Witness } from "./witness.ts";
 
 const lockDelayMillis = 15_000;
-/** A host is away for 20 s, the lock delay begins anew with a new leader, and contenders try every 5 s. */
+/**
+ * A host is away for 20 s, the lock delay begins anew with a new leader, and contenders try every 5
+ * s.
+ */
 const vacancyMaxMillis = 20_000 + 2 * lockDelayMillis + 10_000;
 
 export const consulLock: Witness = {

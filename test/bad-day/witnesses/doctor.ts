@@ -1,4 +1,7 @@
-/** The doctor examines the cluster all day. It finds nothing at first, and names each lasting trouble soon. */
+/**
+ * The doctor examines the cluster all day. It finds nothing at first, and names each lasting
+ * trouble soon.
+ */
 import { setTimeout as pause } from "node:timers/promises";
 import { diagnose } from "@quorate/operations/doctor";
 import type { Day } from "../day.ts";

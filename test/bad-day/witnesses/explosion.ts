@@ -1,4 +1,7 @@
-/** A job whose label explodes keeps its known series, gets few more, and then has right totals without the label. */
+/**
+ * A job whose label explodes keeps its known series, gets few more, and then has right totals
+ * without the label.
+ */
 import { writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import type { Day } from "../day.ts";
@@ -13,7 +16,10 @@ import type { Witness } from "./witness.ts";
 /** The series that the budget grants each job. */
 const share = 1_000;
 export const totalsSelector = 'logins_total{user_id=""}';
-/** A leader that dies as the label explodes can double the share, and three shard sets add some more. */
+/**
+ * A leader that dies as the label explodes can double the share, and three shard sets add some
+ * more.
+ */
 const maxSeries = 2 * share + 5 * Math.sqrt(2 * share);
 
 export const explosion: Witness = {
@@ -54,7 +60,10 @@ export async function applyBudget(day: Day, rules?: readonly object[]): Promise<
   await day.quoratectl(["rules", "apply", "-f", file, "--propagation-delay=10s"]);
 }
 
-/** The last instant before the first window of the automatic rule, from which on that drops the input series. */
+/**
+ * The last instant before the first window of the automatic rule, from which on that drops the
+ * input series.
+ */
 export async function findCutover(): Promise<number> {
   const totals = await judge().servers.results.samples(totalsSelector);
   return Math.min(Date.now(), ...[...totals.values()].flatMap((own) => [...own.keys()])) - 2;

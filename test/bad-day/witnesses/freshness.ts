@@ -1,4 +1,7 @@
-/** At no instant is the receiver's newest result, or its newest pass-through sample, older than the stated delay. */
+/**
+ * At no instant is the receiver's newest result, or its newest pass-through sample, older than the
+ * stated delay.
+ */
 import { setTimeout as pause } from "node:timers/promises";
 import { type Delay, judgeAges, type Look } from "../../support/alerts/deliveries.ts";
 import type { Day } from "../day.ts";
@@ -7,7 +10,10 @@ import { now } from "../journal.ts";
 import { report, type Sender } from "./sender.ts";
 import type { Witness } from "./witness.ts";
 
-/** The defaults of `--lateness`, `--originals-delay` and `--leader-ttl`, and of Prometheus' `max_backoff`. */
+/**
+ * The defaults of `--lateness`, `--originals-delay` and `--leader-ttl`, and of Prometheus'
+ * `max_backoff`.
+ */
 export const defaultSeconds = { lateness: 15, originalsDelay: 0.5, leaderTtl: 10, retry: 5 };
 /** What a change of leader may add to the usual delay. */
 export const extraSeconds = {
@@ -18,7 +24,10 @@ const lookMillis = 100;
 
 type Kind = "result" | "pass-through sample";
 
-/** Says that a trouble begins which may hold up both kinds, or only one, for so much longer than usual. */
+/**
+ * Says that a trouble begins which may hold up both kinds, or only one, for so much longer than
+ * usual.
+ */
 export function holdUp(
   { journal }: Day,
   seconds: number,

@@ -1,4 +1,7 @@
-/** Keeps 20,000 reads of a large prefix open on one connection, without a deadline, and discards the responses. */
+/**
+ * Keeps 20,000 reads of a large prefix open on one connection, without a deadline, and discards the
+ * responses.
+ */
 import { readFileSync } from "node:fs";
 import { connect } from "node:http2";
 import { setTimeout as pause } from "node:timers/promises";

@@ -1,7 +1,7 @@
 /**
  * Quorate's own client holds leases all day, and quoratectl a lock. Neither they nor the owners of
- * other witnesses give up what they could have renewed. Whether they could is told by etcd's clients
- * on the same host: by the members that served those while the holder was trying.
+ * other witnesses give up what they could have renewed. Whether they could is told by etcd's
+ * clients on the same host: by the members that served those while the holder was trying.
  */
 import { type History, seconds } from "../history.ts";
 import { type Entry, groupBy } from "../journal.ts";
@@ -11,7 +11,9 @@ import { runClient, script, type Witness } from "./witness.ts";
 
 export const ttlSeconds = 10;
 
-/** A holder had its chance at a member that served so many calls in a row, over at least so long. */
+/**
+ * A holder had its chance at a member that served so many calls in a row, over at least so long.
+ */
 const chance = { calls: 6, millis: 2_000 };
 
 /** A command for `quoratectl lock`, which renews after a third of the TTL and gives up at 3/4. */

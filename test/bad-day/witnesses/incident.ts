@@ -1,4 +1,7 @@
-/** Under a budget, rollouts fire no alert, and an incident during an explosion fires its alert on both sides. */
+/**
+ * Under a budget, rollouts fire no alert, and an incident during an explosion fires its alert on
+ * both sides.
+ */
 import type { Prometheus } from "../../support/prometheus.ts";
 import { jobs, judge, shopSender } from "./alerts.ts";
 import { applyBudget, findCutover } from "./explosion.ts";

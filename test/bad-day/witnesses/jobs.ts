@@ -1,6 +1,7 @@
 /**
- * Three more jobs for the Prometheus of the judge of alerts to scrape. A label of `accounts` can explode.
- * `billing` is a bystander with a new series in each scrape. `checkout` has pods from its first rollout on.
+ * Three more jobs for the Prometheus of the judge of alerts to scrape. A label of `accounts` can
+ * explode. `billing` is a bystander with a new series in each scrape. `checkout` has pods from its
+ * first rollout on.
  */
 import { once } from "node:events";
 import { createServer } from "node:http";
@@ -28,7 +29,9 @@ export class Jobs {
 
   /** The number of new users in each of the next scrapes of `accounts`. */
   #newUsers: number[] = [];
-  /** The scrape of `accounts` in which each user first appeared. Each logs in once for each scrape. */
+  /**
+   * The scrape of `accounts` in which each user first appeared. Each logs in once for each scrape.
+   */
   readonly #users = Array.from({ length: usualUsers }, () => -1_000);
   readonly #scrapes = { accounts: 0, billing: 0 };
   /** The scrape of `accounts` after which its incident begins. */

@@ -9,7 +9,9 @@ import { currentRelease, etcdctl, goProgram } from "../prepare.ts";
 import { job, ttlSeconds } from "./holders.ts";
 import { runClient, script, type Witness } from "./witness.ts";
 
-/** A dead owner's lease has to end, and each new leader of the store grants it its whole TTL again. */
+/**
+ * A dead owner's lease has to end, and each new leader of the store grants it its whole TTL again.
+ */
 function vacancyMaxMillis(history: History, vacancy: Span): number {
   return ((1 + Math.max(1, history.elections(vacancy).length)) * ttlSeconds + 15) * 1_000;
 }

@@ -1,4 +1,7 @@
-/** The receiver has each sample that no rule touches, with the value that the scraping Prometheus has, and no other. */
+/**
+ * The receiver has each sample that no rule touches, with the value that the scraping Prometheus
+ * has, and no other.
+ */
 import { judgeSamples } from "../../support/alerts/deliveries.ts";
 import { now } from "../journal.ts";
 import { report, type Sender } from "./sender.ts";

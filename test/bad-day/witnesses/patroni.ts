@@ -1,6 +1,7 @@
 /**
- * Patroni runs a PostgreSQL on each host, with synchronous replication. There never are two primaries,
- * no acknowledged row is lost, and no trouble that is shorter than `retry_timeout` demotes a primary.
+ * Patroni runs a PostgreSQL on each host, with synchronous replication. There never are two
+ * primaries, no acknowledged row is lost, and no trouble that is shorter than `retry_timeout`
+ * demotes a primary.
  */
 import { execFileSync } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
@@ -23,7 +24,10 @@ const python = "/usr/bin/python3";
 const release = "4.1.6";
 const installed = join(cache, `patroni-${release}`);
 
-/** A cluster of Patroni that reaches the store through its hosts' agents, or through the members' JSON API. */
+/**
+ * A cluster of Patroni that reaches the store through its hosts' agents, or through the members'
+ * JSON API.
+ */
 export function patroni(api: Api): Witness {
   return {
     packages: ["postgresql", "python3-pip", "python3-psycopg2"],
@@ -117,7 +121,8 @@ function writeSettings({ credentials, endpoints }: Day, api: Api, host: string):
       dcs: {
         loop_wait: loopSeconds,
         retry_timeout: retrySeconds,
-        // A primary that is cut off just after a renewal waits for up to three calls before it stops.
+        // A primary that is cut off just after a renewal waits for up to three calls before it
+        // stops.
         ttl: loopSeconds + 3 * retrySeconds,
         synchronous_mode: true,
         synchronous_mode_strict: true,

@@ -1,6 +1,6 @@
 /**
- * Each host has one of etcd's Go clients for each member, and they share five keys. What they see is
- * linearizable (P1, P2), each member of a connected majority serves them (V1), and those of a
+ * Each host has one of etcd's Go clients for each member, and they share five keys. What they see
+ * is linearizable (P1, P2), each member of a connected majority serves them (V1), and those of a
  * minority say that they have no leader (V2).
  */
 import { execFileSync } from "node:child_process";
@@ -63,14 +63,18 @@ function checkValues(history: History, operations: readonly Operation[]): Findin
       return revision >= start.bumpedTo && revision < next.bumpedTo;
     });
     const found = new Set(life.map((each) => each.found));
-    // A write with an unknown outcome that nobody saw in this life may as well not have happened in it.
+    // A write with an unknown outcome that nobody saw in this life may as well not have happened in
+    // it.
     const relevant = life.filter((each) => !each.error || found.has(each.value ?? "none"));
     return [...groupBy(relevant, ({ key }) => key).values()];
   });
   return findMisfits(history, lives, "P1");
 }
 
-/** Has Porcupine search for an order of the calls in each life of a key. An error leaves the outcome open. */
+/**
+ * Has Porcupine search for an order of the calls in each life of a key. An error leaves the outcome
+ * open.
+ */
 export function findMisfits(
   { watched }: History,
   lives: readonly (readonly RegisterCall[])[],

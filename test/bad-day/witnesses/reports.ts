@@ -1,6 +1,7 @@
 /**
- * Judges what Quorate says of itself. Prometheus evaluates the shipped alerts, and the doctor examines the cluster.
- * Harm that another witness sees for over a minute must have been reported, and a calm has no report.
+ * Judges what Quorate says of itself. Prometheus evaluates the shipped alerts, and the doctor
+ * examines the cluster. Harm that another witness sees for over a minute must have been reported,
+ * and a calm has no report.
  */
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
@@ -18,7 +19,10 @@ type Report = Entry & { readonly findings: readonly string[] };
 const lookMillis = 10_000;
 /** A call that takes longer than this counts as harm. */
 const slowMillis = 2_000;
-/** Records of harm that are at most this far apart belong together. A call may wait 4 s, and a login as long. */
+/**
+ * Records of harm that are at most this far apart belong together. A call may wait 4 s, and a login
+ * as long.
+ */
 const gapMillis = 10_000;
 
 export const reports: Witness = {
@@ -72,7 +76,10 @@ function runsOf(harms: readonly Entry[]): Span[] {
   return runs;
 }
 
-/** Starts a Prometheus with the jobs of `init`, and waits until it has scraped each of their targets. */
+/**
+ * Starts a Prometheus with the jobs of `init`, and waits until it has scraped each of their
+ * targets.
+ */
 async function startPrometheus(day: Day): Promise<Prometheus> {
   // Without init's remote write, since the witness `aggregation` judges every sample that arrives.
   const { scrape_configs } = prometheusSettingsOf(day);

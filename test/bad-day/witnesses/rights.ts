@@ -1,7 +1,8 @@
 /**
- * A user with few rights and an anonymous caller try all the time to do more, at each member, agent and
- * aggregator. They never succeed, whatever has been lost (S1, S3). That proves something only if their
- * requests arrive: each forbidden one has to be denied for want of a right, and each allowed one granted.
+ * A user with few rights and an anonymous caller try all the time to do more, at each member, agent
+ * and aggregator. They never succeed, whatever has been lost (S1, S3). That proves something only
+ * if their requests arrive: each forbidden one has to be denied for want of a right, and each
+ * allowed one granted.
  */
 import { type History, silences } from "../history.ts";
 import { aggregatorUrlOf, clientUrlOf, type Hosts, operator } from "../hosts.ts";

@@ -1,4 +1,6 @@
-/** What the witnesses of metrics share: a Prometheus that scrapes and sends, and one that receives. */
+/**
+ * What the witnesses of metrics share: a Prometheus that scrapes and sends, and one that receives.
+ */
 import type { Fault } from "../../support/alerts/verdicts.ts";
 import type { Prometheus } from "../../support/prometheus.ts";
 import type { Day } from "../day.ts";

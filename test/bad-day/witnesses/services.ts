@@ -1,8 +1,8 @@
 /**
  * On each host two services register once with the agent: `web` always lives, and `batch` lives and
  * dies in turn. A watcher of `?passing` and `dig` ask that agent where they are. Nobody is missing
- * because of the store's trouble, a restore or an agent's restart (H3, H5), who was cut off comes back
- * without registering again (H1), and who has died is soon left out (H2).
+ * because of the store's trouble, a restore or an agent's restart (H3, H5), who was cut off comes
+ * back without registering again (H1), and who has died is soon left out (H2).
  */
 import { type History, silences, type Span } from "../history.ts";
 import { addressOf } from "../hosts.ts";

@@ -1,6 +1,6 @@
 /**
- * A Prometheus scrapes 50,000 series from 100 pods. Half are counters, which a rule sums over the pods, and whose
- * totals must be exact. The others are gauges, and pass through.
+ * A Prometheus scrapes 50,000 series from 100 pods. Half are counters, which a rule sums over the
+ * pods, and whose totals must be exact. The others are gauges, and pass through.
  */
 import { once } from "node:events";
 import { createServer } from "node:http";
@@ -27,7 +27,8 @@ export const busySender = {
     if (started === undefined) throw new Error("Cannot find the sender: it has not started");
     return started;
   },
-  // With the default of five seconds, the limit for a pass-through sample would leave room for a stall as long.
+  // With the default of five seconds, the limit for a pass-through sample would leave room for a
+  // stall as long.
   batchSeconds: 1,
   scrapeSeconds: 15,
   windowSeconds: 15,
@@ -91,7 +92,10 @@ function configurationOf({ replicaUrls, remoteWrite }: ReturnType<typeof setupOf
   };
 }
 
-/** Each counter has its own rate, and has run for a day, so that one that is counted again stands out. */
+/**
+ * Each counter has its own rate, and has run for a day, so that one that is counted again stands
+ * out.
+ */
 function pageOf(path = "/0"): string {
   const pod = Number(path.slice(1));
   const seconds = 86_400 + process.uptime();

@@ -15,7 +15,9 @@ interface Told extends Entry {
   readonly value?: string;
 }
 
-/** The client takes 14 s to notice a dead connection, and may then try a member without a leader. */
+/**
+ * The client takes 14 s to notice a dead connection, and may then try a member without a leader.
+ */
 const silenceMaxMillis = 25_000;
 
 export const watches: Witness = {

@@ -29,8 +29,8 @@ export function script(file: string): string[] {
 }
 
 /**
- * Runs a client on a host, with the variables of etcdctl and of Consul's clients. Those on the first
- * host log in with a password, the others with their certificate.
+ * Runs a client on a host, with the variables of etcdctl and of Consul's clients. Those on the
+ * first host log in with a password, the others with their certificate.
  */
 export function runClient(
   day: Day,

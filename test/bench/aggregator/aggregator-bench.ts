@@ -1,7 +1,7 @@
 /**
- * What one kind of sample costs, beside the vmagent that VMAGENT_BINARY names. Both get the same requests
- * at the same time, four at once, as fast as the slower one responds. Figures are of the whole
- * process, and the aggregator writes its journal.
+ * What one kind of sample costs, beside the vmagent that VMAGENT_BINARY names. Both get the same
+ * requests at the same time, four at once, as fast as the slower one responds. Figures are of the
+ * whole process, and the aggregator writes its journal.
  */
 import { once } from "node:events";
 import { request } from "node:http";
@@ -22,7 +22,10 @@ import { requestSeries, SeriesLoad } from "./series-load.ts";
 
 const parallelRequests = 4;
 const waitMillis = 600_000;
-/** An aggregator makes a checkpoint after 1,500,000 samples, so a row that measures this many includes one. */
+/**
+ * An aggregator makes a checkpoint after 1,500,000 samples, so a row that measures this many
+ * includes one.
+ */
 const checkpointSamples = 1_600_000;
 /** V8 gives back what a start has used only after some time without work. */
 const idleMillis = 30_000;
@@ -152,7 +155,10 @@ async function measurePassing(count: number): Promise<Row> {
   return ["us a sample passed on", await new Run(load, aggregator, peer).whenWarm(delivery)];
 }
 
-/** Measures a router beside vmagent's `shardByURL`, and the busiest of its shard sets beside one instance alone. */
+/**
+ * Measures a router beside vmagent's `shardByURL`, and the busiest of its shard sets beside one
+ * instance alone.
+ */
 async function measureRouting(load: SeriesLoad): Promise<readonly Row[]> {
   await using alone = await startAggregator("drop");
   await using router = await alone.startRouter();

@@ -53,7 +53,10 @@ export class BalancedSender {
     await Promise.all(this.#queues.values());
   }
 
-  /** Resolves when the request is under way. @throws What the request before it in its queue has thrown */
+  /**
+   * Resolves when the request is under way.
+   * @throws What the request before it in its queue has thrown
+   */
   async #send({ queue, body, samples, passed }: MixRequest): Promise<void> {
     await this.#queues.get(queue);
     this.samples += samples;

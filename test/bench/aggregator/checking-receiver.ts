@@ -14,11 +14,15 @@ const jobLabel = Buffer.from("\x0a\x03job\x12");
 const entryLength = 3;
 
 export class CheckingReceiver implements Disposable {
-  /** How many pass-through samples it has stored. As in Prometheus, each must be its series' newest. */
+  /**
+   * How many pass-through samples it has stored. As in Prometheus, each must be its series' newest.
+   */
   samples = 0;
   /** How many samples were not the newest of their series. */
   repeated = 0;
-  /** The windows by their ends: what the sums of each job have gained, and when the last one came. */
+  /**
+   * The windows by their ends: what the sums of each job have gained, and when the last one came.
+   */
   readonly windows: Map<
     number,
     { readonly increases: Map<string, number>; arrivedMillis: number }

@@ -39,7 +39,10 @@ export interface Contender extends AsyncDisposable {
 export interface Aggregator extends Contender {
   readonly statsd: { readonly host: string; readonly port: number };
   restart(): Promise<void>;
-  /** Starts a router and four shard sets of one replica, with this instance's rules but apart from it. */
+  /**
+   * Starts a router and four shard sets of one replica, with this instance's rules but apart from
+   * it.
+   */
   startRouter(): Promise<Router>;
 }
 

@@ -1,4 +1,7 @@
-/** A pair with ten million series through a rollout, a change of rules and two deaths. See "A large pair" in ../README.md. */
+/**
+ * A pair with ten million series through a rollout, a change of rules and two deaths. See "A large
+ * pair" in ../README.md.
+ */
 import { setTimeout as pause } from "node:timers/promises";
 import { connect } from "@quorate/client";
 import { RuleStore } from "@quorate/rule-store";
@@ -194,7 +197,9 @@ async function untilQuiet(receiver: CheckingReceiver): Promise<void> {
   for (let before = -1; receiver.samples !== before; await pause(5_000)) before = receiver.samples;
 }
 
-/** Compares what each job's sums have gained in each window with what its pods have counted there. */
+/**
+ * Compares what each job's sums have gained in each window with what its pods have counted there.
+ */
 function wrongTotals(
   increases: readonly Increase[],
   { windows }: CheckingReceiver,

@@ -1,6 +1,7 @@
 /**
- * What the aggregator costs on a mix as Prometheus sends it, beside vmagent. All contenders of a row get the same
- * requests at the same time. A row fails unless each has passed on every sample and sent every sum.
+ * What the aggregator costs on a mix as Prometheus sends it, beside vmagent. All contenders of a
+ * row get the same requests at the same time. A row fails unless each has passed on every sample
+ * and sent every sum.
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { Mix, type MixRequest, mixSelectors } from "../../support/traffic/mix.ts";
@@ -76,7 +77,8 @@ async function measure({ series, rules, requestSamples, isPair, windows }: Case)
   const samplesBefore = sender.samples;
   sender.slowestMillis.fill(0);
   await sender.scrape(measured * windowScrapes);
-  // vmagent sends nothing for its first window, which is incomplete, and the next result has none before it.
+  // vmagent sends nothing for its first window, which is incomplete, and the next result has none
+  // before it.
   const problems = () => layouts.flatMap((each) => problemOf(each, mix, warm + measured - 2) ?? []);
   // The last window may wait for the lateness of 15 s, and closes only while samples come.
   for (let millis = 0; problems().length > 0; millis += scrapeMillis) {
@@ -98,7 +100,10 @@ async function measure({ series, rules, requestSamples, isPair, windows }: Case)
   ];
 }
 
-/** Returns undefined if the receiver has exactly the sums of the mix, and those that grow have risen that often. */
+/**
+ * Returns undefined if the receiver has exactly the sums of the mix, and those that grow have risen
+ * that often.
+ */
 function problemOf(
   { name, receiver: { sums } }: Layout,
   mix: Mix,
@@ -158,7 +163,10 @@ class Sender {
     }
   }
 
-  /** Resolves when the request is under way. @throws What the request before it in its queue has thrown */
+  /**
+   * Resolves when the request is under way.
+   * @throws What the request before it in its queue has thrown
+   */
   async #send({ queue, body, samples, passed }: MixRequest): Promise<void> {
     await this.#queues.get(queue);
     this.samples += samples;

@@ -12,7 +12,10 @@ const nameOffset = 14;
 export class Receiver {
   /** How many samples it has got, apart from the sums of the mix. */
   samples = 0;
-  /** The sums of the mix by their encoded labels: the last value of each, and how often it has risen. */
+  /**
+   * The sums of the mix by their encoded labels: the last value of each, and how often it has
+   * risen.
+   */
   readonly sums = new Map<string, { readonly value: number; readonly rises: number }>();
   readonly #server = createServer((request, response) => {
     request.toArray().then(

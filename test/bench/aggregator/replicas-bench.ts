@@ -1,6 +1,7 @@
 /**
- * What a replica costs, beside a build of release 0.2.0: the processor time of one instance alone, and the sum of a
- * pair's. All layouts get each request at the same time, so that other load on the machine affects them alike.
+ * What a replica costs, beside a build of release 0.2.0: the processor time of one instance alone,
+ * and the sum of a pair's. All layouts get each request at the same time, so that other load on the
+ * machine affects them alike.
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { buildRelease } from "../../support/earlier-release.ts";
@@ -55,7 +56,10 @@ export async function* measureReplicas(count: number): AsyncGenerator<string> {
   }
 }
 
-/** @returns Microseconds of processor time a sample, for each layout whose leader has handled all samples. */
+/**
+ * @returns Microseconds of processor time a sample, for each layout whose leader has handled all
+ *   samples.
+ */
 async function measure(load: SeriesLoad, layouts: readonly (readonly [Replicas, Sender])[]) {
   let scrape = 0;
   const run = async (times: number): Promise<number[]> => {

@@ -1,4 +1,7 @@
-/** How soon each page of the console can be used on a large store, and what an open one costs the member. */
+/**
+ * How soon each page of the console can be used on a large store, and what an open one costs the
+ * member.
+ */
 import { readFile } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Client, connect, op } from "@quorate/client";
@@ -50,7 +53,8 @@ export async function* measureConsole(): AsyncGenerator<string> {
     }
     return [percent, median(puts), puts.sort((a, b) => a - b)[Math.floor(0.99 * puts.length)] ?? 0];
   };
-  // An operator's browser is running already. Its own start would take both cores from the first view.
+  // An operator's browser is running already. Its own start would take both cores from the first
+  // view.
   const page = await browser.newPage();
   await page.goto(`http://${cluster.endpoints[0]}/version`);
   await sleep(openMillis);

@@ -1,4 +1,6 @@
-/** Service discovery, beside Consul. Quorate's processor time is that of the agent and its member. */
+/**
+ * Service discovery, beside Consul. Quorate's processor time is that of the agent and its member.
+ */
 import { memoryOf } from "../process-usage.ts";
 import { digits, mebibytes } from "../table.ts";
 import { consulVersion, startDiscoveryServer } from "./servers.ts";

@@ -99,7 +99,9 @@ export async function startDiscoveryServer(
   };
 }
 
-/** DNS and Consul's gossip need one port for UDP and TCP; those of `freePorts` are taken for UDP. */
+/**
+ * DNS and Consul's gossip need one port for UDP and TCP; those of `freePorts` are taken for UDP.
+ */
 async function freePortOfBoth(): Promise<number> {
   for (;;) {
     const tcp = createServer().listen(0, "127.0.0.1");

@@ -60,7 +60,8 @@ export class Workload implements Disposable {
   }
 
   /**
-   * One instance changes its state while queries wait for its service. The cost includes their requests.
+   * One instance changes its state while queries wait for its service. The cost includes their
+   * requests.
    *
    * @param client - One process takes longer to read all responses with `node:http` than an agent
    *   takes to send them.
@@ -98,7 +99,10 @@ export class Workload implements Disposable {
     };
   }
 
-  /** Every instance sends one heartbeat in ten seconds. @returns The share of a core that the API's process takes. */
+  /**
+   * Every instance sends one heartbeat in ten seconds.
+   * @returns The share of a core that the API's process takes.
+   */
   async steadyShare(): Promise<number> {
     const pids = this.#server.pids.slice(0, 1);
     const begin = performance.now();

@@ -14,7 +14,10 @@ import { StandIns } from "./stand-ins.ts";
 
 export interface FleetOptions {
   readonly hosts: number;
-  /** How long the fleet rests. After a trouble it is watched as long, so this should exceed the nodes' TTL. */
+  /**
+   * How long the fleet rests. After a trouble it is watched as long, so this should exceed the
+   * nodes' TTL.
+   */
   readonly restMillis: number;
   /** Where the members' profiles of the start and of the rest go; undefined for none. */
   readonly profileFolder: string | undefined;

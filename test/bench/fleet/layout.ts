@@ -1,4 +1,7 @@
-/** What the hosts of a fleet run and ask for. It follows from their numbers, so no process has to be told. */
+/**
+ * What the hosts of a fleet run and ask for. It follows from their numbers, so no process has to be
+ * told.
+ */
 import type { ServiceDefinition } from "@quorate/registry";
 import { checkOf, serviceOf } from "../../../packages/registry/test/definitions.ts";
 
@@ -16,7 +19,10 @@ export function addressOf(host: number): string {
   return `10.1.${host >> 8}.${host & 255}`;
 }
 
-/** Services have 100 instances, or one on each host of a smaller fleet. The first is the popular one. */
+/**
+ * Services have 100 instances, or one on each host of a smaller fleet. The first is the popular
+ * one.
+ */
 function serviceAt(place: number, hosts: number): string {
   const count = Math.max(instancesPerHost, (hosts * instancesPerHost) / instancesPerService);
   return `service-${place % Math.ceil(count)}`;

@@ -45,7 +45,10 @@ export async function createToken(agent: AgentProcess): Promise<string> {
   return (JSON.parse(token) as { SecretID: string }).SecretID;
 }
 
-/** Takes a lock with a session that lasts while the agent's node lives. @returns Whether it is still held. */
+/**
+ * Takes a lock with a session that lasts while the agent's node lives.
+ * @returns Whether it is still held.
+ */
 export async function holdLock(agent: AgentProcess, key: string): Promise<() => Promise<boolean>> {
   const root = `root:${rootPassword}`;
   const { ID } = JSON.parse(await ask(agent, root, "session/create", {})) as { ID: string };
@@ -53,7 +56,10 @@ export async function holdLock(agent: AgentProcess, key: string): Promise<() => 
   return async () => (await ask(agent, root, `kv/${key}`)).includes(ID);
 }
 
-/** Starts an agent, registers a host's instances with it, asks it for a host's services, and lets it leave. */
+/**
+ * Starts an agent, registers a host's instances with it, asks it for a host's services, and lets it
+ * leave.
+ */
 export async function measureAgent(
   cluster: SecuredCluster,
   connection: StoreConnection,

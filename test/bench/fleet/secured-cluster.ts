@@ -1,4 +1,7 @@
-/** Three members with TLS and users. As after `quoratectl init`, each agent is the user that its certificate names. */
+/**
+ * Three members with TLS and users. As after `quoratectl init`, each agent is the user that its
+ * certificate names.
+ */
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,8 +1,9 @@
 /**
- * An agent without listeners and probes: all of its code that talks to the store, with connections of its own.
+ * An agent without listeners and probes: all of its code that talks to the store, with connections
+ * of its own.
  *
- * Members send it the services that it asks for, but it only counts their rows. Parsing and keeping those would take
- * most of the machine. Its data directory is in memory.
+ * Members send it the services that it asks for, but it only counts their rows. Parsing and keeping
+ * those would take most of the machine. Its data directory is in memory.
  */
 import { decodeFollowResponse, encodeFollowResponse, services } from "@quorate/api";
 import { connectToStore, createHttp2Channel } from "@quorate/client";
@@ -47,7 +48,10 @@ export class StandIn {
     this.#files = new SimFileSystem({ random: this.#random });
   }
 
-  /** Whether the store has confirmed its catalog since a time on the wall clock, and has all its instances. */
+  /**
+   * Whether the store has confirmed its catalog since a time on the wall clock, and has all its
+   * instances.
+   */
   isCurrent(sinceMillis: number): boolean {
     const { catalog, name, unsyncedCount } = this.#node;
     const instances = [...catalog.instancesOf(name).values()];

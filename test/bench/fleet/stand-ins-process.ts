@@ -3,7 +3,10 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { StoreConnection } from "@quorate/client";
 import { StandIn } from "./stand-in.ts";
 
-/** How many stand-ins start at a time. More would only wait for this process, and miss their renewals. */
+/**
+ * How many stand-ins start at a time. More would only wait for this process, and miss their
+ * renewals.
+ */
 const parallel = 5;
 const probeMillis = 10_000;
 

@@ -1,4 +1,7 @@
-/** What `quorate-client` costs a program: its import beside etcd3's, and a balanced `fetch` beside a plain one. */
+/**
+ * What `quorate-client` costs a program: its import beside etcd3's, and a balanced `fetch` beside a
+ * plain one.
+ */
 import { mkdtemp, rm } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";

@@ -87,7 +87,10 @@ export class GrpcConnection implements FrameSink {
   #peerInitialWindow = 65_535;
   #receivedBytes = 0;
   #isClosed = false;
-  /** The last block of trailers that said OK, and the last other one. Blocks are stateless: equal bytes say the same. */
+  /**
+   * The last block of trailers that said OK, and the last other one. Blocks are stateless: equal
+   * bytes say the same.
+   */
   #okBlock: Buffer = noBytes;
   #failure = { block: noBytes, status: -1 };
   #onGreeted: () => void = nothing;

@@ -45,7 +45,10 @@ export async function checked(
 interface Done {
   /** Answered while h2load waited. */
   readonly operations: number;
-  /** The operations that the store served, including those that h2load no longer waited for at the end. */
+  /**
+   * The operations that the store served, including those that h2load no longer waited for at the
+   * end.
+   */
   readonly servedOperations: number;
   readonly failures: number;
 }

@@ -19,8 +19,8 @@ const staticIndex = {
 const prologue = [0x80 | staticIndex.methodPost, 0x80 | staticIndex.schemeHttp];
 
 /**
- * Places of the first four literals of {@link openingBlock} in the table, where the newest is 62. Each
- * further field comes after them, and moves them up by one.
+ * Places of the first four literals of {@link openingBlock} in the table, where the newest is 62.
+ * Each further field comes after them, and moves them up by one.
  */
 const dynamicIndex = { te: 62, contentType: 63, path: 64, authority: 65 } as const;
 

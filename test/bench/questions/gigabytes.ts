@@ -33,8 +33,9 @@ export const gigabytesQuestion: Question = {
       };
       const keys = workbench.scale.manyKeys;
       const samples = [await measured(keys, peer, `${name}-load`, () => load(workbench, peer))];
-      // After a load, memory that the load has left can hide what a snapshot allocates. After a start,
-      // the map of the database is resident already and hides what a snapshot reads through it.
+      // After a load, memory that the load has left can hide what a snapshot allocates. After a
+      // start, the map of the database is resident already and hides what a snapshot reads through
+      // it.
       samples.push(await besideCaller(workbench, peer, `${name}-snapshot`, snapshot));
       if (peer.access === "plain") samples.push(await addMember(workbench, peer, client));
       await within(call.deadlineMillis, "the member to end", peer.cluster.member(0).stop());

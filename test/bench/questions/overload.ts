@@ -7,7 +7,10 @@ import { fill } from "./range.ts";
 const timeoutMillis = 2_000;
 const connections = 100;
 
-/** How much of its peak a member still does in time, with ten times the callers, and at ten times the rate. */
+/**
+ * How much of its peak a member still does in time, with ten times the callers, and at ten times
+ * the rate.
+ */
 export const overloadQuestion: Question = {
   name: "overload",
   title:

@@ -1,6 +1,6 @@
 /**
- * A stand-in for the API of a Prometheus with more series than a real one could hold here. It computes
- * each response, and knows only the queries that list series.
+ * A stand-in for the API of a Prometheus with more series than a real one could hold here. It
+ * computes each response, and knows only the queries that list series.
  */
 import { once } from "node:events";
 import { createServer } from "node:http";

@@ -22,7 +22,10 @@ const serviceCount = 40;
 const ownMetricCount = 50;
 const bounds = ["0.005", "0.01", "0.05", "0.1", "0.5", "1", "5", "+Inf"];
 
-/** Measures one row after the other and yields its line. The last one needs `prometheus` in the path. */
+/**
+ * Measures one row after the other and yields its line. The last one needs `prometheus` in the
+ * path.
+ */
 export async function* measureSuggest(count: number): AsyncGenerator<string> {
   const podCount = Math.ceil(count / seriesPerPod);
   const total = podCount * seriesPerPod;
@@ -52,7 +55,10 @@ export async function* measureSuggest(count: number): AsyncGenerator<string> {
   }
 }
 
-/** Measures the commands on about `count` series of a stand-in for Prometheus, and yields their lines. */
+/**
+ * Measures the commands on about `count` series of a stand-in for Prometheus, and yields their
+ * lines.
+ */
 export async function* measureLargeAdvice(count: number): AsyncGenerator<string> {
   const targets = Array.from({ length: count / seriesPerPod }, (_, pod) => targetOf(pod));
   using prometheus = await startLargePrometheus(count, targets);
@@ -158,7 +164,10 @@ function expressions(): readonly string[] {
   }).flat();
 }
 
-/** Two fifths are of a histogram and one of a counter that all services have; the others are the service's own. */
+/**
+ * Two fifths are of a histogram and one of a counter that all services have; the others are the
+ * service's own.
+ */
 function seriesOf(pod: number): readonly Labels[] {
   const target = targetOf(pod);
   const routes = Array.from({ length: 20 }, (_, index) => `/api/v1/resource-${index}/:id`);

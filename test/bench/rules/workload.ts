@@ -15,8 +15,8 @@ const common = {
 const storagePolicies = [parseStoragePolicy("1m:40d")];
 
 /**
- * Half of them keep metrics for longer, half fold the pods of a service. Those beyond a thousand are
- * for services that have no series, so that as many match as before.
+ * Half of them keep metrics for longer, half fold the pods of a service. Those beyond a thousand
+ * are for services that have no series, so that as many match as before.
  */
 export function benchRules(count: number): RuleSet {
   const half = Array.from({ length: count / 2 }, (_, index) => index);

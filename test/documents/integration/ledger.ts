@@ -3,7 +3,10 @@ import { setTimeout as pause } from "node:timers/promises";
 import type { Client } from "@quorate/client";
 import { until } from "../../support/deadline.ts";
 
-/** An application that writes one key after the other, reads each back, and remembers what was acknowledged. */
+/**
+ * An application that writes one key after the other, reads each back, and remembers what was
+ * acknowledged.
+ */
 export class Ledger {
   readonly #client: Client;
   readonly #waitMillis: number;

@@ -1,9 +1,10 @@
 /**
- * Lives through the nights of deploy/manual/runbook.md with the commands of that page, on one cluster.
+ * Lives through the nights of deploy/manual/runbook.md with the commands of that page, on one
+ * cluster.
  *
- * A host is the folder that `quoratectl init` has made for it, with TLS and users. The page's addresses become free ports, and
- * `systemctl` starts and stops the host's process, waiting for it as `Type=notify` does. An application with a user of its
- * own reads and writes throughout.
+ * A host is the folder that `quoratectl init` has made for it, with TLS and users. The page's
+ * addresses become free ports, and `systemctl` starts and stops the host's process, waiting for it
+ * as `Type=notify` does. An application with a user of its own reads and writes throughout.
  */
 import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync, statfsSync, writeFileSync } from "node:fs";

@@ -92,7 +92,10 @@ async function assertDenied(folder: string, call: "get" | "put", key: string): P
   await assert.rejects(made, { code: "permission-denied" }, `${folder} may ${call} ${key}`);
 }
 
-/** A command that posts a sample to an aggregator, and prints the status. One script uses one timestamp. */
+/**
+ * A command that posts a sample to an aggregator, and prints the status. One script uses one
+ * timestamp.
+ */
 function post(host: string, pod: string, value: number, token: string): string {
   const tags = JSON.stringify({ __name__: "connections_open", pod });
   return `curl -s -o /dev/null -w '%{http_code} ' --cacert cluster/prometheus/ca.crt \\

@@ -1,4 +1,6 @@
-/** etcd's second version, with files in directories: the same requests to etcd and to this store. */
+/**
+ * etcd's second version, with files in directories: the same requests to etcd and to this store.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { startStore, type StoreKind } from "../../support/store.ts";

@@ -57,7 +57,9 @@ export function checkAccess(records: readonly KvRecord[], truth: Truth, coverage
   }
 }
 
-/** Finds the first and last entry of the log behind which a record's request may have been served. */
+/**
+ * Finds the first and last entry of the log behind which a record's request may have been served.
+ */
 function placesIn({ revisions }: Truth) {
   const indexes = new Map(revisions.map(({ revision, index }) => [revision, index]));
   const writes = new Map<string, number>();

@@ -152,7 +152,10 @@ test("checkResults lets late samples count later, but once, and no others", () =
 
 type Samples = readonly (readonly [atMillis: number, value: Sample["value"]])[];
 
-/** Judges a total that keeps its inputs' name, lacks 20 of the stalled sender, and has `back` more from 14 s on. */
+/**
+ * Judges a total that keeps its inputs' name, lacks 20 of the stalled sender, and has `back` more
+ * from 14 s on.
+ */
 function judgeCompanion(
   companion: Samples,
   { back = 0, takesCompanions = true, refusals = [] as readonly Refusal[] } = {},

@@ -1,6 +1,6 @@
 /**
- * Judges the results at a receiver: each window is there once, with the value that follows from the samples and
- * the rules (R6). `aggregator-totals-checker.ts` judges the values of totals.
+ * Judges the results at a receiver: each window is there once, with the value that follows from the
+ * samples and the rules (R6). `aggregator-totals-checker.ts` judges the values of totals.
  */
 import type { Sample } from "../../support/traffic/write-request.ts";
 import type { Coverage } from "../coverage.ts";
@@ -89,7 +89,10 @@ export function checkResults(history: AggregatorHistory, coverage: Coverage): vo
   }
 }
 
-/** What is recorded as sent never goes back, and nobody begins to send it again. @throws CheckFailure */
+/**
+ * What is recorded as sent never goes back, and nobody begins to send it again.
+ * @throws CheckFailure
+ */
 export function checkProgress(truth: Truth, receiver: ReceiverHistory, windowMillis: number): void {
   for (const shardSet of new Set(receiver.windows.map((window) => window.shardSet))) {
     const records = truth.revisions.flatMap(({ events, atMillis }) =>
@@ -313,14 +316,18 @@ function isResultDue(
     isOverdue === false || (last !== undefined && last.atMillis >= startMillis && !last.isLate);
   const hasOneEnded = before.some((each, index) => isLive(each) && isStale(after[index] ?? each));
   if (live.some(isHeard) || (live.length > 0 && hasOneEnded && late.length === 0)) return true;
-  // If all inputs have missed their scrapes, a result would claim that nothing has happened. So it waits.
+  // If all inputs have missed their scrapes, a result would claim that nothing has happened. So it
+  // waits.
   const isSilent = [...before, ...after].every(({ values }) => values.length === 1);
   const areOverdue = after.every((each) => isStale(each) || each.isOverdue === true);
   const isQuiet = points.length === 0 && late.length === 0 && !terms.isCutover;
   return isSilent && areOverdue && isQuiet && isEarly() ? false : undefined;
 }
 
-/** When an output may first stop waiting to close `windows[0]`: an input is heard again, or a cut-over is next. */
+/**
+ * When an output may first stop waiting to close `windows[0]`: an input is heard again, or a
+ * cut-over is next.
+ */
 function resumedMillis(
   inputs: readonly Series[],
   [first, ...later]: readonly Terms[],

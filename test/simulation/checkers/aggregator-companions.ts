@@ -1,4 +1,7 @@
-/** Reads the companions of a total at a receiver. Each use of one rises from 0, and ends with a marker (R7). */
+/**
+ * Reads the companions of a total at a receiver. Each use of one rises from 0, and ends with a
+ * marker (R7).
+ */
 import type { Coverage } from "../coverage.ts";
 import { type ReceiverHistory, totalOf } from "../history/aggregator-history.ts";
 import { check } from "./check-failure.ts";

@@ -5,9 +5,15 @@ import { check } from "./check-failure.ts";
 
 /** The manual's second, and the time that a simulated sender keeps a sample. */
 const usualMillis = 2_000;
-/** The wait after a trouble: for a process that is silent, for senders to retry, and for their backlog. */
+/**
+ * The wait after a trouble: for a process that is silent, for senders to retry, and for their
+ * backlog.
+ */
 const recoveryMillis = 20_000;
-/** The manual: "After an outage, windows wait as long again for senders to retry, up to about a minute." */
+/**
+ * The manual: "After an outage, windows wait as long again for senders to retry, up to about a
+ * minute."
+ */
 const minuteMillis = 60_000;
 
 /**
@@ -50,7 +56,9 @@ export function checkDelays(
   }
 }
 
-/** Troubles with hardly a pause between them are one, since senders do not get to end their backoff. */
+/**
+ * Troubles with hardly a pause between them are one, since senders do not get to end their backoff.
+ */
 function joined(troubles: readonly Stall[]): readonly Stall[] {
   const all: { fromMillis: number; untilMillis: number }[] = [];
   for (const each of troubles.toSorted((one, other) => one.fromMillis - other.fromMillis)) {

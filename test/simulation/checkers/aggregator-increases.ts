@@ -1,4 +1,7 @@
-/** What each sample of a counter adds to a total, and when. That is the increase since the sample before, as in PromQL. */
+/**
+ * What each sample of a counter adds to a total, and when. That is the increase since the sample
+ * before, as in PromQL.
+ */
 import type { AggregatorTiming } from "../history/aggregator-history.ts";
 import type { Terms } from "../history/aggregator-terms.ts";
 import { endOf, type Point, type Series, spacing } from "./aggregator-inputs.ts";
@@ -17,7 +20,10 @@ export interface Increase {
   readonly most: number;
 }
 
-/** The increases of a counter, for the windows from one cut-over to the next. @param terms - Those of the first */
+/**
+ * The increases of a counter, for the windows from one cut-over to the next.
+ * @param terms - Those of the first
+ */
 export function increasesOf(
   series: Series,
   terms: Terms,
@@ -65,7 +71,10 @@ function mayBeSkipped(point: Point, { knownMillis }: Terms): boolean {
   return isDoubtful || point.atMillis < knownMillis;
 }
 
-/** The latest time at which the increase of a sample counts: a late one counts in the first window that is open. */
+/**
+ * The latest time at which the increase of a sample counts: a late one counts in the first window
+ * that is open.
+ */
 function countedMillis(point: Point, next: Point | undefined): number {
   const ownOf = ({ isLate, ackedMillis, atMillis }: Point) => (isLate ? ackedMillis : atMillis);
   if (next === undefined) return ownOf(point);

@@ -1,9 +1,10 @@
 /**
- * What the senders alone say about results: which samples were on time, and which values a series can have at
- * the end of a window. Nothing here looks at the aggregator or its results.
+ * What the senders alone say about results: which samples were on time, and which values a series
+ * can have at the end of a window. Nothing here looks at the aggregator or its results.
  *
- * A sample is late only if its own sender was held up, and it was acknowledged after its window could be closed.
- * An outage of the aggregator makes no sample late: it stops all senders, and windows wait for them.
+ * A sample is late only if its own sender was held up, and it was acknowledged after its window
+ * could be closed. An outage of the aggregator makes no sample late: it stops all senders, and
+ * windows wait for them.
  */
 import type { Sample } from "../../support/traffic/write-request.ts";
 import {
@@ -29,15 +30,24 @@ export interface Standing {
   readonly values: readonly Sample["value"][];
   /** The newest of its samples that the window has for sure. */
   readonly last: Point | undefined;
-  /** Whether it has missed a scrape since; undefined if the jitter of scrapes, or too few of them, leave that open. */
+  /**
+   * Whether it has missed a scrape since; undefined if the jitter of scrapes, or too few of them,
+   * leave that open.
+   */
   readonly isOverdue: boolean | undefined;
 }
 
 /** PromQL's lookback delta. */
 const lookbackMillis = 300_000;
-/** A cut-over behind routers removes a series that has vanished this many scrapes, or windows, before it. */
+/**
+ * A cut-over behind routers removes a series that has vanished this many scrapes, or windows,
+ * before it.
+ */
 const sweptScrapes = 2.1;
-/** Two scrapes in a row are at least and at most so many intervals apart, with a margin for rounding. */
+/**
+ * Two scrapes in a row are at least and at most so many intervals apart, with a margin for
+ * rounding.
+ */
 export const spacing = { min: 0.9, max: 1.25 };
 
 /** Sorts the inputs into series. */
@@ -97,7 +107,8 @@ export function standingOf(
   const isSwept =
     last !== undefined &&
     last === series.at(-1) &&
-    // An owner that has missed the sample before may take the series for a rarely scraped one, and keep it as PromQL does.
+    // An owner that has missed the sample before may take the series for a rarely scraped one, and
+    // keep it as PromQL does.
     (before?.atMillis ?? Infinity) >= terms.knownMillis &&
     last.atMillis + sweptScrapes * Math.max(last.scrapeMillis, apartMillis, 2_000) <
       Math.min(terms.sweptMillis, endMillis - 1);
@@ -117,7 +128,9 @@ function mayMissMarker(series: Series, index: number, terms: Terms): boolean {
   return marker.atMillis < terms.knownMillis && keptMillis >= terms.sweptMillis;
 }
 
-/** Whether a sample is the last of three values that the owner has had from three scrapes in a row. */
+/**
+ * Whether a sample is the last of three values that the owner has had from three scrapes in a row.
+ */
 function isRegular(series: Series, index: number, terms: Terms): boolean {
   const three = series.slice(Math.max(0, index - 2), index + 1);
   return (
@@ -132,7 +145,10 @@ function isRegular(series: Series, index: number, terms: Terms): boolean {
   );
 }
 
-/** @param holds - Each holds up the samples from before its end that were not acknowledged at its beginning. */
+/**
+ * @param holds - Each holds up the samples from before its end that were not acknowledged at its
+ *   beginning.
+ */
 function isLate(
   input: Input,
   series: readonly Input[],
@@ -150,11 +166,15 @@ function isLate(
   const endMillis = endOf(atMillis, timing);
   const known = series.findLast((each) => each.ackedMillis < endMillis);
   const isAwaited = !isOvertaken && known !== undefined && known.value !== "stale";
-  // A leader's clock can be a fifth of the lateness ahead before it can be told from the senders' delay.
+  // A leader's clock can be a fifth of the lateness ahead before it can be told from the senders'
+  // delay.
   return ackedMillis > endMillis + (isAwaited ? 0.8 * timing.latenessMillis : 0);
 }
 
-/** Whether a counter falls between a sample and those that overtook it. Of 5, 1, 7 without the 1, nobody can tell. */
+/**
+ * Whether a counter falls between a sample and those that overtook it. Of 5, 1, 7 without the 1,
+ * nobody can tell.
+ */
 function meetsReset({ atMillis, ackedMillis }: Input, series: readonly Input[]): boolean {
   const finite = series.filter(({ value }) => Number.isFinite(value));
   return finite.some((each, index) => {

@@ -8,14 +8,21 @@ import { check } from "./check-failure.ts";
 /** A budget that the series of one job exceed. None of them ends. */
 export interface Budget {
   readonly job: string;
-  /** A job whose live series stay within a share of its own, while many more end. It must lose nothing. */
+  /**
+   * A job whose live series stay within a share of its own, while many more end. It must lose
+   * nothing.
+   */
   readonly rollingJob?: string;
   readonly share: number;
   /** How many shard sets there have been. */
   readonly shardSets: number;
   /** The times at which shards have moved. @default none */
   readonly cutoversMillis?: readonly number[];
-  /** The cut-overs before which the store failed, so that the new owner could not find the former one. @default none */
+  /**
+   * The cut-overs before which the store failed, so that the new owner could not find the former
+   * one.
+   * @default none
+   */
   readonly unpreparedMillis?: ReadonlySet<number>;
 }
 
@@ -24,7 +31,10 @@ export interface OriginalsHistory extends Omit<AggregatorHistory, "results"> {
   readonly budget: Budget | undefined;
 }
 
-/** The most requests that a leader can have had under way, and that the next one may therefore repeat. */
+/**
+ * The most requests that a leader can have had under way, and that the next one may therefore
+ * repeat.
+ */
 const underWayMax = 4;
 /** The interval at which the next owner of a shard copies the admitted series. */
 const copyMillis = 10_000;
@@ -86,13 +96,19 @@ export function checkOriginals(history: OriginalsHistory, coverage: Coverage): v
   coverage.sometimes("aggregator: a budget rejected series", admitted < offered);
 }
 
-/** No sample is invented, and no replica goes through old ones before new ones. @returns The times of each series */
+/**
+ * No sample is invented, and no replica goes through old ones before new ones.
+ * @returns The times of each series
+ */
 function checkArrivals(
   inputs: ReadonlyMap<string, Series>,
   { arrivals }: ReceiverHistory,
 ): ReadonlyMap<string, ReadonlySet<number>> {
   const arrived = new Map<string, Set<number>>();
-  /** The different requests with nothing new that each replica has sent since its last one with something new. */
+  /**
+   * The different requests with nothing new that each replica has sent since its last one with
+   * something new.
+   */
   const repeated = new Map<string, Set<string>>();
   for (const { sender, samples, atMillis: arrivedMillis } of arrivals) {
     const originals = samples.filter(isOriginal);

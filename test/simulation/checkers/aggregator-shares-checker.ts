@@ -1,4 +1,7 @@
-/** Judges shard sets behind routers: a replica keeps only the input series of results that it has owned (R9). */
+/**
+ * Judges shard sets behind routers: a replica keeps only the input series of results that it has
+ * owned (R9).
+ */
 import type { Coverage } from "../coverage.ts";
 import { type Changes, shardOfResult } from "../history/aggregator-terms.ts";
 import type { Series } from "./aggregator-inputs.ts";

@@ -1,6 +1,7 @@
 /**
- * Compares the replicas of a shard set: those that have applied the same entry have the same state (R12). So has
- * a twin, which is restored from a replica's checkpoint at a random entry, and follows it for a few windows.
+ * Compares the replicas of a shard set: those that have applied the same entry have the same state
+ * (R12). So has a twin, which is restored from a replica's checkpoint at a random entry, and
+ * follows it for a few windows.
  */
 import { noopLogger, type Runtime } from "@quorate/platform";
 import { type SeededRandom, SimFileSystem } from "@quorate/platform/sim";
@@ -96,7 +97,8 @@ export class StateChecker {
   }
 
   #compare(name: string, { state, term, index, isIdle }: Log, entry: Entry): void {
-    // A checkpoint defers entries, and a leader has ingested a request before it appends its admissions.
+    // A checkpoint defers entries, and a leader has ingested a request before it appends its
+    // admissions.
     if (!isIdle || entry.kind === "admissions" || state.shardSet === undefined) return;
     if (entry.kind === "request" && entry.batch === undefined) return;
     const position = `${state.shardSet}/${term}/${index}`;
@@ -140,7 +142,8 @@ function knowledgeOf(log: Log) {
     const view = { clockMillis: now.wallMillis, latenessMillis, entrances: [], senders };
     return [closingOf(view), closingOf(view, deliveries.delayMillis(now))];
   });
-  // Of the eight words of a series, the last four hold the timestamps by which its repeated samples are known.
+  // Of the eight words of a series, the last four hold the timestamps by which its repeated samples
+  // are known.
   const runs = [...order.save()].flatMap(({ entries }) => {
     const hex = Buffer.from(entries).toString("hex");
     return (hex.match(/.{64}/g) ?? []).map((each) => each.slice(32));
@@ -156,7 +159,10 @@ function knowledgeOf(log: Log) {
   };
 }
 
-/** The input series, the windows, the receivers' progress, and the results of a window that has just been closed. */
+/**
+ * The input series, the windows, the receivers' progress, and the results of a window that has just
+ * been closed.
+ */
 function describe(state: StateMachine): string {
   const { index, states } = state.aggregation.table;
   const series = new SeriesState();

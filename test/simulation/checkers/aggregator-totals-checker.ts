@@ -1,6 +1,7 @@
 /**
- * Judges the values of one total, window by window. It falls only where it restarts for a cause (R7), and over
- * any range of windows it and its companions together grow by what its inputs have (R8).
+ * Judges the values of one total, window by window. It falls only where it restarts for a cause
+ * (R7), and over any range of windows it and its companions together grow by what its inputs have
+ * (R8).
  */
 import type { Coverage } from "../coverage.ts";
 import type { AggregatorTiming, Refusal } from "../history/aggregator-history.ts";
@@ -26,7 +27,9 @@ export interface Companions {
   readonly refusals: readonly Refusal[];
 }
 
-/** An increase, and the first windows in which it can show: in the total itself, and in any series. */
+/**
+ * An increase, and the first windows in which it can show: in the total itself, and in any series.
+ */
 interface Due extends Increase {
   inTotalMillis: number;
   firstMillis: number;
@@ -81,7 +84,8 @@ export class TotalChecker {
   /**
    * Judges the next window.
    *
-   * @param readings - Its samples, with the one that tells where a total starts from, 1 ms after its start.
+   * @param readings - Its samples, with the one that tells where a total starts from, 1 ms after
+   *   its start.
    */
   judge(terms: Terms, readings: readonly Reading[], arrival: WindowArrival): void {
     const { endMillis, isCutover } = terms;
@@ -112,7 +116,9 @@ export class TotalChecker {
     this.#checkRanges(this.#due, endMillis, readings.length > 0);
   }
 
-  /** Judges a window after the end of its rule, in which only what it owes from before may count. */
+  /**
+   * Judges a window after the end of its rule, in which only what it owes from before may count.
+   */
   judgeReturn({ endMillis, ownerBeganMillis }: Terms, readings: readonly Reading[]): void {
     const hasMoved = ownerBeganMillis >= (this.#last?.[0] ?? Infinity);
     const total = this.#read(readings, endMillis - this.#timing.windowMillis, hasMoved);
@@ -121,7 +127,10 @@ export class TotalChecker {
     this.#checkRanges(owed, endMillis, true);
   }
 
-  /** Whether a window has had its lateness, and lacks only series that have yet to show their interval. */
+  /**
+   * Whether a window has had its lateness, and lacks only series that have yet to show their
+   * interval.
+   */
   #couldNotWait(endMillis: number, { arrivedMillis }: WindowArrival): boolean {
     const isMissed = (series: Series): boolean => {
       const unsent = series.findIndex(({ sentMillis }) => sentMillis > arrivedMillis);
@@ -139,12 +148,18 @@ export class TotalChecker {
     return beganMillis !== undefined && this.#takesCompanions(terms);
   }
 
-  /** The last window in which the increase of a refused companion counts. A leader's clock may be ahead. */
+  /**
+   * The last window in which the increase of a refused companion counts. A leader's clock may be
+   * ahead.
+   */
   #returnOf({ atMillis }: Refusal): number {
     return endOf(atMillis, this.#timing) + this.#timing.windowMillis;
   }
 
-  /** The increases that can count from a cut-over on. Those of earlier samples may have counted before it. */
+  /**
+   * The increases that can count from a cut-over on. Those of earlier samples may have counted
+   * before it.
+   */
   #dueFrom(terms: Terms): readonly Due[] {
     const increases = this.#inputs.flatMap((series) => increasesOf(series, terms, this.#timing));
     return increases.flatMap((each) => {
@@ -190,7 +205,10 @@ export class TotalChecker {
     return increase;
   }
 
-  /** Checks each range that ends now, so that a late sample may count in one of several windows, but only once. */
+  /**
+   * Checks each range that ends now, so that a late sample may count in one of several windows, but
+   * only once.
+   */
   #checkRanges(all: readonly Due[], endMillis: number, hasResult: boolean): void {
     const begun = all.filter(({ firstMillis }) => firstMillis <= endMillis);
     const grown = { total: 0, together: 0 };

@@ -1,4 +1,7 @@
-/** What Consul's keys and sessions do if requests come one after another. Sessions have no lock delay. */
+/**
+ * What Consul's keys and sessions do if requests come one after another. Sessions have no lock
+ * delay.
+ */
 import { type Model, partitionBy } from "@quorate/linearizability";
 
 /** A request. Sessions exist from the beginning, and belong to one key. */

@@ -19,12 +19,14 @@ export class DurabilityChecker implements WorldObserver {
   /** The newest that is committed. */
   #configuration: Configuration = toConfiguration([]);
   /**
-   * Configurations appended after the committed one, by index and term. Each is in force where it was
-   * appended.
+   * Configurations appended after the committed one, by index and term. Each is in force where it
+   * was appended.
    */
   readonly #appended = new Map<string, ConfigurationAt>();
   #appliedIndex = 0;
-  /** The terms of the entries that the ends of a leader's appends named, by the term of that leader. */
+  /**
+   * The terms of the entries that the ends of a leader's appends named, by the term of that leader.
+   */
   readonly #sent = new Map<number, Map<number, number>>();
 
   constructor(coverage: Coverage) {

@@ -104,7 +104,10 @@ export class DiskWatch {
     return (this.#isRunning && this.#isExcused) || index <= this.#forgottenIndex;
   }
 
-  /** Whether some writes of the process since its start were not seen: it knows more than is on its disk. */
+  /**
+   * Whether some writes of the process since its start were not seen: it knows more than is on its
+   * disk.
+   */
   get hasLostWrites(): boolean {
     return this.#hasLostWrites;
   }
@@ -260,7 +263,9 @@ export class DiskWatch {
 
 const none = { sinceLast: [], sinceBefore: [] };
 
-/** The position after the last record with content: sync marks that follow it are not waited for. */
+/**
+ * The position after the last record with content: sync marks that follow it are not waited for.
+ */
 function endOfContent(records: readonly LogRecord[]): number {
   return records.findLastIndex(({ content }) => content.kind !== "sync-mark") + 1;
 }

@@ -10,7 +10,10 @@ export function differenceOfAnswers(expected: KvAnswer, seen: KvAnswer): string 
   return `the answer is ${toText(seen)}, right is ${toText(expected)}`;
 }
 
-/** Describes how a revision's events differ from an operation's changes; undefined if they are equal. */
+/**
+ * Describes how a revision's events differ from an operation's changes; undefined if they are
+ * equal.
+ */
 export function differenceOfChanges(
   expected: readonly KvChange[],
   events: readonly TruthEvent[],

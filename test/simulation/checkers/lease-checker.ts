@@ -87,8 +87,8 @@ class LeaseJudge {
   }
 
   /**
-   * L2, L8: what nobody renews any more ends in time once the cluster is well; each leader that comes
-   * before grants all of the time anew (L1).
+   * L2, L8: what nobody renews any more ends in time once the cluster is well; each leader that
+   * comes before grants all of the time anew (L1).
    */
   expiriesOnTime(
     { healedMillis, endMillis }: LeaseHistory,

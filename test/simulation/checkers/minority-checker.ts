@@ -15,7 +15,10 @@ export interface AskedMember {
   readonly leader: MemberId | undefined;
   /** Whether it takes itself for a learner, which refuses whatever the network does. */
   readonly isLearner: boolean;
-  /** Has it read, and write, for a client that asks for a leader; calls back once for each. A busy process begins a call later. */
+  /**
+   * Has it read, and write, for a client that asks for a leader; calls back once for each. A busy
+   * process begins a call later.
+   */
   ask(onEnd: (status: RpcStatus) => void, onBegin: () => void): void;
 }
 

@@ -2,7 +2,9 @@ import { AlarmType } from "@quorate/api";
 import type { ObservedProcess, WorldObserver } from "../world/observer.ts";
 import { check } from "./check-failure.ts";
 
-/** No healthy member is quarantined or named by the CORRUPT alarm while they are a majority (Q1). */
+/**
+ * No healthy member is quarantined or named by the CORRUPT alarm while they are a majority (Q1).
+ */
 export class QuarantineChecker implements WorldObserver {
   /** Members whose data were changed behind their backs; always a minority. */
   readonly damaged: Set<bigint> = new Set();

@@ -1,4 +1,7 @@
-/** Root, a user with few rights and an anonymous caller. They call every host all the time, across any partition. */
+/**
+ * Root, a user with few rights and an anonymous caller. They call every host all the time, across
+ * any partition.
+ */
 import * as api from "@quorate/api";
 import type { RpcStatus, UnaryCall } from "@quorate/grpc";
 import { check } from "../checkers/check-failure.ts";

@@ -1,4 +1,7 @@
-/** Finds out which writes a host's disks held at one moment. Each write has a key of its own, such as `w/17;`. */
+/**
+ * Finds out which writes a host's disks held at one moment. Each write has a key of its own, such
+ * as `w/17;`.
+ */
 import type { OpenedStorage, StorageOptions } from "@quorate/member";
 import { isUnusableData } from "@quorate/member/internal";
 import { noopLogger } from "@quorate/platform";

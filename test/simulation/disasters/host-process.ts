@@ -1,4 +1,7 @@
-/** One life of a process with `--join`: the server's own life cycle, wired to simulated clocks, disks and sockets. */
+/**
+ * One life of a process with `--join`: the server's own life cycle, wired to simulated clocks,
+ * disks and sockets.
+ */
 import type { RpcMethod } from "@quorate/grpc";
 import type { Bootstrap, ClusterDescription } from "@quorate/member";
 import {
@@ -153,7 +156,8 @@ export class HostProcess {
   #fail(error: unknown): void {
     if (!this.isAlive) return;
     if (error instanceof RemovedMemberError) return this.host.endAsRemoved();
-    // Members with old disk images have forgotten their votes. A leader that meets a second one of its term must end.
+    // Members with old disk images have forgotten their votes. A leader that meets a second one of
+    // its term must end.
     if (this.#site.judge.isRolledBack && codeOf(error) === "twin-leader") this.host.restart("kill");
     else this.#site.fail(new Error(`${this.host.name} ends`, { cause: error }));
   }

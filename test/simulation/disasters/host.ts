@@ -1,4 +1,7 @@
-/** A host with a disk for data and one for backups. A supervisor starts its process again whenever it ends. */
+/**
+ * A host with a disk for data and one for backups. A supervisor starts its process again whenever
+ * it ends.
+ */
 import { dirname } from "node:path";
 import type { FileSystem } from "@quorate/platform";
 import { type SeededRandom, SimCrashedError, SimFileSystem } from "@quorate/platform/sim";
@@ -104,7 +107,9 @@ export class Host {
     return new Copy(data, backups, this.#site);
   }
 
-  /** Puts what the data disk holds now on the shelf, and the backups if they are on that volume too. */
+  /**
+   * Puts what the data disk holds now on the shelf, and the backups if they are on that volume too.
+   */
   shelve(hasBackups: boolean): Copy {
     const backups = hasBackups ? this.backups.clone(this.#random) : new SimFileSystem();
     const copy = new Copy(this.data.clone(this.#random), backups, this.#site);

@@ -1,4 +1,7 @@
-/** Judges a run by what the troubles did, what callers were told, and what is on the disks (X1, X3, X4, X7). */
+/**
+ * Judges a run by what the troubles did, what callers were told, and what is on the disks (X1, X3,
+ * X4, X7).
+ */
 import type { Member } from "@quorate/member";
 import type { Order } from "@quorate/member/internal";
 import { parseFields } from "@quorate/platform";
@@ -38,7 +41,9 @@ export class Judge {
     this.#site = site;
   }
 
-  /** The cluster of the last recovery, if it has served, and nothing has happened to any disk since. */
+  /**
+   * The cluster of the last recovery, if it has served, and nothing has happened to any disk since.
+   */
   get heir(): string | undefined {
     const { clusterId, atMillis = 0 } = this.#recoveries.at(-1) ?? {};
     const isIntact = this.#disksChangedAtMillis < atMillis;

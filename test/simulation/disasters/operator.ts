@@ -30,7 +30,10 @@ export class Operator {
     if (path !== undefined) this.files.push(host.backups.contents(path));
   }
 
-  /** `recover --dry-run`, which reaches these hosts across any partition. @returns Undefined if none responds */
+  /**
+   * `recover --dry-run`, which reaches these hosts across any partition.
+   * @returns Undefined if none responds
+   */
   async survey(
     hosts: readonly Host[],
     wish: Wish,
@@ -75,7 +78,8 @@ export class Operator {
     );
     judge.ordered({ plan, copies, atMillis, file });
     this.#site.coverage.sometimes(`disasters: recover planned to ${plan.kind}`, true);
-    // The command fails if a target does not confirm the order, which it may have received all the same.
+    // The command fails if a target does not confirm the order, which it may have received all the
+    // same.
     const executed = process.recovery.execute(plan).catch(() => undefined);
     await Promise.race([executed, this.#site.wait(silenceMillis)]);
   }
@@ -84,7 +88,8 @@ export class Operator {
    * `snapshot restore` into the empty data directory of a stopped host.
    *
    * @param founders - The hosts of `--initial-cluster`.
-   * @param flags - Shared by the hosts. If the command refuses the bump, the operator gives the one that it names.
+   * @param flags - Shared by the hosts. If the command refuses the bump, the operator gives the one
+   *   that it names.
    */
   async restore(
     host: Host,
@@ -126,8 +131,9 @@ export class Operator {
   }
 
   /**
-   * Does what a member asks for that cannot rebuild itself: moves old data out of a data directory that has no room
-   * for another copy, and starts a member empty that ends again and again as removed.
+   * Does what a member asks for that cannot rebuild itself: moves old data out of a data directory
+   * that has no room for another copy, and starts a member empty that ends again and again as
+   * removed.
    */
   async clearAway(host: Host): Promise<void> {
     const files = host.filesOf(() => true);

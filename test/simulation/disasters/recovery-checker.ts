@@ -71,7 +71,10 @@ async function holdersOf({ plan, copies }: Confirmed): Promise<ReadonlyMap<strin
   return holders;
 }
 
-/** Reads a plan as the operator does. @returns Whether a write is not among the losses that it names. */
+/**
+ * Reads a plan as the operator does.
+ * @returns Whether a write is not among the losses that it names.
+ */
 function promisedBy(
   { plan, file, result }: Confirmed,
   holders: ReadonlyMap<string, Held>,

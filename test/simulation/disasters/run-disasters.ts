@@ -1,4 +1,7 @@
-/** Plays a plan with disasters: its troubles, then a healed phase in which the operator gets one cluster back (X6). */
+/**
+ * Plays a plan with disasters: its troubles, then a healed phase in which the operator gets one
+ * cluster back (X6).
+ */
 import { check } from "../checkers/check-failure.ts";
 import { eventsMax } from "../world/world.ts";
 import { startCallers } from "./callers.ts";

@@ -1,4 +1,7 @@
-/** The hosts of one `--join` list and the network between them. They may be in any number of clusters. */
+/**
+ * The hosts of one `--join` list and the network between them. They may be in any number of
+ * clusters.
+ */
 import { SeededRandom, SimClock, SimScheduler, SimTimers } from "@quorate/platform/sim";
 import type { MemberId } from "@quorate/raft";
 import type { Coverage } from "../coverage.ts";
@@ -119,7 +122,9 @@ export class Site {
     return this.#hostsOfMembers.get(memberId);
   }
 
-  /** One request to a peer URL, on a connection of its own. @throws Error if there is no response */
+  /**
+   * One request to a peer URL, on a connection of its own. @throws Error if there is no response
+   */
   request<Response>(
     from: HostProcess,
     url: string,

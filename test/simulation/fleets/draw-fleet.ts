@@ -11,7 +11,10 @@ export interface FleetPlan {
   readonly disks: readonly boolean[];
   /** Whether agents hold parts of the catalog, or mirror all of it as on etcd. */
   readonly isPartial: boolean;
-  /** Each round draws its troubles from its own seed, so that leaving one out does not change the others. */
+  /**
+   * Each round draws its troubles from its own seed, so that leaving one out does not change the
+   * others.
+   */
   readonly rounds: readonly { readonly kind: RoundKind; readonly seed: number }[];
 }
 

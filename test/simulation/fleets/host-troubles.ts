@@ -11,7 +11,10 @@ export interface Scene {
 }
 
 const troubles = {
-  /** The manual allows 3 s after a crash. After 4 s, a service may have lost all heartbeats of a TTL. */
+  /**
+   * The manual allows 3 s after a crash. After 4 s, a service may have lost all heartbeats of a
+   * TTL.
+   */
   "restarts quickly": async ({ stage, fleet, random }, agent) => {
     const how = random.pick(["close", "kill"] as const);
     await fleet.stop(agent, how);

@@ -8,8 +8,8 @@ import type { FleetPlan } from "./draw-fleet.ts";
 import { rounds } from "./rounds.ts";
 
 /**
- * Machines with the disks and stores of a world that has ended. Discovery promises its times in seconds, so elections,
- * limits and links are the usual ones.
+ * Machines with the disks and stores of a world that has ended. Discovery promises its times in
+ * seconds, so elections, limits and links are the usual ones.
  */
 export function fleetWorldAfter(
   { plan, coverage }: World,
@@ -31,7 +31,10 @@ export function fleetWorldAfter(
   );
 }
 
-/** Plays the rounds. Each begins and ends with a well cluster, and with a catalog that tells the truth. */
+/**
+ * Plays the rounds. Each begins and ends with a well cluster, and with a catalog that tells the
+ * truth.
+ */
 export async function playFleet(world: World, plan: FleetPlan): Promise<void> {
   const stage = new Stage(world);
   for (const machine of world.machines) machine.start();

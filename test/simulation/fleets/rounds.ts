@@ -1,4 +1,7 @@
-/** The rounds of a fleet. Each overlaps the troubles that one promise covers, and judges that promise. */
+/**
+ * The rounds of a fleet. Each overlaps the troubles that one promise covers, and judges that
+ * promise.
+ */
 import { Injector } from "../faults/injector.ts";
 import { drawFaults, type FaultKind } from "../plan/fault.ts";
 import { overload, paused, slow } from "../schedules/overload.ts";

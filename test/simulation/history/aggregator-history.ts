@@ -1,4 +1,7 @@
-/** What senders gave to the aggregator, and what receivers got from it. Times are those of the wall clock. */
+/**
+ * What senders gave to the aggregator, and what receivers got from it. Times are those of the wall
+ * clock.
+ */
 import type { Sample } from "../../support/traffic/write-request.ts";
 
 /** A sample that a sender has put into a request, and what has become of it. */
@@ -85,7 +88,10 @@ export interface AggregatorTiming {
 const companionPrefix = "quorate-late-";
 const names = new WeakMap<Sample["labels"], string>();
 
-/** The values of its labels in the order of their names, such as `memory_bytes:all cart`. A companion's ends with ` +pod=quorate-late-1`. */
+/**
+ * The values of its labels in the order of their names, such as `memory_bytes:all cart`. A
+ * companion's ends with ` +pod=quorate-late-1`.
+ */
 export function seriesOf({ labels }: Pick<Sample, "labels">): string {
   let name = names.get(labels);
   if (name !== undefined) return name;

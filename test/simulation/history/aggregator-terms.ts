@@ -1,4 +1,7 @@
-/** Which rule and which shard set each window of each result had, according to the revisions of the store. */
+/**
+ * Which rule and which shard set each window of each result had, according to the revisions of the
+ * store.
+ */
 import { type Placement, shardOf } from "@quorate/placement";
 import { decodeRuleSet } from "@quorate/rules";
 import { encodeLabels } from "@quorate/samples";
@@ -47,7 +50,10 @@ export interface Result {
   readonly name: string;
   readonly service: string;
   readonly windows: readonly Terms[];
-  /** When a first placement took it from running replicas to another shard set; Infinity if none did. */
+  /**
+   * When a first placement took it from running replicas to another shard set; Infinity if none
+   * did.
+   */
   readonly dividedMillis: number;
 }
 
@@ -63,7 +69,10 @@ export interface Changes {
   readonly placements: readonly Written<Placement>[];
 }
 
-/** A router that has lost the store goes on for 7.5 s with what it knows, and its requests take a moment. */
+/**
+ * A router that has lost the store goes on for 7.5 s with what it knows, and its requests take a
+ * moment.
+ */
 const routerLagMillis = 8_000;
 
 /**

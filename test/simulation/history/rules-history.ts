@@ -7,7 +7,8 @@ export interface RuleChangeRecord {
   /** Stands in the rule's filter, and nowhere else. */
   readonly token: string;
   /**
-   * `made`: confirmed; `refused`: certainly not made, now or later; `unknown`: the store never said.
+   * `made`: confirmed; `refused`: certainly not made, now or later; `unknown`: the store never
+   * said.
    */
   readonly outcome: "made" | "refused" | "unknown";
   /** The revision of the rule set with the change, if that was confirmed. */

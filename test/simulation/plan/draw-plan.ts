@@ -38,7 +38,10 @@ function withFleet(plan: Plan): Plan {
     : plan;
 }
 
-/** In one plan of five, work takes time and members become slow. The rest of the plan stays as it is. */
+/**
+ * In one plan of five, work takes time and members become slow. The rest of the plan stays as it
+ * is.
+ */
 function withSlowMembers(plan: Plan): Plan {
   const random = new SeededRandom(BigInt(plan.seed)).split("slow members");
   if (!random.chance(0.2) || plan.faults.some(({ kind }) => forgetful.includes(kind))) return plan;

@@ -69,7 +69,9 @@ const kinds = {
   "add-member": [2, 1],
   /** A member is removed, and its machine runs on until it hears of it (B15, M3). */
   "remove-member": [2, 3],
-  /** A member gets a small share of a processor. Drawn apart from the others: see `withSlowMembers`. */
+  /**
+   * A member gets a small share of a processor. Drawn apart from the others: see `withSlowMembers`.
+   */
   slow: [0, 1],
   /** The same happens to all members at once. */
   "slow-all": [0, 1],

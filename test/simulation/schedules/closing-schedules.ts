@@ -1,6 +1,7 @@
 /**
- * A situation for each reason for which a window waits. Two senders write a gauge each, through a router of their
- * own, and every sum must have both. Times are in seconds; windows have 2, and the lateness is 3.
+ * A situation for each reason for which a window waits. Two senders write a gauge each, through a
+ * router of their own, and every sum must have both. Times are in seconds; windows have 2, and the
+ * lateness is 3.
  */
 import { SimClock } from "@quorate/platform/sim";
 

@@ -197,7 +197,10 @@ export const mirrorSchedules: readonly Schedule[] = schedulesOf(false).map((each
   name: `with mirrors, ${each.name}`,
 }));
 
-/** Two hosts on which all is well: `a`, and `b` with a data directory. To hold parts, they must not be the deputies. */
+/**
+ * Two hosts on which all is well: `a`, and `b` with a data directory. To hold parts, they must not
+ * be the deputies.
+ */
 async function startFleet(
   stage: Stage,
   isPartial: boolean,

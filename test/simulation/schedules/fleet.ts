@@ -54,7 +54,9 @@ export class Fleet {
   /** The promise that is broken if a living instance fails now. */
   #steadiness: string | undefined;
 
-  /** @param isPartial - Whether agents hold parts of the catalog, or mirror all of it as on etcd. */
+  /**
+   * @param isPartial - Whether agents hold parts of the catalog, or mirror all of it as on etcd.
+   */
   constructor(stage: Stage, isPartial: boolean) {
     const { client } = stage.client(...stage.world.present);
     this.#stage = stage;
@@ -193,7 +195,10 @@ export class Fleet {
     stage.world.coverage.checked(promise);
   }
 
-  /** Looks only when the promised time is over, since a catalog under repair may be right for a moment. */
+  /**
+   * Looks only when the promised time is over, since a catalog under repair may be right for a
+   * moment.
+   */
   async expectTruthAtLast(ofLiving: string, ofGone = ofLiving): Promise<void> {
     await this.#stage.wait(ttlMillis + slackMillis);
     const wrong = await this.#findWrong(this.services.filter(({ state }) => state === "living"));
@@ -208,7 +213,10 @@ export class Fleet {
     await this.#stage.until("a removal", isGone, removalMillis + slackMillis, "H2");
   }
 
-  /** Waits until agents have removed their dead instances (H2), and a deputy the hosts without an agent (H8). */
+  /**
+   * Waits until agents have removed their dead instances (H2), and a deputy the hosts without an
+   * agent (H8).
+   */
   async expectReaped(): Promise<void> {
     const { coverage } = this.#stage.world;
     const hasAgent = ({ host }: Service): boolean =>

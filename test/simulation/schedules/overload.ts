@@ -19,7 +19,10 @@ export const paused: Trouble = (machines) => {
   return () => machines.forEach(({ process }) => process?.goOn());
 };
 
-/** Plays a trouble in which no lease of the living may expire (L8), and agents may add little load (H9). */
+/**
+ * Plays a trouble in which no lease of the living may expire (L8), and agents may add little load
+ * (H9).
+ */
 export async function overload(
   stage: Stage,
   fleet: Fleet,

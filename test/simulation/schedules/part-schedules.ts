@@ -300,7 +300,10 @@ export const partSchedules: readonly Schedule[] = [
   },
 ];
 
-/** Writes or deletes a few rows in one transaction. Instances share ids and checks, as they should not. */
+/**
+ * Writes or deletes a few rows in one transaction. Instances share ids and checks, as they should
+ * not.
+ */
 async function change(stage: Stage, { keys, registryRoot }: Catalog): Promise<void> {
   const { random } = stage;
   const rows = Array.from({ length: random.between(1, 4) }, (): [string, unknown] => {

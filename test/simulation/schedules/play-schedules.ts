@@ -3,7 +3,9 @@ import { test } from "node:test";
 import type { RunResult } from "../run-plan.ts";
 import { runSchedule, type Schedule } from "./schedule.ts";
 
-/** Makes a test of each schedule. Their groups are in files of their own, which run side by side. */
+/**
+ * Makes a test of each schedule. Their groups are in files of their own, which run side by side.
+ */
 export function playSchedules(schedules: readonly Schedule[]): void {
   for (const schedule of schedules) {
     const { name, rows } = schedule;

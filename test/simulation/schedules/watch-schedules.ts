@@ -207,7 +207,9 @@ class Watchers {
     return log;
   }
 
-  /** Waits until watchers that live know of everything up to a revision, and judges what they saw. */
+  /**
+   * Waits until watchers that live know of everything up to a revision, and judges what they saw.
+   */
   async cover(revision: number): Promise<void> {
     const { world } = this.#stage;
     let asked = 0;

@@ -16,7 +16,10 @@ export function drawProgram(run: SeededRandom, sender: string): SenderProgram {
   return run.split(`program ${sender}`).pick(["prometheus", "vmagent", "collector"] as const);
 }
 
-/** The pause after some failures in a row. @param luck - From 0 for the shortest pause to 1 for the longest. */
+/**
+ * The pause after some failures in a row.
+ * @param luck - From 0 for the shortest pause to 1 for the longest.
+ */
 export function pauseAfter(program: SenderProgram, failures: number, luck: number): number {
   const { firstMillis, factor, maxMillis, jitter } = programs[program];
   const millis = Math.min(firstMillis * factor ** (failures - 1), maxMillis);

@@ -9,8 +9,9 @@ export interface Backend extends SenderTarget {
 }
 
 /**
- * Keeps a sender on its connection, as a Service of Kubernetes does. Some senders open a new one now and then, or
- * after each success. A refusal moves no sender unless it ends the connection, and the next may lead to the same backend.
+ * Keeps a sender on its connection, as a Service of Kubernetes does. Some senders open a new one
+ * now and then, or after each success. A refusal moves no sender unless it ends the connection, and
+ * the next may lead to the same backend.
  */
 export function balancerOf(backends: readonly Backend[], random: SeededRandom): SenderTarget {
   const switchChance = random.pick([0, 0.1, 1]);

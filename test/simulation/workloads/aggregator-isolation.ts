@@ -1,6 +1,7 @@
 /**
- * Finds what working processes could not learn without the store: a change of rules or shards, or where a former
- * owner is. It goes by the network and by the store's history, and asks no process what it believes.
+ * Finds what working processes could not learn without the store: a change of rules or shards, or
+ * where a former owner is. It goes by the network and by the store's history, and asks no process
+ * what it believes.
  */
 import type { Placement } from "@quorate/placement";
 import { SimClock } from "@quorate/platform/sim";
@@ -27,7 +28,9 @@ interface Change {
 export class Isolation {
   /** The virtual time from which results may follow outdated rules or shards. */
   sinceMillis = Infinity;
-  /** The cut-overs that a leader passed without the store, and before it had asked the former owner. */
+  /**
+   * The cut-overs that a leader passed without the store, and before it had asked the former owner.
+   */
   readonly unpreparedMillis: Set<number> = new Set();
   readonly #changes: Change[] = [];
   readonly #world: World;
@@ -35,7 +38,10 @@ export class Isolation {
   readonly #routers: readonly AggregatorRouter[];
   #isOver = false;
   #placement: Placement | undefined;
-  /** When a process last worked without the store, and the latest cut-over of the rules and of the shards. */
+  /**
+   * When a process last worked without the store, and the latest cut-over of the rules and of the
+   * shards.
+   */
   #awayMillis = -Infinity;
   readonly #cutoversMillis = [0, 0];
 
@@ -94,7 +100,10 @@ export class Isolation {
     );
   }
 
-  /** A store that fails during a write applies it after its return, when processes may have passed the cut-over. */
+  /**
+   * A store that fails during a write applies it after its return, when processes may have passed
+   * the cut-over.
+   */
   #checkCutover(kind: number): void {
     const { scheduler, truth } = this.#world;
     const { rules, placements } = changesOf(truth, 0, []);
@@ -121,7 +130,10 @@ export class Isolation {
   }
 }
 
-/** Whether the store has served a process well after a change, or a message has shown that it knows of it. */
+/**
+ * Whether the store has served a process well after a change, or a message has shown that it knows
+ * of it.
+ */
 function couldKnow(machine: ClientMachine, { kind, revision, atMillis }: Change): boolean {
   const named = namedRevisions.get(machine)?.[kind] ?? 0;
   return named >= revision || machine.readMillis > atMillis + cutOffMillis;

@@ -3,7 +3,10 @@ import type { SeededRandom } from "@quorate/platform/sim";
 
 import type { Sample } from "../../support/traffic/write-request.ts";
 
-/** The losses on the way from one sender to one replica. They come in spells, with pauses in between. */
+/**
+ * The losses on the way from one sender to one replica. They come in spells, with pauses in
+ * between.
+ */
 export class Losses {
   readonly #random: SeededRandom;
   #spell = { untilMillis: -Infinity, share: 0 };

@@ -32,7 +32,10 @@ export interface Caller {
   readonly asked?: Set<number>;
 }
 
-/** The latest changes of the rules and of the shards that a process has named in a message, or was told of in one. */
+/**
+ * The latest changes of the rules and of the shards that a process has named in a message, or was
+ * told of in one.
+ */
 export const namedRevisions = new WeakMap<ClientMachine, readonly number[]>();
 
 /** The time between two retransmissions. */
@@ -73,7 +76,10 @@ type Serve<Out, In> = (
   write: (message: In) => void,
 ) => Promise<void>;
 
-/** Opens a connection that keeps the order in each direction, and that stalls in a partition, as TCP does. */
+/**
+ * Opens a connection that keeps the order in each direction, and that stalls in a partition, as TCP
+ * does.
+ */
 async function connect<Out, In>(
   { machine, hosts, cuts, callers }: Caller,
   { url, signal, serve }: { url: string; signal: AbortSignal; serve: Serve<Out, In> },

@@ -43,7 +43,10 @@ export interface FixedChoices {
   readonly hasBudget: boolean;
   /** The counters whose rules have `gaps: keep-total`. */
   readonly keptTotals: readonly string[];
-  /** Whether totals have the names of their inputs in place of the suffix `all`, and so can have companions. */
+  /**
+   * Whether totals have the names of their inputs in place of the suffix `all`, and so can have
+   * companions.
+   */
   readonly keepsNames: boolean;
 }
 
@@ -127,7 +130,10 @@ export class AggregatorOperator {
     });
   }
 
-  /** Divides the replicas into shard sets unless they are, and has sets and single replicas go and come back. */
+  /**
+   * Divides the replicas into shard sets unless they are, and has sets and single replicas go and
+   * come back.
+   */
   async changePlacement(replicas: readonly AggregatorReplica[]): Promise<void> {
     const { signal, world } = this.#surroundings;
     const random = this.#surroundings.random.split("placement");

@@ -40,7 +40,9 @@ export interface ReceiverOptions {
   readonly limit?: { readonly series: number; readonly untilMillis: number } | undefined;
 }
 
-/** Draws what all receivers of a run do with companions. Only a single receiver can be at its limit. */
+/**
+ * Draws what all receivers of a run do with companions. Only a single receiver can be at its limit.
+ */
 export function drawCompanions(random: SeededRandom, receiverCount: number): ReceiverOptions {
   const takesCompanions = random.chance(0.9);
   const untilMillis = random.chance(0.5) ? Infinity : random.between(10_000, 90_000);
@@ -95,7 +97,11 @@ export class AggregatorReceiver {
     }
   }
 
-  /** Sends the first samples of companions. @returns Whether all found room. @throws The reason of the signal */
+  /**
+   * Sends the first samples of companions.
+   * @returns Whether all found room.
+   * @throws The reason of the signal
+   */
   async hasRoom({ requests, endMillis }: Flush, from: Origin): Promise<boolean> {
     let hasRoom = true;
     const window = this.windows.findLast(

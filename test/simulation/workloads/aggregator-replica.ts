@@ -96,7 +96,10 @@ export class AggregatorReplica {
     return this.#surroundings.world.truth.final.has(`${this.shardSetKey}sent/${windowMillis}/r1`);
   }
 
-  /** Whether the store has it in sync. A leader that was replaced while it was cut off believes that wrongly. */
+  /**
+   * Whether the store has it in sync. A leader that was replaced while it was cut off believes that
+   * wrongly.
+   */
   get isInSync(): boolean {
     const set = this.#surroundings.world.truth.final.get(`${this.shardSetKey}in-sync`);
     return set?.value.includes(`"${this.life?.program.log?.replica}"`) === true;

@@ -1,4 +1,7 @@
-/** One router, and its connections to the replicas. It has no disk, and its processes end at any instant. */
+/**
+ * One router, and its connections to the replicas. It has no disk, and its processes end at any
+ * instant.
+ */
 import type { Input } from "@quorate/aggregator";
 import type { RouteStatus } from "@quorate/placement/internal";
 import type { SeededRandom } from "@quorate/platform/sim";
@@ -73,7 +76,10 @@ export class AggregatorRouter {
     this.#supervisor.kill();
   }
 
-  /** Fails the requests that wait for a response, as a load balancer does after a failed health check. */
+  /**
+   * Fails the requests that wait for a response, as a load balancer does after a failed health
+   * check.
+   */
   breakOff(): void {
     const { life } = this.#supervisor;
     if (life !== undefined) breakOff(life);

@@ -1,4 +1,7 @@
-/** What runs with and without routers have in common: the senders and their faults, the end, and the verdict. */
+/**
+ * What runs with and without routers have in common: the senders and their faults, the end, and the
+ * verdict.
+ */
 import { type SeededRandom, SimClock } from "@quorate/platform/sim";
 
 import { checkProgress, checkResults } from "../checkers/aggregator-checker.ts";
@@ -43,10 +46,15 @@ interface Span {
   readonly unpreparedMillis: ReadonlySet<number>;
 }
 
-/** The time allowed after clients are served again: for a new leader, and to send what has piled up. */
+/**
+ * The time allowed after clients are served again: for a new leader, and to send what has piled up.
+ */
 export const catchUpMillis = 30_000;
 
-/** Runs the senders, which go on until the receivers have everything or the time is up. @returns The judge */
+/**
+ * Runs the senders, which go on until the receivers have everything or the time is up.
+ * @returns The judge
+ */
 export async function runSenders(
   surroundings: Surroundings,
   run: AggregatorRun,
@@ -120,7 +128,10 @@ async function disturbSenders(
   }
 }
 
-/** In some runs, senders fall behind once. If all do, no sample is late. One that does alone is like one that stalls. */
+/**
+ * In some runs, senders fall behind once. If all do, no sample is late. One that does alone is like
+ * one that stalls.
+ */
 async function slowSendersDown(
   { signal, world }: Surroundings,
   { senders, troubles, mayBeSlow, aggregator }: AggregatorRun,

@@ -1,4 +1,7 @@
-/** A sender that scrapes pods, delivers to each target until that has taken everything, and keeps a history. */
+/**
+ * A sender that scrapes pods, delivers to each target until that has taken everything, and keeps a
+ * history.
+ */
 import type { Input as Request } from "@quorate/aggregator";
 import { type SeededRandom, SimClock } from "@quorate/platform/sim";
 
@@ -36,13 +39,26 @@ export interface SenderOptions {
   readonly delayMillis?: number;
   /** Whether samples are lost on the way to single targets. @default false */
   readonly isLossy?: boolean;
-  /** Whether the targets are of several shard sets, so that only all of them acknowledge a sample. @default false */
+  /**
+   * Whether the targets are of several shard sets, so that only all of them acknowledge a sample.
+   * @default false
+   */
   readonly needsAll?: boolean;
-  /** The interval at which the types of metrics are sent in a request of their own. @default only once, with a sample */
+  /**
+   * The interval at which the types of metrics are sent in a request of their own.
+   * @default only once, with a sample
+   */
   readonly metadataMillis?: number;
-  /** The number of series in the first request. Each shard set must get one, to begin when the others do. @default 1 */
+  /**
+   * The number of series in the first request. Each shard set must get one, to begin when the
+   * others do.
+   * @default 1
+   */
   readonly greetingSeries?: number;
-  /** The queues for each target. Each has a share of the series, as a shard of Prometheus has. @default 1 */
+  /**
+   * The queues for each target. Each has a share of the series, as a shard of Prometheus has.
+   * @default 1
+   */
   readonly queueCount?: number;
   /** How long a request may take. @default 5000 */
   readonly timeoutMillis?: number;
@@ -81,7 +97,10 @@ const tickMillis = 400;
 const slowMillis = 1_000;
 /** A slow sender catches up at this multiple of real time. */
 const catchUpSpeed = 4;
-/** The exploding job gets so many new series in each tick, up to a number, and each has a sample in so many ticks. */
+/**
+ * The exploding job gets so many new series in each tick, up to a number, and each has a sample in
+ * so many ticks.
+ */
 const explosion = { newSeries: 2, seriesMax: 160, ticks: 20 };
 
 export class AggregatorSender {
@@ -125,7 +144,10 @@ export class AggregatorSender {
     return pending.reduce((oldest, { input }) => Math.min(oldest, input.atMillis), Infinity);
   }
 
-  /** Scrapes and delivers until it is stopped. @param explodes - Whether a job makes ever more series, and another rolls out. */
+  /**
+   * Scrapes and delivers until it is stopped.
+   * @param explodes - Whether a job makes ever more series, and another rolls out.
+   */
   async run(beganMillis: number, explodes: boolean): Promise<void> {
     const { world } = this.#surroundings;
     const cluster = this.#name;
@@ -191,7 +213,10 @@ export class AggregatorSender {
     this.#isStopped = true;
   }
 
-  /** The first request has all its series in the first queue, so that every shard set begins with it. */
+  /**
+   * The first request has all its series in the first queue, so that every shard set begins with
+   * it.
+   */
   #belongsTo({ place }: Queue, sample: ScrapedSample): boolean {
     if (sample.scrapeMillis === Infinity) return place === 0;
     const hash = [...seriesOf(sample)].reduce((sum, letter) => sum + letter.charCodeAt(0), 0);
@@ -262,7 +287,10 @@ export class AggregatorSender {
     }
   }
 
-  /** Retries a request with growing pauses. @returns False if the sender has stalled, crashed or stopped meanwhile. */
+  /**
+   * Retries a request with growing pauses.
+   * @returns False if the sender has stalled, crashed or stopped meanwhile.
+   */
   async #insist(queue: Queue, samples: readonly Sample[]): Promise<boolean> {
     const { world } = this.#surroundings;
     const { outbox, random } = queue;
@@ -277,7 +305,10 @@ export class AggregatorSender {
     return true;
   }
 
-  /** Sends a request, and notes what becomes of its samples. @returns Whether it was acknowledged in time. */
+  /**
+   * Sends a request, and notes what becomes of its samples.
+   * @returns Whether it was acknowledged in time.
+   */
   async #post(queue: Queue, samples: readonly Sample[], types?: Uint8Array): Promise<boolean> {
     const { outsideTimers } = this.#surroundings.world;
     this.#noteSent(queue, samples);

@@ -1,4 +1,7 @@
-/** Replicas of the aggregator that fail and take over from each other, and senders that write to them directly. */
+/**
+ * Replicas of the aggregator that fail and take over from each other, and senders that write to
+ * them directly.
+ */
 import { StateChecker } from "../checkers/aggregator-state-checker.ts";
 import { type Backend, balancerOf } from "./aggregator-balancer.ts";
 import { AggregatorOperator } from "./aggregator-operator.ts";
@@ -49,12 +52,14 @@ export const aggregatorWorkload: Workload = async (surroundings) => {
   for (let place = 1; place <= count; place += 1)
     replicas.push(new AggregatorReplica(`a${place}`, options, surroundings));
   for (const replica of replicas) replica.start();
-  // Queues that trail each other need room in the lateness, as does a sender that reorders or loses samples.
+  // Queues that trail each other need room in the lateness, as does a sender that reorders or loses
+  // samples.
   const mayBeSlow = latenessMillis > 1_000 && delayMillis === 0 && !isLossy;
   const queueCount = mayBeSlow ? random.split("queues").pick([1, 2]) : 1;
   const senders = ["p1", "p2"].map((name) => {
     const services = { cart: 2, [`mail-${name}`]: 1 };
-    // Any replica takes a request. One that hangs holds it for a moment, for which the lateness must leave room.
+    // Any replica takes a request. One that hangs holds it for a moment, for which the lateness
+    // must leave room.
     if (!hasPlacement && latenessMillis > 1_000 && random.split(`url ${name}`).chance(0.6)) {
       const backends = replicas.map((replica) => backendOf(replica, surroundings));
       const targets = [balancerOf(backends, random.split(`balancer ${name}`))];
@@ -78,7 +83,10 @@ export const aggregatorWorkload: Workload = async (surroundings) => {
   return await runSenders(surroundings, { ...run, mayBeSlow });
 };
 
-/** A replica behind a load balancer, which fails the requests of one that does not pass its health check. */
+/**
+ * A replica behind a load balancer, which fails the requests of one that does not pass its health
+ * check.
+ */
 function backendOf(replica: AggregatorReplica, { world }: Surroundings): Backend {
   const isHealthy = (): boolean => replica.machine?.timers.isPaused === false;
   let failures = readyFailures;

@@ -1,4 +1,6 @@
-/** Applications whose handlers take locks and lead, and give up at any moment; judged by K8 to K10. */
+/**
+ * Applications whose handlers take locks and lead, and give up at any moment; judged by K8 to K10.
+ */
 import { type App, join, type Owned, WaitCancelledError } from "@quorate/app";
 import type { SeededRandom } from "@quorate/platform/sim";
 import { RecipeError } from "@quorate/recipes";

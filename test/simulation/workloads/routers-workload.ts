@@ -1,4 +1,7 @@
-/** Senders with one URL, in front of routers and shard sets. Their faults overlap, while rules change and shards move. */
+/**
+ * Senders with one URL, in front of routers and shard sets. Their faults overlap, while rules
+ * change and shards move.
+ */
 import type { SeededRandom } from "@quorate/platform/sim";
 
 import { StateChecker } from "../checkers/aggregator-state-checker.ts";
@@ -15,7 +18,9 @@ import type { Surroundings, Workload } from "./workload.ts";
 
 /** A router waits 5 s for a silent replica, and holds up its sender meanwhile. */
 const latenessMillis = 9_000;
-/** A router may miss a change for 7.5 s. After that the next owner needs a sample of each series. */
+/**
+ * A router may miss a change for 7.5 s. After that the next owner needs a sample of each series.
+ */
 const leadMillis = 12_000;
 
 /** The replicas that run, those of them in the first placement, and the services of each sender. */

@@ -41,8 +41,8 @@ const backoffLastMillis = 2_000;
 const dropped: BreakWords = { code: 14, details: "Connection dropped" };
 
 /**
- * A client's channel on the simulated network. States are those of grpc-js: idle, connecting, ready;
- * failed stays failed while it tries again by itself, until a connection is there.
+ * A client's channel on the simulated network. States are those of grpc-js: idle, connecting,
+ * ready; failed stays failed while it tries again by itself, until a connection is there.
  */
 export class SimChannel implements Channel {
   readonly #host: ChannelHost;

@@ -55,7 +55,9 @@ export class CallFlow {
     this.#pump();
   }
 
-  /** A frame of the other side was read; half a window is granted again at once, as nghttp2 does. */
+  /**
+   * A frame of the other side was read; half a window is granted again at once, as nghttp2 does.
+   */
   read(frame: CallFrame): void {
     this.#readBytes += bytesOf(frame);
     if (this.#readBytes * 2 < windowBytes) return;
@@ -131,7 +133,9 @@ export class ClientConnection {
   readonly address: string;
   readonly toServer: Pipe;
   readonly toClient: Pipe;
-  /** The client's end; undefined once it has given the connection up or was told that it is gone. */
+  /**
+   * The client's end; undefined once it has given the connection up or was told that it is gone.
+   */
   client: ConnectionEnd | undefined;
   /** Undefined also before the server has accepted it. */
   server: ConnectionEnd | undefined;

@@ -10,7 +10,10 @@ export class ClientMachine {
   readonly client: Client;
   /** Timers for recipes and for waiting; they stop while the machine does. */
   readonly timers: ProcessTimers;
-  /** The virtual time at which the network last brought it the response to a read, or else that of its start. */
+  /**
+   * The virtual time at which the network last brought it the response to a read, or else that of
+   * its start.
+   */
   readMillis: number;
   readonly #clock: SimClock;
   readonly #world: World;

@@ -64,8 +64,9 @@ function replace(owner: object, name: string, value: unknown): () => void {
 }
 
 /**
- * Node keeps a signal of `AbortSignal.any` while it has a listener. Simulated processes die without removing
- * theirs, so each would keep its whole world. @returns Removes them.
+ * Node keeps a signal of `AbortSignal.any` while it has a listener. Simulated processes die without
+ * removing theirs, so each would keep its whole world.
+ * @returns Removes them.
  */
 function trackSignals(): () => void {
   const any = AbortSignal.any.bind(AbortSignal);

@@ -1,7 +1,7 @@
 /**
  * `--join` in a simulated cluster: the real `Joiner` and `Admission`, with their requests on the
- * paths of the peer network. A simulated machine is one disk with one id, so a member that loses its
- * disk, or moves its data aside, returns as another machine with the same name and address.
+ * paths of the peer network. A simulated machine is one disk with one id, so a member that loses
+ * its disk, or moves its data aside, returns as another machine with the same name and address.
  */
 import type { Bootstrap, Member } from "@quorate/member";
 import {

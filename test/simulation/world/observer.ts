@@ -39,7 +39,9 @@ export interface WorldObserver {
   machineAdded?(memberId: MemberId, files: SimFileSystem): void;
   /** A process has opened its disk and begins to take part. */
   started?(process: ObservedProcess): void;
-  /** A process ended: by a crash (power or kill), an orderly close, or because it refused to go on. */
+  /**
+   * A process ended: by a crash (power or kill), an orderly close, or because it refused to go on.
+   */
   ended?(process: ObservedProcess, how: EndKind): void;
   /** A frame leaves a process for a peer: before any fault of the network. */
   frameLeaves?(process: ObservedProcess, to: MemberId, kind: number, payload: Uint8Array): void;

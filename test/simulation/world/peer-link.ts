@@ -21,7 +21,10 @@ const redialMaxMillis = 200;
  * its death.
  */
 export class PeerLink {
-  /** The time of connecting, by the sender's clock; undefined when the link is down or known to be down. */
+  /**
+   * The time of connecting, by the sender's clock; undefined when the link is down or known to be
+   * down.
+   */
   connectedSince: number | undefined;
   /** Whether something on the way, or the other end, has forgotten the connection. */
   isForgotten = false;

@@ -30,7 +30,9 @@ export class ServerLife {
   #isAlive = true;
   #isSilent = false;
 
-  /** @param answerLeaves - Hears of each part of an answer before it leaves; may kill the server. */
+  /**
+   * @param answerLeaves - Hears of each part of an answer before it leaves; may kill the server.
+   */
   constructor(options: ServeOptions, answerLeaves: (path: string, frame: CallFrame) => void) {
     this.options = options;
     this.#answerLeaves = answerLeaves;

@@ -1,4 +1,6 @@
-/** Words for what members and clients say to each other: a kind, and the fields that say something. */
+/**
+ * Words for what members and clients say to each other: a kind, and the fields that say something.
+ */
 import { services, type Method } from "@quorate/api";
 import type { Entry } from "@quorate/raft";
 import { FrameKind } from "@quorate/server/member";

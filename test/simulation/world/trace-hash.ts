@@ -4,9 +4,9 @@ import type { CallFrame } from "./client-connection.ts";
 import type { ObservedProcess, WorldObserver } from "./observer.ts";
 
 /**
- * A digest of what a run does, in order: two runs of one seed must have the same (D2). In it are how
- * much leaves members for each other and for clients, what they write, sync and apply, and when:
- * whatever differs shows in that soon. Cheap, for every event counts.
+ * A digest of what a run does, in order: two runs of one seed must have the same (D2). In it are
+ * how much leaves members for each other and for clients, what they write, sync and apply, and
+ * when: whatever differs shows in that soon. Cheap, for every event counts.
  */
 export class TraceHash implements WorldObserver {
   readonly #nowMillis: () => number;

@@ -206,7 +206,8 @@ export class World {
 
   /** The leader of the highest term among running members. */
   leader(): Machine | undefined {
-    // A deposed member has its successor's term at once, but `isLeader` follows in a later callback.
+    // A deposed member has its successor's term at once, but `isLeader` follows in a later
+    // callback.
     const leading = this.present.filter(
       ({ running }) => running?.member?.isLeader === true && running.status().role === "leader",
     );

@@ -1,4 +1,6 @@
-/** Whether pass-through samples reach the receiver, and whether they and the results do so in time. */
+/**
+ * Whether pass-through samples reach the receiver, and whether they and the results do so in time.
+ */
 import type { Matrix } from "../prometheus.ts";
 import { type Fault, runsOf } from "./verdicts.ts";
 
@@ -17,7 +19,8 @@ export interface Delay {
 }
 
 /**
- * The receiver must have exactly the samples that are expected. There is one fault for each second in which some differ.
+ * The receiver must have exactly the samples that are expected. There is one fault for each second
+ * in which some differ.
  *
  * @param isJudged - Whether the samples with this timestamp are compared.
  * @returns The faults, and the number of expected samples that were compared.
@@ -52,8 +55,9 @@ export function judgeSamples(
 }
 
 /**
- * The newest sample must never be older than the usual delay, and those of the troubles that can have held it up.
- * What one look has seen counts as the newest until the next, so that no instant goes unjudged.
+ * The newest sample must never be older than the usual delay, and those of the troubles that can
+ * have held it up. What one look has seen counts as the newest until the next, so that no instant
+ * goes unjudged.
  *
  * @returns The faults, and the greatest age in milliseconds with each of the limits that applied.
  */

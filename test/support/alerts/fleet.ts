@@ -1,6 +1,7 @@
 /**
- * Pods for a real Prometheus to scrape. Their traffic is steady, and each value follows from the clock. During an
- * incident requests fail and are slow, orders are lost, backups stop, and a gauge vanishes.
+ * Pods for a real Prometheus to scrape. Their traffic is steady, and each value follows from the
+ * clock. During an incident requests fail and are slow, orders are lost, backups stop, and a gauge
+ * vanishes.
  */
 import { once } from "node:events";
 import { createServer } from "node:http";
@@ -10,7 +11,9 @@ import type { Labels } from "../traffic/write-request.ts";
 
 export const podCount = 12;
 const perSecond = 200;
-/** The upper bounds of the fast and of the slow requests, in seconds: buckets -3 and 1 of schema 0. */
+/**
+ * The upper bounds of the fast and of the slow requests, in seconds: buckets -3 and 1 of schema 0.
+ */
 const bounds = { fast: 0.125, slow: 2 };
 const typeNumbers = { counter: 0, gauge: 1, histogram: 4 };
 const contentType =
@@ -94,7 +97,8 @@ export class Fleet implements Disposable {
       return sum + Math.min(end, now) - begin;
     }, 0);
     const all = (now - this.#startSeconds) * perSecond;
-    // rate() does not extrapolate below 0, so a young total that leaps from a very low rate would read low.
+    // rate() does not extrapolate below 0, so a young total that leaps from a very low rate would
+    // read low.
     const exactlyBad = all * 0.04 + badSeconds * perSecond * 0.25;
     const good = Math.floor(all - exactlyBad);
     const bad = Math.floor(exactlyBad);

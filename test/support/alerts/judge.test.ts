@@ -1,4 +1,7 @@
-/** The judge's functions, given made-up receivers: they must accept the right ones and reject all others. */
+/**
+ * The judge's functions, given made-up receivers: they must accept the right ones and reject all
+ * others.
+ */
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import type { Matrix } from "../prometheus.ts";
@@ -47,7 +50,8 @@ function except(series: Series, first: number, last: number, other: Series): Ser
 const none: Series = () => undefined;
 
 describe("judgeTotals", () => {
-  // Two old counters rise by 10 in each window of 10 s. Their first samples are in the first window.
+  // Two old counters rise by 10 in each window of 10 s. Their first samples are in the first
+  // window.
   const pod: Series = (second) => 5_000 + second;
   const since = (begin: number): Series => {
     return (second) => 2 * (second - begin);
@@ -62,7 +66,8 @@ describe("judgeTotals", () => {
   const withoutGap = then(total, 110, then(spread, 140, plus(-30)));
   const companion = (rate: number) => ({ late: except(none, 100, 130, (at) => rate * (at - 100)) });
   const allAway = { ...away, one: away.other };
-  // The second pod is away when the rule returns, and has its next sample in the window that ends at 180.
+  // The second pod is away when the rule returns, and has its next sample in the window that ends
+  // at 180.
   const awayAtReturn = { ...removed, other: except(pod, 140, 170, none) };
   const afterReturn = (rest: Series): Series => {
     const alone: Series = (second) => second - 150;

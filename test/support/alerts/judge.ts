@@ -1,7 +1,8 @@
 /**
- * Alerts judge the aggregator. One real Prometheus scrapes a fleet, keeps the raw series and writes them to the
- * replicas. A second one has only what the replicas send. Both evaluate the same rules live, at the same times and
- * with the same query offset. The aggregation rules come from `quoratectl rules suggest`.
+ * Alerts judge the aggregator. One real Prometheus scrapes a fleet, keeps the raw series and writes
+ * them to the replicas. A second one has only what the replicas send. Both evaluate the same rules
+ * live, at the same times and with the same query offset. The aggregation rules come from
+ * `quoratectl rules suggest`.
  */
 import assert from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
@@ -24,8 +25,9 @@ export interface JudgeOptions {
   readonly scrapeSeconds: number;
   readonly rangeSeconds: number;
   /**
-   * Seconds that are added to the query offset, for a busy machine. With a margin, totals may trail their inputs by
-   * as much, and rates are not judged where the raw timestamps show that Prometheus itself scraped late.
+   * Seconds that are added to the query offset, for a busy machine. With a margin, totals may trail
+   * their inputs by as much, and rates are not judged where the raw timestamps show that Prometheus
+   * itself scraped late.
    */
   readonly marginSeconds: number;
   /** Runs `quoratectl`, and returns its output. */
@@ -36,7 +38,10 @@ export interface JudgeOptions {
   readonly fleetHost: string;
   /** Further entries of `scrape_configs`. */
   readonly otherJobs?: readonly object[];
-  /** Further alerts by name, which the caller judges. @param offset - What must follow each selector. */
+  /**
+   * Further alerts by name, which the caller judges.
+   * @param offset - What must follow each selector.
+   */
   readonly otherAlerts?: (offset: string) => Readonly<Record<string, string>>;
   readonly raw?: PrometheusOptions;
   readonly results: PrometheusOptions;
@@ -98,7 +103,8 @@ export class Judge implements AsyncDisposable {
     const advice = await suggest(options, fleet);
     await applyRules(options, advice.rules);
     const isOld = /version 2\./.test((await ChildProgram.run(binary, ["--version"])).stdout);
-    // The path of a rule file decides when its groups are evaluated, so both servers read the same file.
+    // The path of a rule file decides when its groups are evaluated, so both servers read the same
+    // file.
     const rules = rulesOf(rangeSeconds, isOld ? advice.offsetSeconds : 0);
     const others = Object.entries(
       options.otherAlerts?.(isOld ? ` offset ${advice.offsetSeconds}s` : "") ?? {},
@@ -121,12 +127,18 @@ export class Judge implements AsyncDisposable {
     return { raw: this.#raw, results: this.#results };
   }
 
-  /** Prometheus 3 stamps an evaluation with the time of its data; with `offset` the stamp is so much later. */
+  /**
+   * Prometheus 3 stamps an evaluation with the time of its data; with `offset` the stamp is so much
+   * later.
+   */
   get shiftMillis(): number {
     return this.#isOld ? this.#advice.offsetSeconds * 1_000 : 0;
   }
 
-  /** Waits until a whole range of results of all pods exists. The verdict covers the time from then on. */
+  /**
+   * Waits until a whole range of results of all pods exists. The verdict covers the time from then
+   * on.
+   */
   async warmUp(): Promise<void> {
     const query = `count(up{job="shop"}) == ${podCount} and on () requests_total{instance=""}`;
     await until(waitMillis, "the first results", async () => {
@@ -168,8 +180,8 @@ export class Judge implements AsyncDisposable {
   }
 
   /**
-   * Fails the scrapes of some pods until the result is disposed of. Rates may lack their share for one range,
-   * and then have it twice for as long as the pods were hidden.
+   * Fails the scrapes of some pods until the result is disposed of. Rates may lack their share for
+   * one range, and then have it twice for as long as the pods were hidden.
    */
   hidePods(count: number): Disposable {
     const beginMillis = Date.now();
@@ -195,7 +207,10 @@ export class Judge implements AsyncDisposable {
     };
   }
 
-  /** Says that the sender reaches no replica until the result is disposed of. Results are then late, but exact. */
+  /**
+   * Says that the sender reaches no replica until the result is disposed of. Results are then late,
+   * but exact.
+   */
   withoutSamples(): Disposable {
     const beginMillis = Date.now() - this.#lagMillis;
     return {
@@ -211,7 +226,9 @@ export class Judge implements AsyncDisposable {
     };
   }
 
-  /** Waits until the rules have been evaluated over the data up to now, and compares both servers. */
+  /**
+   * Waits until the rules have been evaluated over the data up to now, and compares both servers.
+   */
   async verdict(): Promise<{ faults: Fault[]; notes: string[] }> {
     const { binary, scrapeSeconds, rangeSeconds, marginSeconds } = this.#options;
     const { offsetSeconds, rules } = this.#advice;
@@ -262,7 +279,10 @@ export class Judge implements AsyncDisposable {
     return (this.#advice.intervalSeconds + this.#options.scrapeSeconds) * 1_000;
   }
 
-  /** The receiver must have the totals of a metric while it has a rule, and otherwise its input series. */
+  /**
+   * The receiver must have the totals of a metric while it has a rule, and otherwise its input
+   * series.
+   */
   async #judgeCounters(metric: string, { interval }: AggregationRule, lastMillis: number) {
     const selector = (instance: string): string =>
       `{__name__=~"${metric}(_bucket|_count|_sum)?",instance${instance}}`;
@@ -313,8 +333,8 @@ export class Judge implements AsyncDisposable {
       return { metric: changedMetric, beginMillis, endMillis, lower, upper };
     };
     return this.#withoutRule.flatMap(({ beginMillis, endMillis }) => [
-      // Of the four windows in a range, the old and the new series may each lack or repeat one. A new total may also
-      // begin with an empty window.
+      // Of the four windows in a range, the old and the new series may each lack or repeat one. A
+      // new total may also begin with an empty window.
       excuse(beginMillis, 2 / 4, 6 / 4),
       excuse(endMillis, 1 / 4, 6 / 4),
       // A total that moves when it is little older than a window restarts with an extra 0.

@@ -1,4 +1,7 @@
-/** The alerting and recording rules that both Prometheus servers evaluate over the series of the fleet. */
+/**
+ * The alerting and recording rules that both Prometheus servers evaluate over the series of the
+ * fleet.
+ */
 
 export interface Rule {
   readonly name: string;
@@ -9,7 +12,10 @@ export interface Rule {
   readonly rangeSeconds: number;
 }
 
-/** @param offsetSeconds - An `offset` for each selector, for a Prometheus without `rule_query_offset`. */
+/**
+ * @param offsetSeconds - An `offset` for each selector, for a Prometheus without
+ *   `rule_query_offset`.
+ */
 export function rulesOf(rangeSeconds: number, offsetSeconds = 0): readonly Rule[] {
   const offset = offsetSeconds === 0 ? "" : ` offset ${offsetSeconds}s`;
   const rate = (selector: string, by = "job", ranges = 1): string =>
@@ -33,7 +39,8 @@ export function rulesOf(rangeSeconds: number, offsetSeconds = 0): readonly Rule[
     BackupIsOld: `time() - ${offsetSeconds} - max by (job) (backup_timestamp_seconds${offset}) > ${rangeSeconds}`,
     WorkersAreAbsent: `absent(workers{job="shop"}${offset})`,
   };
-  // This alert keeps the started orders raw, so a rule for the completed ones makes OrdersFail mix both kinds.
+  // This alert keeps the started orders raw, so a rule for the completed ones makes OrdersFail mix
+  // both kinds.
   const podIsBusy = `${rate("orders_started_total", "instance")} > 1000`;
   const rule = (kind: Rule["kind"], name: string, expr: string, forSeconds = 0): Rule => {
     const ranges = [...expr.matchAll(/\[(\d+)s\]/g)].map(([, seconds]) => Number(seconds));
@@ -49,7 +56,9 @@ export function rulesOf(rangeSeconds: number, offsetSeconds = 0): readonly Rule[
   ];
 }
 
-/** The content of a Prometheus rule file. The series `evaluated` shows when the group was evaluated. */
+/**
+ * The content of a Prometheus rule file. The series `evaluated` shows when the group was evaluated.
+ */
 export function ruleFileOf(rules: readonly Rule[]): string {
   const all = rules.map(({ name, kind, expr, forSeconds }) =>
     kind === "rate" ? { record: name, expr } : { alert: name, expr, for: `${forSeconds}s` },

@@ -1,4 +1,7 @@
-/** Two minutes under the judge at shortened intervals: an incident, a killed leader and a change of rules. */
+/**
+ * Two minutes under the judge at shortened intervals: an incident, a killed leader and a change of
+ * rules.
+ */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { TestContext } from "node:test";

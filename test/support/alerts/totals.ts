@@ -1,13 +1,17 @@
 /**
- * What totals must be, from the raw counters alone. In each window a total rises by exactly the increase of its
- * input series, which are those that differ from it only in `instance`. The manual's exceptions are:
+ * What totals must be, from the raw counters alone. In each window a total rises by exactly the
+ * increase of its input series, which are those that differ from it only in `instance`. The
+ * manual's exceptions are:
  *
- * - A total begins at 0, and its first window may lack the increase up to the first sample of each input in it.
- * - It has no results while its rule is removed. When that returns, it begins anew, at 0 or at its last value.
- *   Each input counts from its first sample after that, even if it has missed the first windows.
+ * - A total begins at 0, and its first window may lack the increase up to the first sample of each
+ *   input in it.
+ * - It has no results while its rule is removed. When that returns, it begins anew, at 0 or at its
+ *   last value. Each input counts from its first sample after that, even if it has missed the first
+ *   windows.
  * - It may restart from 0 when shards move.
- * - The increase of an input that has missed scrapes counts with its next sample, or else lies within the gap, in
- *   a companion. A total and its companions are judged together. The total itself never leads its inputs.
+ * - The increase of an input that has missed scrapes counts with its next sample, or else lies
+ *   within the gap, in a companion. A total and its companions are judged together. The total
+ *   itself never leads its inputs.
  */
 import type { Matrix } from "../prometheus.ts";
 import type { Fault, Span } from "./verdicts.ts";
@@ -28,7 +32,10 @@ export interface TotalsOptions {
 
 type Points = readonly (readonly [atMillis: number, value: number])[];
 
-/** @param inputs - Counters that never reset. @returns The faults, and the number of results compared. */
+/**
+ * @param inputs - Counters that never reset.
+ * @returns The faults, and the number of results compared.
+ */
 export function judgeTotals(inputs: Matrix, totals: Matrix, options: TotalsOptions) {
   const groups = new Map<string, Points[]>([...totals.keys()].map((each) => [totalOf(each), []]));
   const companions = [...totals].filter(([labels]) => labels !== totalOf(labels));
@@ -134,7 +141,8 @@ function riseOf(
   resultMillis: number | undefined,
   { scrapeMillis, withoutRule }: TotalsOptions,
 ) {
-  // `ahead` is of the gaps that span the window's end. Companions may have their increase up to one window later.
+  // `ahead` is of the gaps that span the window's end. Companions may have their increase up to one
+  // window later.
   const rise = { least: 0, most: 0, ahead: 0, newestMillis: -Infinity };
   for (const points of inputs) {
     for (const [index, [at, value]] of points.entries()) {

@@ -1,4 +1,7 @@
-/** Compares the rules of the two Prometheus servers. All times are timestamps of samples and evaluations. */
+/**
+ * Compares the rules of the two Prometheus servers. All times are timestamps of samples and
+ * evaluations.
+ */
 import type { Matrix, Prometheus } from "../prometheus.ts";
 import type { Rule } from "./rules.ts";
 
@@ -19,9 +22,15 @@ export interface Excuse extends Span {
   /** The bounds of a rate, as multiples of the raw rates at about that time. */
   readonly lower: number;
   readonly upper: number;
-  /** Whether results are only late. That excuses alerts too, and nothing in hindsight. @default false */
+  /**
+   * Whether results are only late. That excuses alerts too, and nothing in hindsight.
+   * @default false
+   */
   readonly isLate?: boolean;
-  /** Whether scrapes failed. In hindsight, results then have the rate that the raw data show only afterwards. */
+  /**
+   * Whether scrapes failed. In hindsight, results then have the rate that the raw data show only
+   * afterwards.
+   */
   readonly isGap?: boolean;
 }
 
@@ -32,7 +41,10 @@ export interface Terms {
   /** How far a result may trail the raw data that it stands for: a window and a scrape interval. */
   readonly lagMillis: number;
   readonly excuses: readonly Excuse[];
-  /** The evaluations in which the raw data have no rate, although the pods had an incident in its range. */
+  /**
+   * The evaluations in which the raw data have no rate, although the pods had an incident in its
+   * range.
+   */
   readonly blindMillis: readonly number[];
 }
 
@@ -99,8 +111,9 @@ export function judgeAlert(
     excuses.some(({ isLate, beginMillis, endMillis }) => {
       return isLate === true && at >= beginMillis && at <= endMillis + rule.forSeconds * 1_000;
     });
-  // A sum has the last sample of any pod before an outage and the first after it, so it can keep its rate while no
-  // pod has one. The raw alert then resolves during the incident, and waits for its `for` again.
+  // A sum has the last sample of any pod before an outage and the first after it, so it can keep
+  // its rate while no pod has one. The raw alert then resolves during the incident, and waits for
+  // its `for` again.
   const isBlind = (at: number): boolean =>
     rule.rangeSeconds > 0 &&
     blindMillis.some((blind) => at >= blind && at <= blind + rule.forSeconds * 1_000);
@@ -155,7 +168,8 @@ export function judgeRate(
       const own = excusesAt(at);
       const lower = own.reduce((share, each) => share * each.lower, 1 - tolerance);
       const upper = Math.max(1 + tolerance, ...own.map((each) => each.upper));
-      // The cause may have made the raw rate dip, while a total has the average since the cause began.
+      // The cause may have made the raw rate dip, while a total has the average since the cause
+      // began.
       const rangeMillis = own.length > 0 ? rule.rangeSeconds * 1_000 : 0;
       const since = Math.min(at - rangeMillis, ...own.map(({ beginMillis }) => beginMillis));
       const gaps = own.filter(({ isGap }) => isGap === true && isHindsight === true);

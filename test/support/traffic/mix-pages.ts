@@ -38,7 +38,9 @@ export function histogramsOf(application: number): readonly string[] {
   );
 }
 
-/** The metrics of a runtime, and three histograms of four routes: 168 series that begin with `app_`. */
+/**
+ * The metrics of a runtime, and three histograms of four routes: 168 series that begin with `app_`.
+ */
 export function applicationPage(application: number): Page {
   const own = histogramsOf(application).flatMap((name) =>
     times(4, (at) => {

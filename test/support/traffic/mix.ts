@@ -1,7 +1,8 @@
 /**
- * What the Prometheus of a Kubernetes cluster sends by remote write 1.0. A quarter of the series are histograms of
- * applications, which the rules sum; a fifth are cAdvisor's, and the rest are exporters'. There are over 900 names.
- * Series are spread over several queues, and come with exemplars, metadata and staleness markers.
+ * What the Prometheus of a Kubernetes cluster sends by remote write 1.0. A quarter of the series
+ * are histograms of applications, which the rules sum; a fifth are cAdvisor's, and the rest are
+ * exporters'. There are over 900 names. Series are spread over several queues, and come with
+ * exemplars, metadata and staleness markers.
  *
  * The same clock gives the same bytes.
  */
@@ -77,7 +78,9 @@ interface Target {
 
 /** Makes the requests of one scrape interval after the other. */
 export class Mix {
-  /** How many series the sums without `instance`, `node` and `pod` have, and how many of those grow. */
+  /**
+   * How many series the sums without `instance`, `node` and `pod` have, and how many of those grow.
+   */
   readonly sums: { readonly all: number; readonly growing: number };
   /** Called for each scrape of a pod but its first. */
   onIncrease: ((increase: Increase) => void) | undefined;
@@ -128,7 +131,8 @@ export class Mix {
   }
 
   /**
-   * Scrapes each target once. Samples that do not fill a request wait for the next scrape, or for {@link Mix.rest}.
+   * Scrapes each target once. Samples that do not fill a request wait for the next scrape, or for
+   * {@link Mix.rest}.
    *
    * @param clock - Gives the time in milliseconds when that share of the interval is over.
    */

@@ -3,7 +3,8 @@
  * Prometheus has the raw series, another one what the aggregator made of them.
  *
  * A window is [start, end) and its result is stamped `end`, so raw series are read at `end - 1 ms`.
- * Everything must be equal in every window, also where there is no value. Only a mean may differ, in its last bits.
+ * Everything must be equal in every window, also where there is no value. Only a mean may differ,
+ * in its last bits.
  */
 import assert from "node:assert/strict";
 import { setTimeout as pause } from "node:timers/promises";
@@ -45,7 +46,9 @@ const originals = `{pod!="",__name__!="${dropped}"}`;
 export interface Windows extends Steps {
   /** Divides half a window, and is at most the time between two samples of a series. */
   readonly resolutionMillis: number;
-  /** The rules' own lateness, if they have one: their results go with a flush that is so much later. */
+  /**
+   * The rules' own lateness, if they have one: their results go with a flush that is so much later.
+   */
   readonly latenessMillis?: number;
 }
 

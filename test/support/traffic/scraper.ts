@@ -30,8 +30,8 @@ export interface ScraperOptions {
   /** How many scrapes a pod lives for, and runs for between restarts, on average; even. */
   readonly lifeScrapes: number;
   /**
-   * The time from which all series have the external label `region`. No staleness marker ends the old
-   * series.
+   * The time from which all series have the external label `region`. No staleness marker ends the
+   * old series.
    */
   readonly relabelMillis?: number;
 }

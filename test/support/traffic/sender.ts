@@ -17,7 +17,9 @@ export interface SenderOptions extends Omit<ScraperOptions, "metrics"> {
   /** The longest that it keeps a sample, so that others may overtake it. */
   readonly delayMillis: number;
   readonly aggregatorUrl: string;
-  /** The URL of Prometheus; undefined if the aggregator has to reject all of this sender's samples. */
+  /**
+   * The URL of Prometheus; undefined if the aggregator has to reject all of this sender's samples.
+   */
   readonly prometheusUrl: string | undefined;
 }
 
@@ -63,7 +65,10 @@ export class Sender {
   }
 }
 
-/** Repeats after status 503, as senders do. @throws AssertionError for another than the expected status. */
+/**
+ * Repeats after status 503, as senders do.
+ * @throws AssertionError for another than the expected status.
+ */
 export async function deliver(
   url: string,
   message: Uint8Array,

@@ -58,7 +58,9 @@ async function addUser(
   }
 }
 
-/** Switches users on. The agent's has the least rights that the manual names. @returns Its flags. */
+/**
+ * Switches users on. The agent's has the least rights that the manual names. @returns Its flags.
+ */
 async function enableUsers(client: Client, passwordFile: string): Promise<readonly string[]> {
   await addUser(client, "root", {});
   await addUser(client, "agent", {

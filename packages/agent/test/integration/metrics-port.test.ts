@@ -1,4 +1,6 @@
-/** What the port of `--metrics-address` shows. `test/access` tries it with users and credentials. */
+/**
+ * What the port of `--metrics-address` shows. `test/access` tries it with users and credentials.
+ */
 import assert from "node:assert/strict";
 import { createServer } from "node:net";
 import { join } from "node:path";

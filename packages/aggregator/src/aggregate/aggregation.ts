@@ -9,8 +9,8 @@
  * up{pod="1"}                        no row: passes through, or is dropped
  * ```
  *
- * Results depend only on the samples and the rules, not on this process or its clock. So all replicas
- * that apply the same log have the same results.
+ * Results depend only on the samples and the rules, not on this process or its clock. So all
+ * replicas that apply the same log have the same results.
  */
 import type { Plan } from "@quorate/planner";
 import { type NativeHistogram, type SeriesKey, staleMarker } from "@quorate/samples";
@@ -64,14 +64,17 @@ export class Aggregation {
   readonly outputs: OutputSet;
   readonly binder: Binder;
   readonly tracker: Tracker;
-  /** How many native histograms among the results were not the plain sum of their inputs, by cause. */
+  /**
+   * How many native histograms among the results were not the plain sum of their inputs, by cause.
+   */
   readonly adjustedHistograms: Record<HistogramAdjustment, number> = {
     bucket_limit: 0,
     mixed_buckets: 0,
     restart: 0,
   };
   /**
-   * Whether {@link Aggregation.close} is scanning the input series, which must not change during the scan.
+   * Whether {@link Aggregation.close} is scanning the input series, which must not change during
+   * the scan.
    */
   isScanning = false;
 
@@ -118,7 +121,10 @@ export class Aggregation {
     return Math.min(...this.outputs.groups.map(({ closedMillis }) => closedMillis));
   }
 
-  /** The oldest window, of any length, that ends by `closableMillis` of its length and is not closed. */
+  /**
+   * The oldest window, of any length, that ends by `closableMillis` of its length and is not
+   * closed.
+   */
   nextDue(closableMillis: (windowMillis: number) => number): FlushWindow | undefined {
     let due: FlushWindow | undefined;
     for (const windowMillis of this.outputs.schedules.keys()) {
@@ -155,15 +161,16 @@ export class Aggregation {
    */
   *prepareClose(windowMillis: number, endMillis: number): Generator<undefined> {
     const { groups } = this.outputs.scheduleOf(windowMillis);
-    // Series may be about to get their first output here, and checkpoints hold no group without one.
+    // Series may be about to get their first output here, and checkpoints hold no group without
+    // one.
     if (groups.length === 0) yield* this.tracker.refreshBindings(endMillis);
     for (const group of groups) yield* this.tracker.refreshBindings(endWith(group, endMillis));
   }
 
   /**
    * Closes the windows that are flushed at `endMillis`, which must come from {@link
-   * Aggregation.nextEnd}, and emits their results. From the first step on, further samples for these
-   * windows are late.
+   * Aggregation.nextEnd}, and emits their results. From the first step on, further samples for
+   * these windows are late.
    *
    * @param slowReachedMillis - The newest timestamp from senders that are late, or about to be.
    * @param hasCompanions - Whether all receivers can use the series of `companions.ts`.
@@ -212,7 +219,8 @@ export class Aggregation {
         }
       }
     }
-    // Staleness markers come last: only now is it known whether another output continues the series.
+    // Staleness markers come last: only now is it known whether another output continues the
+    // series.
     for (const each of ended) {
       this.#markStale(each, emit);
       if (--left <= 0) left = (yield) ?? outputsPerSlice;
@@ -220,7 +228,8 @@ export class Aggregation {
   }
 
   /**
-   * Removes input series and outputs whose last sample is more than `--series-ttl` before `closedMillis`.
+   * Removes input series and outputs whose last sample is more than `--series-ttl` before
+   * `closedMillis`.
    *
    * @param endedMillis - Input series with a staleness marker before this time are removed too.
    */
@@ -229,7 +238,8 @@ export class Aggregation {
     const { groups } = this.outputs;
     const delayMillis = Math.max(0, ...groups.map((group) => group.delayMillis));
     const beforeMillis = closedMillis - delayMillis - this.options.seriesTtlMillis;
-    // Open windows of `growth-statistics` refer to series by row, so those rows cannot be reused yet.
+    // Open windows of `growth-statistics` refer to series by row, so those rows cannot be reused
+    // yet.
     const referringMillis = groups
       .filter(({ levels: [outputs = []] }) => [...outputs].some(refersToRows))
       .reduce((min, group) => Math.min(min, group.closedMillis), beforeMillis);
@@ -247,10 +257,13 @@ export class Aggregation {
     yield* this.outputs.forget(beforeMillis, this.options.seriesTtlMillis);
   }
 
-  /** Tells the tracker how far back it needs the history of samples. Call it after adding groups or closing windows. */
+  /**
+   * Tells the tracker how far back it needs the history of samples. Call it after adding groups or
+   * closing windows.
+   */
   noteClosed(): void {
-    // The history checks its capacity only when it wraps, perhaps just after a close, so it gets a spare
-    // window.
+    // The history checks its capacity only when it wraps, perhaps just after a close, so it gets a
+    // spare window.
     const starts = this.outputs.groups.map((group) => group.closedMillis - group.windowMillis);
     this.tracker.historyMillis = starts.length === 0 ? -Infinity : Math.min(...starts);
   }
@@ -266,8 +279,8 @@ export class Aggregation {
 
   #resultsOf(level: number, emit: Emit, end: Results["end"], hasCompanions: boolean): Results {
     const { ownership, seriesTtlMillis } = this.options;
-    // A window that began before the first sample ever ingested is not sent, since its result would be
-    // partial.
+    // A window that began before the first sample ever ingested is not sent, since its result would
+    // be partial.
     const wants = ({ lastKey }: Output, startMillis: number): boolean =>
       startMillis >= this.tracker.beganMillis && ownership.owns(lastKey, startMillis);
     return {
@@ -312,9 +325,9 @@ function refersToRows({ plan }: Output): boolean {
 }
 
 /**
- * The ends of a group's windows that go into the flush at `flushMillis`. That is usually one window.
- * After a change of rules, windows can be held back while the old rule waits for late samples (see
- * `Hold`); they then go into one flush together.
+ * The ends of a group's windows that go into the flush at `flushMillis`. That is usually one
+ * window. After a change of rules, windows can be held back while the old rule waits for late
+ * samples (see `Hold`); they then go into one flush together.
  */
 function endsOf(group: WindowGroup, beforeMillis: number, flushMillis: number): readonly number[] {
   const { windowMillis, closedMillis, hold = [0, -Infinity] } = group;
@@ -328,12 +341,18 @@ function endsOf(group: WindowGroup, beforeMillis: number, flushMillis: number): 
   return lastMillis > closedMillis ? [...ends, lastMillis] : [];
 }
 
-/** Whether `other` keeps writing the series `key` that another output has ended, so no marker is due. */
+/**
+ * Whether `other` keeps writing the series `key` that another output has ended, so no marker is
+ * due.
+ */
 function continues(other: Output, key: SeriesKey, endMillis: number): boolean {
   return other.keys.includes(key) && (isToCome(other, endMillis) || other.shows(key));
 }
 
-/** An output that lags, or has a longer window or lateness, has not closed up to this time, and may still have a result. */
+/**
+ * An output that lags, or has a longer window or lateness, has not closed up to this time, and may
+ * still have a result.
+ */
 function isToCome(output: Output, endMillis: number): boolean {
   const hasBegun = output.isActive || output.firstEndMillis - output.plan.windowMillis < endMillis;
   return output.closedMillis < endMillis && hasBegun;

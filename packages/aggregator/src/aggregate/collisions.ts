@@ -1,9 +1,10 @@
 /**
- * Finds collisions: output series with the same labels that come from different rules or groups. Their
- * inputs are merged, or a receiver keeps only one of the series, so the operator gets a warning.
+ * Finds collisions: output series with the same labels that come from different rules or groups.
+ * Their inputs are merged, or a receiver keeps only one of the series, so the operator gets a
+ * warning.
  *
- * The search runs outside the path of samples and changes nothing. It matches rules only for bindings
- * whose outputs may collide, and only once for each binding.
+ * The search runs outside the path of samples and changes nothing. It matches rules only for
+ * bindings whose outputs may collide, and only once for each binding.
  */
 import { fedPlanOf, type Plan, resultKeysOf } from "@quorate/planner";
 import { keepsLabel, prometheusMetric, resultLabels } from "@quorate/rules";
@@ -31,18 +32,23 @@ interface Sender {
 }
 
 const maxWarnings = 10;
-/** An input series is searched if its last sample is this recent, or within one window if that is longer. */
+/**
+ * An input series is searched if its last sample is this recent, or within one window if that is
+ * longer.
+ */
 const recentMillis = 60_000;
 /** The amount of work after which the event loop gets a turn. Looking at one row counts 1. */
 const workPerSlice = 200_000;
 
 /**
- * Caches the source of each output of a binding. A change of rules creates new bindings, so no entry
- * goes stale.
+ * Caches the source of each output of a binding. A change of rules creates new bindings, so no
+ * entry goes stale.
  */
 const knownSources = new WeakMap<Binding, readonly Source[]>();
 
-/** Returns up to ten warnings about collisions among the input series that are active at `atMillis`. */
+/**
+ * Returns up to ten warnings about collisions among the input series that are active at `atMillis`.
+ */
 export function* findCollisions(
   aggregation: Aggregation,
   atMillis: number,

@@ -1,6 +1,7 @@
 /**
- * Writes the increases of gaps at their true times. A total cannot take them, since its results for those times
- * are sent. But receivers accept a new series that lies in the past, and `sum(rate())` adds both:
+ * Writes the increases of gaps at their true times. A total cannot take them, since its results for
+ * those times are sent. But receivers accept a new series that lies in the past, and `sum(rate())`
+ * adds both:
  *
  * ```text
  * pod a                         100   110   120   130   140   150
@@ -9,8 +10,9 @@
  * x_total{pod="quorate-late-1"}   0    10    20    30               sent with the 50
  * ```
  *
- * This *companion* differs from its total only in a label that the rule removes, so every query that the rule
- * preserves adds it up. It starts from 0, and ends with a staleness marker. A later gap uses it again.
+ * This *companion* differs from its total only in a label that the rule removes, so every query
+ * that the rule preserves adds it up. It starts from 0, and ends with a staleness marker. A later
+ * gap uses it again.
  *
  * Functions of a range ignore markers, and `irate()` would go on showing the last slope. So a
  * companion repeats its last value a millisecond later.
@@ -80,7 +82,10 @@ export function countOwnLabels({ bytes, begin, end }: SeriesRef): number {
   return count;
 }
 
-/** Records in which closed windows a late increase would have counted: that of its sample, or all of a gap. */
+/**
+ * Records in which closed windows a late increase would have counted: that of its sample, or all of
+ * a gap.
+ */
 export function noteLate(window: Window, gap: Gap, hasGap: boolean): void {
   const windowMillis = window.period.endMillis - window.period.startMillis;
   const last = Math.floor(gap.toMillis / windowMillis);
@@ -89,7 +94,8 @@ export function noteLate(window: Window, gap: Gap, hasGap: boolean): void {
 }
 
 /**
- * Adds to a window the part of its gaps that falls after the last result, and emits the rest in a companion.
+ * Adds to a window the part of its gaps that falls after the last result, and emits the rest in a
+ * companion.
  *
  * @returns The new {@link CompanionContext.ends}; undefined if nothing was done.
  */
@@ -163,7 +169,10 @@ function removedLabelOf({ gaps, fedKey }: Window, context: CompanionContext): st
   return found;
 }
 
-/** The gaps at the times at which the total would have shown them; undefined if those are not all known. */
+/**
+ * The gaps at the times at which the total would have shown them; undefined if those are not all
+ * known.
+ */
 function partsOf(
   { gaps, late }: Window,
   atMillis: number,

@@ -1,7 +1,8 @@
 /**
- * Tells whether a window has all its samples before its lateness is over. That can be known for scraped
- * series: each has a usual interval, so it has either delivered its last sample of the window or not.
- * It cannot be known for deltas and StatsD, which are sent whenever something happens.
+ * Tells whether a window has all its samples before its lateness is over. That can be known for
+ * scraped series: each has a usual interval, so it has either delivered its last sample of the
+ * window or not. It cannot be known for deltas and StatsD, which are sent whenever something
+ * happens.
  */
 import { seriesFlags, SeriesState } from "../series/series-state.ts";
 import type { Aggregation } from "./aggregation.ts";

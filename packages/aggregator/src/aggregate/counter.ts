@@ -1,12 +1,14 @@
 /**
  * The state of an input counter, and its increase from one sample to the next.
  *
- * The state is a baseline, which is the last finite value, and two flags. An increase is the new value
- * minus the baseline. A value below the baseline is a counter reset, as in PromQL, and counts in full.
+ * The state is a baseline, which is the last finite value, and two flags. An increase is the new
+ * value minus the baseline. A value below the baseline is a counter reset, as in PromQL, and counts
+ * in full.
  *
- * The first value of a series needs more care. It may hold years of counting, as when a sender adds a
- * label to all its series, or a few seconds, as in a new pod. It counts only with a recent start time, which
- * all counters of a process share. A guess from the values would differ between them, and so distort their ratios.
+ * The first value of a series needs more care. It may hold years of counting, as when a sender adds
+ * a label to all its series, or a few seconds, as in a new pod. It counts only with a recent start
+ * time, which all counters of a process share. A guess from the values would differ between them,
+ * and so distort their ratios.
  *
  * ```text
  * sample                 state afterwards            increase
@@ -18,8 +20,8 @@
  *         ago            then baseline 900           900
  * ```
  *
- * `tracker.ts` keeps this state in the series table, and `feeds/series-feeder.ts` on the heap. Both change it
- * only through the functions here.
+ * `tracker.ts` keeps this state in the series table, and `feeds/series-feeder.ts` on the heap. Both
+ * change it only through the functions here.
  */
 import { increaseOfHistogram, type NativeHistogram, noBuckets } from "@quorate/samples";
 import { seriesFlags, type SeriesState } from "../series/series-state.ts";
@@ -48,7 +50,8 @@ export function increaseOf(before: CounterState, value: number, atMillis: number
  * The increase for a rule that says itself whether first values count, as vmagent's `total` and
  * `total_prometheus` do.
  *
- * @param isSettled - Whether `--settling` has passed, so that a series that first appears now is new.
+ * @param isSettled - Whether `--settling` has passed, so that a series that first appears now is
+ *   new.
  */
 export function plainIncreaseOf(
   { baseline }: CounterState,

@@ -2,8 +2,8 @@
  * A sum that does not depend on the order of its addends, up to a precision of about 100 bits.
  *
  * A result must not depend on the order in which samples arrive. With plain addition it would:
- * `0.1 + 0.2 + 0.3` and `0.3 + 0.2 + 0.1` differ in the last bit. So what each addition rounds off is
- * kept as a second number (Knuth's TwoSum).
+ * `0.1 + 0.2 + 0.3` and `0.3 + 0.2 + 0.1` differ in the last bit. So what each addition rounds off
+ * is kept as a second number (Knuth's TwoSum).
  */
 export interface ExactSum {
   high: number;

@@ -3,7 +3,10 @@ import type { NativeHistogram, SeriesKey } from "@quorate/samples";
 /** An increase of one series that began to build up before its window. */
 export interface Gap {
   readonly increase: number;
-  /** The increase of a native histogram, and the identity of its series; undefined and empty for a counter. */
+  /**
+   * The increase of a native histogram, and the identity of its series; undefined and empty for a
+   * counter.
+   */
   readonly histogram: NativeHistogram | undefined;
   readonly series: SeriesKey;
   /** The timestamps of the two samples between which the counter has increased. */
@@ -15,7 +18,9 @@ export interface Gap {
   readonly isLate: boolean;
 }
 
-/** A gap apart from its increase. The counters of one target have the same, and share the object. */
+/**
+ * A gap apart from its increase. The counters of one target have the same, and share the object.
+ */
 export type GapTimes = Omit<Gap, "increase">;
 
 /** The times of recent gaps, by their end. */
@@ -24,12 +29,14 @@ const recent = Array<GapTimes | undefined>(251).fill(undefined);
 const width = 3;
 
 /**
- * The gaps of one window, by row. After an outage every series has one, so a gap takes three cells of a hash
- * table and no object of its own: a fifth of the memory of a `Map`.
+ * The gaps of one window, by row. After an outage every series has one, so a gap takes three cells
+ * of a hash table and no object of its own: a fifth of the memory of a `Map`.
  */
 export class GapTable {
   size = 0;
-  /** Each slot holds a row, an increase and the times. A deleted gap leaves its row, without times. */
+  /**
+   * Each slot holds a row, an increase and the times. A deleted gap leaves its row, without times.
+   */
   #cells: (number | GapTimes | undefined)[] = emptyCells(4);
   #usedSlots = 0;
 

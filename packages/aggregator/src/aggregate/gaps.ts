@@ -11,7 +11,10 @@ import { type Gap, GapTable } from "./gap-table.ts";
 import { sumOfActive } from "./histogram-total.ts";
 import type { Window } from "./kinds/accumulator.ts";
 
-/** A sample is overdue when the time since the one before it is this many of the series' usual intervals. */
+/**
+ * A sample is overdue when the time since the one before it is this many of the series' usual
+ * intervals.
+ */
 const overdueIntervals = 1.5;
 /** The shares of an integer increase are rounded to multiples of `1 / fractions`. */
 const fractions = 1_024;
@@ -33,7 +36,10 @@ export function intervalAtGap(windows: readonly Window[], row: number, atMillis:
   return window?.gaps?.timesOf(row)?.intervalMillis ?? 0;
 }
 
-/** Whether a gap reaches into a window from before it. A series that has returned in the window has no second one. */
+/**
+ * Whether a gap reaches into a window from before it. A series that has returned in the window has
+ * no second one.
+ */
 export function isFirstGap(
   window: Window,
   row: number,
@@ -92,7 +98,8 @@ export function countAtOnce({ gaps, accumulator, period }: Window): void {
 }
 
 /**
- * A share of an increase. The shares of an integer sum to it exactly, and keep its ratio to other increases.
+ * A share of an increase. The shares of an integer sum to it exactly, and keep its ratio to other
+ * increases.
  */
 export function shareOf(increase: number, share: number): number {
   const isExact = share < 1 && Number.isInteger(increase * fractions);

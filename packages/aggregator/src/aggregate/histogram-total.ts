@@ -1,8 +1,9 @@
 /**
  * Sums of native histograms, and their running total.
  *
- * A sum is as coarse as its coarsest part, and a total contains all that it has ever counted. So once the
- * increases are finer than the total, the total restarts from 0, which `rate()` treats as a counter reset:
+ * A sum is as coarse as its coarsest part, and a total contains all that it has ever counted. So
+ * once the increases are finer than the total, the total restarts from 0, which `rate()` treats as
+ * a counter reset:
  *
  * ```text
  * window                 1      2      3      4
@@ -11,7 +12,8 @@
  * count of the total    10     20   0 10     20
  * ```
  *
- * Each decision follows from a window's increases and from `OutputTotals`, so replicas decide alike.
+ * Each decision follows from a window's increases and from `OutputTotals`, so replicas decide
+ * alike.
  */
 import { type NativeHistogram, sumOfHistograms } from "@quorate/samples";
 import { canAddHistograms, isFinerHistogram } from "@quorate/samples/internal";
@@ -20,8 +22,8 @@ import { canAddHistograms, isFinerHistogram } from "@quorate/samples/internal";
 export const maxBuckets = 1_024;
 
 /**
- * A total restarts for finer buckets at most once in this many windows. The resolution of OTLP's deltas can
- * change with every window, and each reset costs the receiver a sample and a chunk.
+ * A total restarts for finer buckets at most once in this many windows. The resolution of OTLP's
+ * deltas can change with every window, and each reset costs the receiver a sample and a chunk.
  */
 export const windowsBetweenRestarts = 10;
 
@@ -35,8 +37,8 @@ export function hasMixedBuckets(histograms: readonly NativeHistogram[]): boolean
 }
 
 /**
- * Adds up at least one histogram. Histograms without observations do not lower the resolution. Custom
- * buckets cannot be added to exponential ones, and are left out if there are both.
+ * Adds up at least one histogram. Histograms without observations do not lower the resolution.
+ * Custom buckets cannot be added to exponential ones, and are left out if there are both.
  */
 export function sumOfActive(histograms: readonly NativeHistogram[]): NativeHistogram {
   const active = withoutIdle(histograms);

@@ -28,9 +28,15 @@ export interface Arrival {
   readonly tenant: string;
   /** The aggregator's time when the batch was received. */
   readonly receivedMillis: number;
-  /** Whether the sender may send the batch again. False for StatsD, whose samples have no timestamps. */
+  /**
+   * Whether the sender may send the batch again. False for StatsD, whose samples have no
+   * timestamps.
+   */
   readonly canRepeat: boolean;
-  /** The value of {@link Sample.mayBeCopy}, which only changes the cause reported for a dropped sample. */
+  /**
+   * The value of {@link Sample.mayBeCopy}, which only changes the cause reported for a dropped
+   * sample.
+   */
   readonly mayBeCopy?: boolean | undefined;
 }
 
@@ -49,10 +55,16 @@ export interface IngestResult {
   readonly rejectedExemplars: number;
   /** The samples of the batch that are forwarded unchanged. */
   readonly passThrough: BatchSelection;
-  /** The offsets at which each run of series with a row begins and ends. No other series changes the state. */
+  /**
+   * The offsets at which each run of series with a row begins and ends. No other series changes the
+   * state.
+   */
   readonly tracked: readonly number[];
   readonly newSeries: number;
-  /** The newest timestamp in the batch, apart from those rejected as future; -Infinity if there is none. */
+  /**
+   * The newest timestamp in the batch, apart from those rejected as future; -Infinity if there is
+   * none.
+   */
   readonly newestMillis: number;
   /** The oldest timestamp of a new sample that a rule aggregates; Infinity if there is none. */
   readonly oldestMillis: number;
@@ -62,7 +74,10 @@ export interface IngestResult {
 
 /** How far a timestamp may be ahead of the aggregator's clock before its sample is rejected. */
 const maxFutureMillis = 600_000;
-/** The most rows of one series that are merged. Each of its samples reads them all until they are forgotten. */
+/**
+ * The most rows of one series that are merged. Each of its samples reads them all until they are
+ * forgotten.
+ */
 const maxNamesakes = 100;
 
 /** Ingests batches: looks up each series' row and binding, and hands its samples to the tracker. */
@@ -72,8 +87,8 @@ export class Ingester {
   readonly #series = new SeriesRef();
   readonly #sample = new Sample();
   /**
-   * Series without a row that got a staleness marker because a new rule drops them, by the cut-over of that rule. A
-   * series can be dropped again by a later rule, and then needs another marker.
+   * Series without a row that got a staleness marker because a new rule drops them, by the cut-over
+   * of that rule. A series can be dropped again by a later rule, and then needs another marker.
    */
   readonly #ended = new Map<number, SeriesIndex>();
   /** The next fields are scratch state for the batch and the series that are being ingested. */
@@ -82,7 +97,9 @@ export class Ingester {
   #oldestMillis = Infinity;
   #share = { use: whole.use, fromMillis: -Infinity, untilMillis: Infinity };
   #row = absent;
-  /** How many samples of the current series have not been rejected. Repeated ones count as accepted. */
+  /**
+   * How many samples of the current series have not been rejected. Repeated ones count as accepted.
+   */
   #notRejected = 0;
   /** Whether the last sample was accepted, and no rule can match its metric name. */
   #isUntouched = false;
@@ -133,7 +150,8 @@ export class Ingester {
       const isTooLong = !this.#begin(batch, index, notes);
       const isNew = this.#row === absent;
       const type = notes.kind === "gauge" && !canRepeat ? "level" : notes.kind;
-      // Remote write 1.0 carries exemplars as series without samples, after the samples of their scrape.
+      // Remote write 1.0 carries exemplars as series without samples, after the samples of their
+      // scrape.
       if (at === end && passesUntimed && !isTooLong) {
         const atMillis = at > 0 ? (numbers[2 * at - 2] ?? 0) : receivedMillis;
         if (binder.select(series, type, atMillis).isPassedThrough) passThrough.keepSeries(index);
@@ -193,7 +211,9 @@ export class Ingester {
     };
   }
 
-  /** Whether this instance is the one that passes the batch's samples with this timestamp through. */
+  /**
+   * Whether this instance is the one that passes the batch's samples with this timestamp through.
+   */
   #passes(atMillis: number): boolean {
     const { use, fromMillis, untilMillis } = this.#share;
     if (use === "all") return this.#aggregation.options.ownership.passesThrough(atMillis);
@@ -201,8 +221,8 @@ export class Ingester {
   }
 
   /**
-   * Makes the series at `index` in the batch the current one. @returns Whether its labels are within
-   * the size limit.
+   * Makes the series at `index` in the batch the current one.
+   * @returns Whether its labels are within the size limit.
    */
   #begin(batch: SeriesBatch, index: number, notes: NotesReader): boolean {
     const { layout } = batch;
@@ -232,8 +252,9 @@ export class Ingester {
   }
 
   /**
-   * Release 0.4.0 gave a series a row for each collector that it came through. The one with the newest sample
-   * has counted all increases so far, so it goes on and the others end. @returns The row for the current series.
+   * Release 0.4.0 gave a series a row for each collector that it came through. The one with the
+   * newest sample has counted all increases so far, so it goes on and the others end.
+   * @returns The row for the current series.
    */
   #mergeNamesakes(): number {
     const { index, states } = this.#aggregation.table;
@@ -358,11 +379,15 @@ export class Ingester {
    */
   #hasOtherType(known: Binding | undefined): boolean {
     const lastMillis = this.#aggregation.table.states.lastMillisAt(this.#row);
-    // A binding migrated from checkpoint format 1 has no signature, and its type cannot be compared.
+    // A binding migrated from checkpoint format 1 has no signature, and its type cannot be
+    // compared.
     return Boolean(known?.signature) && this.#sample.atMillis - lastMillis < lookbackMillis;
   }
 
-  /** Ingests a sample of a series that is not in the series table, and adds the series if a rule needs it. */
+  /**
+   * Ingests a sample of a series that is not in the series table, and adds the series if a rule
+   * needs it.
+   */
   #ingestFirst(type: SeriesType | undefined): Disposition {
     const { table, binder, options } = this.#aggregation;
     const series = this.#series;
@@ -409,9 +434,9 @@ export class Ingester {
 
   /**
    * Whether the current sample is one of the aggregator's own results, sent back by a receiver that
-   * forwards what it stores. If a rule keeps the metric name, an input series can have the same labels
-   * as the output; then the timestamp decides, since results lie at the start, middle or end of a closed
-   * window.
+   * forwards what it stores. If a rule keeps the metric name, an input series can have the same
+   * labels as the output; then the timestamp decides, since results lie at the start, middle or end
+   * of a closed window.
    */
   #isEcho(name: string): boolean {
     const { outputs } = this.#aggregation;
@@ -428,7 +453,10 @@ export class Ingester {
       .some(({ isRenamed, group }) => isRenamed || totalKey !== key || isOurTime(group));
   }
 
-  /** Passes a staleness marker through in place of the first sample of a series that a new rule drops. */
+  /**
+   * Passes a staleness marker through in place of the first sample of a series that a new rule
+   * drops.
+   */
   #markDroppedSeriesStale(
     { fromMillis, isTracked, isUnfit }: Disposition,
     passThrough: BatchSelection,

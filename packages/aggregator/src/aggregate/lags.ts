@@ -1,7 +1,7 @@
 /**
- * An output whose inputs are all silent has nothing to send. So it stops closing windows while the rest of
- * its group continues, and a sender that returns with a backlog finds those windows open. Other outputs do
- * not wait.
+ * An output whose inputs are all silent has nothing to send. So it stops closing windows while the
+ * rest of its group continues, and a sender that returns with a backlog finds those windows open.
+ * Other outputs do not wait.
  *
  * ```text
  * the group closes      12:01    12:02   …   12:30    12:31    12:32    12:33
@@ -9,15 +9,16 @@
  * the output closes     12:01    -           -        12:09    12:19    12:33
  * ```
  *
- * The same applies to a sender that is only slow. While a slow sender may be its own, an output that lacks a
- * sample also waits if none of its inputs is on time. It then stays one lateness behind its newest input.
+ * The same applies to a sender that is only slow. While a slow sender may be its own, an output
+ * that lacks a sample also waits if none of its inputs is on time. It then stays one lateness
+ * behind its newest input.
  *
- * The output stays one round behind the backlog, because a sender delivers its series in parallel at
- * different speeds. A sample that is on time ends the lag at once. So does a cut-over after which the series
- * belong to another output.
+ * The output stays one round behind the backlog, because a sender delivers its series in parallel
+ * at different speeds. A sample that is on time ends the lag at once. So does a cut-over after
+ * which the series belong to another output.
  *
- * OTLP deltas are silent in an outage and while nothing happens. Their output waits in both cases, and its next
- * delta shows whether the total was flat meanwhile.
+ * OTLP deltas are silent in an outage and while nothing happens. Their output waits in both cases,
+ * and its next delta shows whether the total was flat meanwhile.
  */
 import type { Ownership } from "../model/ownership.ts";
 import { acceptedMillis } from "../model/times.ts";
@@ -45,11 +46,15 @@ interface Aggregation {
 }
 
 /**
- * A sender is on time if its samples reach this fraction of the lateness past the end of the closing window.
+ * A sender is on time if its samples reach this fraction of the lateness past the end of the
+ * closing window.
  */
 const onTimeShare = 2 / 3;
 
-/** Finds the outputs that lag or begin to, when a group is about to close the window that ends at `endMillis`. */
+/**
+ * Finds the outputs that lag or begin to, when a group is about to close the window that ends at
+ * `endMillis`.
+ */
 export function* findLags(
   aggregation: Aggregation,
   group: WindowGroup,
@@ -115,8 +120,8 @@ function* countSilent(
   const notDue = new Map<Output, number>();
   if (options.ownership.routedSince(endMillis + 1) === endMillis) return { silent, lacking, idle };
   const routedMillis = options.ownership.routedSince(endMillis);
-  // The margin lets the last results be sent before their series are forgotten or receivers reject them as
-  // too old.
+  // The margin lets the last results be sent before their series are forgotten or receivers reject
+  // them as too old.
   const maxAgeMillis = 0.75 * Math.min(acceptedMillis, options.seriesTtlMillis);
   const state = new SeriesState();
   for (let row = 0, work = 0; row < index.end; row++) {
@@ -154,7 +159,10 @@ function* countSilent(
   return { silent, lacking, idle };
 }
 
-/** Finds the outputs that have no input on time, each with the time up to which its lateness has passed. */
+/**
+ * Finds the outputs that have no input on time, each with the time up to which its lateness has
+ * passed.
+ */
 function* findSlow(
   { table: { index, states }, bindings, options: { latenessMillis } }: Aggregation,
   outputs: ReadonlySet<Output>,

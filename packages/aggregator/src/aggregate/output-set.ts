@@ -27,7 +27,10 @@ export class OutputSet {
   readonly counts: Map<string, number> = new Map();
   /** The most labels that an output series of each metric name has had. */
   readonly maxLabels: Map<string, number> = new Map();
-  /** Outputs by tenant, label set and stream. Outputs under one key differ only in how they are computed. */
+  /**
+   * Outputs by tenant, label set and stream. Outputs under one key differ only in how they are
+   * computed.
+   */
   readonly #byPlace = new Map<string, Output[]>();
   /** Interned metric names, so that outputs of the same name share one string. */
   readonly #names = new Map<string, string>();
@@ -39,8 +42,8 @@ export class OutputSet {
   scheduleOf(windowMillis: number): FlushSchedule {
     let schedule = this.schedules.get(windowMillis);
     if (schedule === undefined) {
-      // Windows of a new length count as closed up to the newest closed window of any other length, so
-      // that a sample that is late there does not open an old window here.
+      // Windows of a new length count as closed up to the newest closed window of any other length,
+      // so that a sample that is late there does not open an old window here.
       const latest = Math.max(
         ...[...this.schedules.values()].map(({ closedMillis }) => closedMillis),
       );
@@ -122,7 +125,9 @@ export class OutputSet {
     return [...all].filter(({ plan }) => sharesReceivers(plan, output.plan));
   }
 
-  /** The outputs that deduplicate samples for the same series and receivers as those of `output`. */
+  /**
+   * The outputs that deduplicate samples for the same series and receivers as those of `output`.
+   */
   feeding({ plan }: Output): readonly Output[] {
     return this.#at(plan.key, plan.tenant).filter(
       (other) => other.feeder !== undefined && other.canLag && sharesReceivers(other.plan, plan),
@@ -159,7 +164,8 @@ export class OutputSet {
     for (const outputs of this.groups.flatMap(({ levels }) => levels)) {
       for (const output of outputs) {
         if (++visited % 10_000 === 0) yield;
-        // An output with totals is kept until it has been idle for the TTL, measured by its own windows.
+        // An output with totals is kept until it has been idle for the TTL, measured by its own
+        // windows.
         const idleMillis = Math.min(beforeMillis, output.group.closedMillis - ttlMillis);
         if (
           output.bindings > 0 ||
@@ -175,8 +181,8 @@ export class OutputSet {
         this.#count(output, -1);
       }
     }
-    // Groups without outputs are removed too: each group costs a pass over all input series for each
-    // window.
+    // Groups without outputs are removed too: each group costs a pass over all input series for
+    // each window.
     for (const schedule of this.schedules.values())
       schedule.groups = schedule.groups.filter(({ levels }) => levels.some(({ size }) => size > 0));
   }

@@ -26,13 +26,15 @@ import {
 } from "./sent-total.ts";
 import { createMemory, type StepMemory, transform } from "./steps.ts";
 
-/** Outputs with the same window length and lateness, whose windows are therefore closed together. */
+/**
+ * Outputs with the same window length and lateness, whose windows are therefore closed together.
+ */
 export interface WindowGroup extends Pick<Plan, "windowMillis" | "delayMillis" | "hold"> {
   /** The end of the group's last closed window. */
   closedMillis: number;
   /**
-   * The outputs in the order of closing: level 0 is computed from samples, level 1 from results of level
-   * 0, and so on.
+   * The outputs in the order of closing: level 0 is computed from samples, level 1 from results of
+   * level 0, and so on.
    */
   readonly levels: Set<Output>[];
   /**
@@ -47,8 +49,8 @@ export interface Results {
   /** A total restarts from 0 if its output had no samples for this long. */
   readonly ttlMillis: number;
   /**
-   * Whether this instance sends the results of the window that starts at `startMillis`. If not, totals
-   * restart from 0.
+   * Whether this instance sends the results of the window that starts at `startMillis`. If not,
+   * totals restart from 0.
    */
   wants(output: Output, startMillis: number): boolean;
   emit(output: Output, key: SeriesKey, atMillis: number, value: number | NativeHistogram): void;
@@ -58,7 +60,9 @@ export interface Results {
   end(output: Output, key: SeriesKey, endMillis: number): void;
   /** The output of the next rollup in an M3 pipeline, which receives this output's results. */
   nextOf(output: Output): Output;
-  /** The context for the feeder of `output`, while it closes the window that ends at `endMillis`. */
+  /**
+   * The context for the feeder of `output`, while it closes the window that ends at `endMillis`.
+   */
   contextOf(output: Output, endMillis: number): FeedContext;
   /** What an output needs to write companions; undefined if a receiver cannot use them. */
   companionsOf(
@@ -79,7 +83,10 @@ export interface OutputTotals {
   readonly resultMillis?: number | undefined;
   /** The time from which the total counts; absent or 0 if that is unknown. */
   readonly totalStartMillis?: number | undefined;
-  /** The start of the window in which `histogramTotal` last restarted to change its buckets, if it has. */
+  /**
+   * The start of the window in which `histogramTotal` last restarted to change its buckets, if it
+   * has.
+   */
   readonly restartMillis?: number | undefined;
 }
 
@@ -87,7 +94,10 @@ export interface OutputTotals {
 export interface Lag {
   /** The end of its own last closed window. */
   readonly closedMillis: number;
-  /** The end of its newest open window when the group last closed one; `closedMillis` if it had none. */
+  /**
+   * The end of its newest open window when the group last closed one; `closedMillis` if it had
+   * none.
+   */
   readonly frontMillis: number;
   /** Whether its inputs are deltas, which are also silent while nothing happens. */
   readonly mayBeIdle?: boolean | undefined;
@@ -134,7 +144,10 @@ interface Closing {
   readonly startMillis: number;
   /** The timestamp of its results. */
   readonly endMillis: number;
-  /** Whether its increase includes that of a gap since the last result, which a starting value would make a spike. */
+  /**
+   * Whether its increase includes that of a gap since the last result, which a starting value would
+   * make a spike.
+   */
   readonly resumes: boolean;
   /** Whether a total repeats its value if the window has no samples. */
   readonly isFlat: boolean;
@@ -148,7 +161,10 @@ const noWindow: Window = {
   gaps: undefined,
 };
 
-/** The state of one output: its open windows, its running totals, and which of its series are not stale. */
+/**
+ * The state of one output: its open windows, its running totals, and which of its series are not
+ * stale.
+ */
 export class Output {
   readonly plan: Plan;
   readonly group: WindowGroup;
@@ -156,7 +172,10 @@ export class Output {
   readonly firstValue: OutputKind["firstValue"];
   /** The metric name. */
   readonly name: string;
-  /** The label sets of its output series, one for each aggregation; empty if it only feeds another output. */
+  /**
+   * The label sets of its output series, one for each aggregation; empty if it only feeds another
+   * output.
+   */
   readonly keys: readonly SeriesKey[];
   /** The label set at the end of its pipeline, which decides the shard. */
   readonly lastKey: SeriesKey;
@@ -172,11 +191,17 @@ export class Output {
   next: Output | undefined;
   /** Hands closed windows to other outputs; undefined if this output has results of its own. */
   feeder: Feeder | undefined;
-  /** The time from which its total counts, which receivers get as the start time; 0 if there is none. */
+  /**
+   * The time from which its total counts, which receivers get as the start time; 0 if there is
+   * none.
+   */
   totalStartMillis = 0;
   /** Defined while it waits for its inputs. */
   lag: Lag | undefined;
-  /** The end of the window in which another output left its series to this one, until this one has closed it too. */
+  /**
+   * The end of the window in which another output left its series to this one, until this one has
+   * closed it too.
+   */
   inheritedMillis: number | undefined;
   /** The timestamp of the last sample of each of its companions. */
   #companionEnds: readonly number[] | undefined;
@@ -198,8 +223,8 @@ export class Output {
   /** The timestamp of the last result; -Infinity if there is none that the next one continues. */
   #resultMillis = -Infinity;
   /**
-   * Copy on write for checkpoints: true while a checkpoint still has to read this output, or the copy
-   * made when it changed before that.
+   * Copy on write for checkpoints: true while a checkpoint still has to read this output, or the
+   * copy made when it changed before that.
    */
   #unsaved: SavedOutput | boolean = false;
 
@@ -214,7 +239,9 @@ export class Output {
     this.lastKey = lastKeyOf(plan);
   }
 
-  /** Whether the next window must be closed even if no sample arrives, to emit a result or a marker. */
+  /**
+   * Whether the next window must be closed even if no sample arrives, to emit a result or a marker.
+   */
   get isActive(): boolean {
     return (
       this.#isLive ||
@@ -244,7 +271,10 @@ export class Output {
     return this.#liveSeries;
   }
 
-  /** Whether it can close its windows later than its group: it sends nothing for silent inputs, and shares no later step. */
+  /**
+   * Whether it can close its windows later than its group: it sends nothing for silent inputs, and
+   * shares no later step.
+   */
   get canLag(): boolean {
     const { feeds: [feed, other] = [] } = this.plan;
     if (feed === undefined) return this.keys.length > 0 && !this.#addsOldValues;
@@ -281,7 +311,10 @@ export class Output {
     return isTotal && this.consumes === "increase" && this.feeder === undefined;
   }
 
-  /** Queries add up a total that has its inputs' name. One with a name of its own may be read without `sum`. */
+  /**
+   * Queries add up a total that has its inputs' name. One with a name of its own may be read
+   * without `sum`.
+   */
   get #takesCompanions(): boolean {
     const { key, kind, keepsTotal } = this.plan;
     const isSum = this.#isPlainTotal && kind !== "growth-statistics" && this.keys[0] === key;
@@ -313,12 +346,16 @@ export class Output {
     return (this.#openResults & (1 << this.keys.indexOf(key))) !== 0;
   }
 
-  /** Whether the output has had no samples after `millis`, and has no open window or pending marker. */
+  /**
+   * Whether the output has had no samples after `millis`, and has no open window or pending marker.
+   */
   isIdleSince(millis: number): boolean {
     return !this.isActive && this.#windows.length === 0 && this.#activeMillis <= millis;
   }
 
-  /** Whether both times lie in the window that was used last. `fromMillis` must be the earlier one. */
+  /**
+   * Whether both times lie in the window that was used last. `fromMillis` must be the earlier one.
+   */
   isWithinWindow(fromMillis: number, toMillis: number): boolean {
     const { period } = this.#current;
     return fromMillis >= period.startMillis && toMillis < period.endMillis;
@@ -370,10 +407,10 @@ export class Output {
   }
 
   /**
-   * Takes over from `other`, an output that writes the same series, as after a change of rules. Does
-   * nothing unless `other` was active more recently. Its totals are copied if the two plans differ only
-   * in when windows close; otherwise totals restart from 0, because receivers have seen other values
-   * meanwhile.
+   * Takes over from `other`, an output that writes the same series, as after a change of rules.
+   * Does nothing unless `other` was active more recently. Its totals are copied if the two plans
+   * differ only in when windows close; otherwise totals restart from 0, because receivers have seen
+   * other values meanwhile.
    */
   succeed(other: Output, endMillis: number): void {
     if (other.#activeMillis <= this.#activeMillis) return;
@@ -390,15 +427,17 @@ export class Output {
   }
 
   /**
-   * Begins a checkpoint: {@link Output.takeSaved} will return the state as of now. The caller must not
-   * close a window of this output until it has called `takeSaved`.
+   * Begins a checkpoint: {@link Output.takeSaved} will return the state as of now. The caller must
+   * not close a window of this output until it has called `takeSaved`.
    */
   markUnsaved(): void {
     this.#unsaved = true;
     this.#current = noWindow;
   }
 
-  /** Continues from the totals of a checkpoint, or from those in a journal of an earlier release. */
+  /**
+   * Continues from the totals of a checkpoint, or from those in a journal of an earlier release.
+   */
   adopt(totals: OutputTotals): void {
     this.#memories = totals.memories;
     this.#histogramTotal = totals.histogramTotal;
@@ -419,7 +458,9 @@ export class Output {
     return saved;
   }
 
-  /** Loads the state from a checkpoint. @throws TypeError if a window's data has the wrong shape. */
+  /**
+   * Loads the state from a checkpoint. @throws TypeError if a window's data has the wrong shape.
+   */
   restore(saved: SavedOutput): void {
     this.lag = saved.lag;
     this.adopt(saved);
@@ -509,8 +550,8 @@ export class Output {
     this.#liveSeries = window?.liveSeries ?? 0;
     if (window !== undefined) this.#activeMillis = Math.max(this.#activeMillis, endMillis);
     if (!isWanted) {
-      // The shard's other owner sends this window. If the shard moves here, this instance may have to
-      // mark the series stale, so it counts them as open.
+      // The shard's other owner sends this window. If the shard moves here, this instance may have
+      // to mark the series stale, so it counts them as open.
       this.#openResults = window === undefined ? 0 : ~(-1 << this.keys.length);
       return;
     }
@@ -523,7 +564,9 @@ export class Output {
     this.#finishAll(window, { startMillis, endMillis, resumes, isFlat }, results);
   }
 
-  /** Makes what receivers have the own total, unless the other release is ahead for a known reason. */
+  /**
+   * Makes what receivers have the own total, unless the other release is ahead for a known reason.
+   */
   #takeInSent(sent: SentTotal, window: Window | undefined, startMillis: number): void {
     const [memory] = this.#memories;
     const hasOpenGap = (window !== undefined && hasGaps(window)) || this.#windows.some(hasGaps);
@@ -593,7 +636,10 @@ export class Output {
     }
   }
 
-  /** Applies the plan's steps to a window's value, then emits the result or hands it to the next rollup. */
+  /**
+   * Applies the plan's steps to a window's value, then emits the result or hands it to the next
+   * rollup.
+   */
   #finish(index: number, result: number | undefined, closing: Closing, results: Results): void {
     const { steps, kind, windowMillis } = this.plan;
     const { endMillis } = closing;
@@ -678,9 +724,9 @@ export class Output {
     results: Results,
   ): void {
     const key = this.keys[index] ?? "";
-    // `rate()` sees an increase only from a counter's second sample on, so a total that begins first gets
-    // its starting value. That lies just after the window's start, where an earlier total of the same series
-    // may have its last sample, as before a change of rules or shards.
+    // `rate()` sees an increase only from a counter's second sample on, so a total that begins
+    // first gets its starting value. That lies just after the window's start, where an earlier
+    // total of the same series may have its last sample, as before a change of rules or shards.
     if (totalBefore !== undefined && !resumes) {
       const isZero = (typeof totalBefore === "number" ? totalBefore : totalBefore.count) === 0;
       // The totals of several aggregations may begin at different times, and get no start time.

@@ -1,15 +1,15 @@
 /**
- * A shortcut for the usual sample: one that follows an ordinary sample of its series within the same windows.
- * Such a sample changes nothing in a sum of gauges, and only adds its increase to a sum of counters. Reaching
- * that sum through the binding, output and window misses the processor's cache a dozen times, so increases wait
- * in one slot for each binding:
+ * A shortcut for the usual sample: one that follows an ordinary sample of its series within the
+ * same windows. Such a sample changes nothing in a sum of gauges, and only adds its increase to a
+ * sum of counters. Reaching that sum through the binding, output and window misses the processor's
+ * cache a dozen times, so increases wait in one slot for each binding:
  *
  * ```text
  * binding 7    from 12:01   until 12:02   increase 41 in 3 samples, the newest at 12:01:35
  * ```
  *
- * The first sample of a series adds nothing, and takes the same shortcut. A slot is settled, which adds it to the
- * windows, before those are closed or saved.
+ * The first sample of a series adds nothing, and takes the same shortcut. A slot is settled, which
+ * adds it to the windows, before those are closed or saved.
  */
 import { roomFor } from "../series/interner.ts";
 import { IncreaseSum } from "./kinds/increase-sum.ts";
@@ -27,7 +27,9 @@ interface Binding extends Disposition {
   readonly untilMillis: number;
 }
 
-/** The columns of a slot. `high` and `low` are an `ExactSum`. A slot whose `stamp` is 0 is closed. */
+/**
+ * The columns of a slot. `high` and `low` are an `ExactSum`. A slot whose `stamp` is 0 is closed.
+ */
 const from = 0;
 const until = 1;
 const high = 2;
@@ -94,7 +96,10 @@ export class PendingSums {
     if (atMillis > (slots[at + newest] ?? 0)) slots[at + newest] = atMillis;
   }
 
-  /** Opens the slot of a binding, if its outputs allow. They must have just got a value at `atMillis`. */
+  /**
+   * Opens the slot of a binding, if its outputs allow. They must have just got a value at
+   * `atMillis`.
+   */
   open(binding: Binding, generation: number, atMillis: number): void {
     const { id, type, statedType, outputs } = binding;
     if ((type !== "counter" && type !== "gauge") || binding.generation !== generation) return;

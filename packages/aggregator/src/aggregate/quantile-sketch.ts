@@ -1,9 +1,10 @@
 /**
  * Quantiles of any number of values in little memory, within half a percent of the true value.
  *
- * It is DDSketch (Masson, Rim and Lee, 2019): bucket `i` counts the values in `(γ^(i-1), γ^i]`, where
- * γ is slightly above 1. All of them lie close to the middle of their bucket. The counts do not
- * depend on the order of the values. Few values are kept as they are, so their quantiles are exact.
+ * It is DDSketch (Masson, Rim and Lee, 2019): bucket `i` counts the values in `(γ^(i-1), γ^i]`,
+ * where γ is slightly above 1. All of them lie close to the middle of their bucket. The counts do
+ * not depend on the order of the values. Few values are kept as they are, so their quantiles are
+ * exact.
  *
  * ```text
  * γ = 1.01    0.98 → bucket -2    250 → bucket 555    251 → bucket 555    0 → counted by itself
@@ -50,8 +51,8 @@ export function addToSketch(
 }
 
 /**
- * The nearest-rank quantile: exact while the sketch holds its values, otherwise within 0.5 %. NaN if the
- * sketch is empty.
+ * The nearest-rank quantile: exact while the sketch holds its values, otherwise within 0.5 %. NaN
+ * if the sketch is empty.
  *
  * @param share - Between 0 and 1: 0.99 for the 99th percentile.
  */

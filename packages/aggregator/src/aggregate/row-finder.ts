@@ -5,12 +5,15 @@ import { maxHints } from "../series/row-hints.ts";
 import type { SeriesRef } from "../series/series-ref.ts";
 import type { SeriesTable } from "../series/series-table.ts";
 
-/** Hints are used while more than this share of the known series is not in the order of their rows. */
+/**
+ * Hints are used while more than this share of the known series is not in the order of their rows.
+ */
 const maxDisorder = 1 / 8;
 
 /**
- * Finds the rows of a batch's series. While those come in the order of their rows, the index guesses each one.
- * Otherwise their hashes give hints, for a hundred series at a time. The index compares each series in full.
+ * Finds the rows of a batch's series. While those come in the order of their rows, the index
+ * guesses each one. Otherwise their hashes give hints, for a hundred series at a time. The index
+ * compares each series in full.
  */
 // Hot: test/bench/aggregator.
 export class RowFinder {
@@ -70,7 +73,10 @@ export class RowFinder {
     this.#table.hints.findAll(this.#hints, count);
   }
 
-  /** A hash of a series' labels, tenant and stream. A stream is a digest, and the last of a series' notes. */
+  /**
+   * A hash of a series' labels, tenant and stream. A stream is a digest, and the last of a series'
+   * notes.
+   */
   #hashOf(layout: Int32Array, index: number, bytes: DataView): number {
     const place = index * seriesLayout.stride;
     const end = layout[place + seriesLayout.end] ?? 0;

@@ -29,7 +29,10 @@ export function isAhead({ total, ceded }: SentTotal, own: Total | undefined): bo
   return countOf(total) + countOf(ceded) > countOf(own);
 }
 
-/** The value to send for an own total: without the companions' part, and never below the last result. */
+/**
+ * The value to send for an own total: without the companions' part, and never below the last
+ * result.
+ */
 export function shownNumber(own: number, sent: SentTotal | undefined): number {
   return sent === undefined ? own : Math.max(countOf(sent.total), own - countOf(sent.ceded));
 }

@@ -2,7 +2,9 @@ import { shareOf, type Statistic } from "@quorate/planner";
 import { addTo, totalOf, type ExactSum } from "./exact-sum.ts";
 import { addToSketch, createSketch, quantileOf, type QuantileSketch } from "./quantile-sketch.ts";
 
-/** Running statistics of the values in a window, from which all of M3's aggregations can be read. */
+/**
+ * Running statistics of the values in a window, from which all of M3's aggregations can be read.
+ */
 export interface Statistics {
   count: number;
   readonly sum: ExactSum;
@@ -15,8 +17,8 @@ export interface Statistics {
 }
 
 /**
- * @param types - The statistics that will be read. A quantile sketch is kept only if one of them needs
- *   it.
+ * @param types - The statistics that will be read. A quantile sketch is kept only if one of them
+ *   needs it.
  */
 export function createStatistics(types: readonly Statistic[]): Statistics {
   const hasQuantile = types.some((type) => shareOf(type) !== undefined);
@@ -48,7 +50,8 @@ export function addValue(
   addTo(to.squares, value * value * weight);
   if (value < to.min) to.min = value;
   if (value > to.max) to.max = value;
-  // Among samples with the same timestamp the greatest is "last", so that their order does not matter.
+  // Among samples with the same timestamp the greatest is "last", so that their order does not
+  // matter.
   const isLast =
     timestampMillis > to.lastMillis ||
     (timestampMillis === to.lastMillis && (value > to.last || Number.isNaN(to.last)));

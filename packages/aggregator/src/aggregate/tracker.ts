@@ -1,5 +1,6 @@
 /**
- * Tracks each input series from sample to sample. The interval between two samples contributes in two ways:
+ * Tracks each input series from sample to sample. The interval between two samples contributes in
+ * two ways:
  *
  * ```text
  *      12:01           12:02           12:03
@@ -7,8 +8,9 @@
  *                        10              10           10 is the series' value at these window ends
  * ```
  *
- * Both can be undone. For a sample that arrives out of order, the intervals after it are undone and then
- * applied again with the sample in its place. The results are as if all samples had arrived in order.
+ * Both can be undone. For a sample that arrives out of order, the intervals after it are undone and
+ * then applied again with the sample in its place. The results are as if all samples had arrived in
+ * order.
  */
 import type { Binding, BindingTable } from "./matching/binding.ts";
 import type { Binder } from "./matching/binder.ts";
@@ -44,17 +46,20 @@ export interface TrackerOptions {
 }
 
 /**
- * A sample that arrives out of order is inserted only if at most this many samples of its series are
- * newer.
+ * A sample that arrives out of order is inserted only if at most this many samples of its series
+ * are newer.
  */
 const maxReordered = 256;
 
 /**
- * All routers know of a change this long before its cut-over, so later staleness markers were routed here.
+ * All routers know of a change this long before its cut-over, so later staleness markers were
+ * routed here.
  */
 const routedBeforeMillis = 45_000;
 
-/** The lowest `deltaId` of a delta with a timestamp. The states of earlier releases hold no such id. */
+/**
+ * The lowest `deltaId` of a delta with a timestamp. The states of earlier releases hold no such id.
+ */
 export const deltaIdMin: number = 2 ** 52;
 
 const { hasEnded, hasRestarted, mayBeNew, mayHaveEnded } = seriesFlags;
@@ -91,8 +96,8 @@ export class Tracker {
     if (atMillis <= state.lastMillis && sample.canRepeat && !isNewDelta(state, sample)) {
       if (atMillis === state.lastMillis && sample.deltaId === 0 && isSame(state, sample))
         return "repeated";
-      // `mayHaveEnded` marks a state migrated from checkpoint format 1, which kept no earlier samples.
-      // With nothing to compare it to, this sample is assumed to have been sent before.
+      // `mayHaveEnded` marks a state migrated from checkpoint format 1, which kept no earlier
+      // samples. With nothing to compare it to, this sample is assumed to have been sent before.
       return (state.flags & mayHaveEnded) === 0 ? this.#insert(row, binding, sample) : "repeated";
     }
     this.#prepare(row, state, binding, sample);
@@ -107,7 +112,8 @@ export class Tracker {
   }
 
   /**
-   * Ingests a float sample like {@link Tracker.ingest}, if it can take the shortcut of `pending-sums.ts`.
+   * Ingests a float sample like {@link Tracker.ingest}, if it can take the shortcut of
+   * `pending-sums.ts`.
    *
    * @param type - The type that the request states, if any.
    * @returns Whether the sample passes through; undefined if it was not ingested.
@@ -140,7 +146,9 @@ export class Tracker {
     return pending.passesThrough(owner);
   }
 
-  /** Ingests the first sample of a new row, if it can take that shortcut. @returns Whether it could. */
+  /**
+   * Ingests the first sample of a new row, if it can take that shortcut. @returns Whether it could.
+   */
   // Hot: test/bench/aggregator.
   ingestUsualFirst(row: number, binding: Binding, sample: Sample): boolean {
     const { states, history } = this.#table;
@@ -161,7 +169,8 @@ export class Tracker {
   }
 
   /**
-   * Ends a series that no rule aggregates any longer. Its row is removed when `--series-ttl` has passed.
+   * Ends a series that no rule aggregates any longer. Its row is removed when `--series-ttl` has
+   * passed.
    *
    * @returns False if the series had been ended already.
    */
@@ -178,8 +187,8 @@ export class Tracker {
   }
 
   /**
-   * Gives each series that is not stale at `endMillis` the binding for that time. This is done in steps
-   * beforehand, so that {@link Tracker.carryInto} is quick even after a change of rules.
+   * Gives each series that is not stale at `endMillis` the binding for that time. This is done in
+   * steps beforehand, so that {@link Tracker.carryInto} is quick even after a change of rules.
    */
   *refreshBindings(endMillis: number): Generator<undefined> {
     const { index, states } = this.#table;
@@ -194,7 +203,8 @@ export class Tracker {
   }
 
   /**
-   * Carries the last sample of each series that is not stale into the window that is about to be closed.
+   * Carries the last sample of each series that is not stale into the window that is about to be
+   * closed.
    *
    * @param lags - The outputs that close other windows instead.
    * @param routedMillis - When shards last moved to this instance, if it is behind routers.
@@ -205,8 +215,9 @@ export class Tracker {
     lags: ReadonlyMap<Output, CatchUp>,
     routedMillis?: number,
   ): Generator<undefined> {
-    // To most outputs, a series that is on time only adds one live series. After a binding's first such series,
-    // the others are counted here, because reaching its windows misses the processor's cache.
+    // To most outputs, a series that is on time only adds one live series. After a binding's first
+    // such series, the others are counted here, because reaching its windows misses the processor's
+    // cache.
     const tallies = new Int32Array(this.#bindings.all.length);
     const state = this.#state;
     const { index } = this.#table;
@@ -233,7 +244,8 @@ export class Tracker {
       const current = isLive ? this.#bindingAt(row, binding, endMillis - 1) : binding;
       const { outputs, fromMillis } = current;
       let onlyCounts = isOnTime && current === binding;
-      // A shard or a rule can come back. The staleness markers of the time between went to other shard sets.
+      // A shard or a rule can come back. The staleness markers of the time between went to other
+      // shard sets.
       const hasLeft =
         routedMillis !== undefined && wasSilentAt(state, Math.max(routedMillis, fromMillis), group);
       for (const output of outputs) {
@@ -283,16 +295,16 @@ export class Tracker {
   }
 
   /**
-   * Whether a series that first appears at `atMillis` is really new. Shortly after the first start, or
-   * after a rule's cut-over at `sinceMillis`, old series appear for the first time too.
+   * Whether a series that first appears at `atMillis` is really new. Shortly after the first start,
+   * or after a rule's cut-over at `sinceMillis`, old series appear for the first time too.
    */
   isSettled(atMillis: number, sinceMillis: number): boolean {
     return atMillis - Math.max(this.beganMillis, sinceMillis) >= this.#options.settlingMillis;
   }
 
   /**
-   * The binding of a row whose last sample is still its value at `endMillis`. Also reads the row into
-   * `#state`.
+   * The binding of a row whose last sample is still its value at `endMillis`. Also reads the row
+   * into `#state`.
    */
   #liveBinding(
     row: number,
@@ -320,8 +332,8 @@ export class Tracker {
   }
 
   /**
-   * Updates a counter's state before a sample is applied. After a gap longer than `--series-ttl` the
-   * counter counts as new, and a start time after its last sample is a counter reset.
+   * Updates a counter's state before a sample is applied. After a gap longer than `--series-ttl`
+   * the counter counts as new, and a start time after its last sample is a counter reset.
    */
   #prepare(row: number, state: SeriesState, binding: Binding, sample: Sample): void {
     const { atMillis, startMillis } = sample;
@@ -329,26 +341,27 @@ export class Tracker {
       state.lastValue = Number.NaN;
       forgetCounter(state);
     } else if (state.lastMillis < binding.fromMillis) {
-      // While no rule aggregated the series, its samples passed through. An instance that missed them still
-      // has the value from before, and would count that time again.
+      // While no rule aggregated the series, its samples passed through. An instance that missed
+      // them still has the value from before, and would count that time again.
       if (!this.#bindingAt(row, binding, binding.fromMillis - 1).isTracked) forgetCounter(state);
       this.#binder.revalidate(binding, atMillis);
     }
     if (sample.deltaId !== 0) return;
     if (!(startMillis > 0 && startMillis > state.lastMillis && startMillis < atMillis)) return;
-    // An unknown series with an old start time may have been counted under other labels, so it is not
-    // taken as new.
+    // An unknown series with an old start time may have been counted under other labels, so it is
+    // not taken as new.
     const sinceMillis = Math.max(this.beganMillis, binding.fromMillis, atMillis - lookbackMillis);
     if (Number.isNaN(state.baseline) && startMillis < sinceMillis) return;
-    // A collector that restarts gives running counters a new start time, so only a fall proves a reset. The
-    // exception is a counter that has had a single value since its last start, as in a job that exports once.
+    // A collector that restarts gives running counters a new start time, so only a fall proves a
+    // reset. The exception is a counter that has had a single value since its last start, as in a
+    // job that exports once.
     const goesOn = sample.value >= state.baseline && (state.flags & mayBeNew) === 0;
     if (!goesOn) restartCounter(state);
   }
 
   /**
-   * Applies the interval from `state` to the next sample to the outputs, and moves `state` on to that
-   * sample.
+   * Applies the interval from `state` to the next sample to the outputs, and moves `state` on to
+   * that sample.
    */
   #advance(row: number, binding: Binding, state: SeriesState, sample: Sample): void {
     const { atMillis, value } = sample;
@@ -420,7 +433,9 @@ export class Tracker {
     }
   }
 
-  /** A gap reaches back no further than its output's rule, so that its companion does not either. */
+  /**
+   * A gap reaches back no further than its output's rule, so that its companion does not either.
+   */
   #gapStartFor(
     output: Output,
     row: number,
@@ -435,13 +450,18 @@ export class Tracker {
     return outputs.includes(output) ? fromMillis : cutoverMillis;
   }
 
-  /** A series' usual interval; 0 if it has none. A gap makes a series look irregular, but keeps the interval. */
+  /**
+   * A series' usual interval; 0 if it has none. A gap makes a series look irregular, but keeps the
+   * interval.
+   */
   #usualInterval(row: number, state: SeriesState, output: Output, atMillis: number): number {
     if (state.isRegular || (state.flags & hasEnded) !== 0) return state.intervalMillis;
     return intervalAtGap(output.windows, row, atMillis);
   }
 
-  /** Whether the rule of an output has ended before the window in which a late increase would count. */
+  /**
+   * Whether the rule of an output has ended before the window in which a late increase would count.
+   */
   #hasEnded(row: number, binding: Binding, output: Output, atMillis: number): boolean {
     if (output.closedMillis < binding.untilMillis) return false;
     const { outputs } = this.#bindingAt(row, binding, output.closedMillis);
@@ -460,8 +480,8 @@ export class Tracker {
   }
 
   /**
-   * Carries a series' last sample into each window that ends by `toMillis`. Each window uses the rules
-   * in force at its end.
+   * Carries a series' last sample into each window that ends by `toMillis`. Each window uses the
+   * rules in force at its end.
    *
    * @param only - Leaves the series' other outputs alone.
    */
@@ -494,14 +514,14 @@ export class Tracker {
       }
       fromMillis = endMillis;
     }
-    // Looking up earlier times may have changed the time range that the binding has cached as valid, so
-    // the range around `toMillis` is restored.
+    // Looking up earlier times may have changed the time range that the binding has cached as
+    // valid, so the range around `toMillis` is restored.
     this.#binder.revalidate(binding, toMillis);
   }
 
   /**
-   * Behind routers, a series' last sample is carried only until the first cut-over at which the series was
-   * silent, as in {@link Tracker.carryInto}.
+   * Behind routers, a series' last sample is carried only until the first cut-over at which the
+   * series was silent, as in {@link Tracker.carryInto}.
    */
   #carriedUntil(
     state: SeriesState,
@@ -547,8 +567,8 @@ export class Tracker {
   }
 
   /**
-   * Adds a sample to the outputs that aggregate individual samples. @returns "late" if its window is
-   * closed.
+   * Adds a sample to the outputs that aggregate individual samples.
+   * @returns "late" if its window is closed.
    */
   #count(row: number, binding: Binding, sample: Sample): "late" | undefined {
     const { atMillis, isMarker } = sample;
@@ -560,11 +580,12 @@ export class Tracker {
       if (atMillis < closedMillis && !isMarker)
         isLate ||= output.consumes !== "increase" || this.#hasEnded(row, binding, output, atMillis);
       if (output.consumes === "latest") {
-        // The value is carried into its window at the close, but an idle output without a window is skipped.
+        // The value is carried into its window at the close, but an idle output without a window is
+        // skipped.
         if (atMillis >= closedMillis && !isMarker) output.windowAt(atMillis);
       } else if (output.consumes === "series" && (atMillis >= closedMillis || isMarker)) {
-        // A range in PromQL includes its end, so a sample exactly on a boundary belongs to the earlier
-        // window.
+        // A range in PromQL includes its end, so a sample exactly on a boundary belongs to the
+        // earlier window.
         const { accumulator } = output.windowAt(Math.max(atMillis - 1, closedMillis));
         const series = this.#table.index.read(row);
         accumulator.addSample?.(
@@ -588,8 +609,9 @@ export class Tracker {
   }
 
   /**
-   * The time at which a delta or timer sample counts. The partial window in which ingestion first began
-   * is never sent, so a sample that adds to a running total moves from there to the next window.
+   * The time at which a delta or timer sample counts. The partial window in which ingestion first
+   * began is never sent, so a sample that adds to a running total moves from there to the next
+   * window.
    */
   #countedMillis({ plan: { steps, windowMillis } }: Output, atMillis: number): number {
     const [step] = steps;
@@ -598,8 +620,8 @@ export class Tracker {
   }
 
   /**
-   * Ingests a sample that is not newer than its series' last one: a repetition, a duplicate or one out
-   * of order.
+   * Ingests a sample that is not newer than its series' last one: a repetition, a duplicate or one
+   * out of order.
    */
   #insert(row: number, binding: Binding, sample: Sample): Rejection | undefined {
     const { atMillis } = sample;
@@ -607,8 +629,8 @@ export class Tracker {
     const same =
       states[0] && compare(states[0], atMillis, sample.deltaId) === 0 ? states[0] : undefined;
     if (same !== undefined) {
-      // When a target moves between scrapers, one sends a staleness marker and the other a value for the
-      // same time.
+      // When a target moves between scrapers, one sends a staleness marker and the other a value
+      // for the same time.
       if (sample.isMarker || isSame(same, sample)) return "repeated";
       if ((same.flags & hasEnded) === 0) return "duplicate";
       states =
@@ -620,7 +642,8 @@ export class Tracker {
     const isLate = binding.outputs.some(({ closedMillis }) => atMillis < closedMillis);
     const isDelta = binding.type === "delta" || binding.type === "delta-histogram";
     const hasHistograms = binding.type.endsWith("-histogram");
-    // The increase up to this sample was already counted as part of the increase up to the next one.
+    // The increase up to this sample was already counted as part of the increase up to the next
+    // one.
     const isCovered = !isDelta && binding.outputs.every(({ consumes }) => consumes === "increase");
     if (isCovered && (isLate || first === undefined || hasHistograms)) return "repeated";
     // An increase cannot be subtracted from a window that is already closed.
@@ -634,8 +657,8 @@ export class Tracker {
     if (first === undefined || (hasHistograms && !isDelta)) return isLate ? "late" : "outOfOrder";
     const isCounter = !isDelta && binding.outputs.some(({ consumes }) => consumes === "increase");
     if (isCounter && makesReset(states, sample.value)) return "outOfOrder";
-    // Pairs each later sample with the state before it. Deltas are independent of earlier samples, and
-    // are not redone.
+    // Pairs each later sample with the state before it. Deltas are independent of earlier samples,
+    // and are not redone.
     const later = states.slice(1).map((after, at) => ({
       before: states[at] ?? first,
       next: sampleOf(after, sample),
@@ -656,8 +679,8 @@ export class Tracker {
   }
 
   /**
-   * The states that a series had after each of its samples, from the last one at or before `atMillis` to
-   * the newest; empty if the kept samples do not reach back that far.
+   * The states that a series had after each of its samples, from the last one at or before
+   * `atMillis` to the newest; empty if the kept samples do not reach back that far.
    */
   #statesSince(row: number, atMillis: number, deltaId: number): readonly SeriesState[] {
     const { states, history } = this.#table;
@@ -693,8 +716,8 @@ export function wasSilentAt(
 }
 
 /**
- * The timestamp of a series' last sample that was not a staleness marker. If that is unknown, the time one
- * scrape before the marker.
+ * The timestamp of a series' last sample that was not a staleness marker. If that is unknown, the
+ * time one scrape before the marker.
  */
 function gapStartOf({
   flags,
@@ -710,21 +733,25 @@ function gapStartOf({
 function hasInterval({ type }: Binding, state: SeriesState, sample: Sample): boolean {
   // Deltas and StatsD are sent only when something has happened.
   if (!sample.canRepeat || type === "delta" || type === "delta-histogram") return false;
-  // A staleness marker may come later than the scrape that it stands for, so it only gives a first estimate.
+  // A staleness marker may come later than the scrape that it stands for, so it only gives a first
+  // estimate.
   if (sample.isMarker && state.intervalMillis > 0) return false;
   return (state.flags & hasEnded) === 0 && state.lastMillis > -Infinity;
 }
 
 /**
- * Compares the time of a state's sample with another: negative if it is earlier, 0 if it is the same.
- * Within a millisecond, only OTLP deltas have an order.
+ * Compares the time of a state's sample with another: negative if it is earlier, 0 if it is the
+ * same. Within a millisecond, only OTLP deltas have an order.
  */
 function compare({ lastMillis, baseline }: SeriesState, atMillis: number, deltaId: number): number {
   if (lastMillis !== atMillis) return lastMillis - atMillis;
   return deltaId >= deltaIdMin && baseline >= deltaIdMin ? baseline - deltaId : 0;
 }
 
-/** Whether a sample is an OTLP delta that follows the state within its millisecond, or has no timestamp. */
+/**
+ * Whether a sample is an OTLP delta that follows the state within its millisecond, or has no
+ * timestamp.
+ */
 function isNewDelta(state: SeriesState, { atMillis, deltaId }: Sample): boolean {
   return deltaId === 1 || compare(state, atMillis, deltaId) < 0;
 }
@@ -736,8 +763,8 @@ function isSame({ lastValue, flags }: SeriesState, { value, isMarker }: Sample):
 }
 
 /**
- * Rebuilds the sample that led to a state. @param other - Another sample of the series, for its start
- * time.
+ * Rebuilds the sample that led to a state.
+ * @param other - Another sample of the series, for its start time.
  */
 function sampleOf({ lastMillis, lastValue, flags, baseline }: SeriesState, other: Sample): Sample {
   const sample = new Sample();

@@ -7,8 +7,9 @@ import type { SeriesType } from "./matching/series-type.ts";
 const maxNameBytes = 8 * 1024 * 1024;
 
 /**
- * The metric names that no rule concerns, and of which no series has a row. Most series have such a name, and
- * it alone says what becomes of them. The selector knows that too, but behind a dozen misses of the cache.
+ * The metric names that no rule concerns, and of which no series has a row. Most series have such a
+ * name, and it alone says what becomes of them. The selector knows that too, but behind a dozen
+ * misses of the cache.
  */
 // Hot: test/bench/aggregator.
 export class UntouchedNames {

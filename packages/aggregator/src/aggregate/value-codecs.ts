@@ -104,8 +104,8 @@ export const memoriesCodec: Codec<StepMemory[]> = sparseList(
 );
 
 /**
- * An output's position in a chain of outputs that feed each other. It is range-checked because it is
- * used as an array index.
+ * An output's position in a chain of outputs that feed each other. It is range-checked because it
+ * is used as an array index.
  */
 export const levelCodec: Codec<number> = plain(
   "a level below 65536",

@@ -1,4 +1,7 @@
-/** Finds results that cannot agree with the raw data. Like the search for collisions, it changes nothing. */
+/**
+ * Finds results that cannot agree with the raw data. Like the search for collisions, it changes
+ * nothing.
+ */
 import { prometheusMetric } from "@quorate/rules";
 import { decodeLabels } from "@quorate/samples";
 import { SeriesState } from "../series/series-state.ts";
@@ -17,7 +20,10 @@ export interface Backlog {
 /** A target has many series, so a sample of the rows finds it. */
 const maxRows = 10_000;
 const maxWarnings = 10;
-/** A sender is away if this share of all outputs stops in one window. Single series often end without a marker. */
+/**
+ * A sender is away if this share of all outputs stops in one window. Single series often end
+ * without a marker.
+ */
 const backlogShare = 0.02;
 /** A shorter wait is that for a scraper that restarts. */
 const backlogMillis = 120_000;
@@ -50,7 +56,10 @@ export function findFastRules(aggregation: Aggregation, atMillis: number): reado
   return [...warnings.values()];
 }
 
-/** Finds the largest number of outputs that have stopped together, if that looks like a sender's outage. */
+/**
+ * Finds the largest number of outputs that have stopped together, if that looks like a sender's
+ * outage.
+ */
 export function findBacklog({ outputs }: Aggregation): Backlog | undefined {
   const counts = new Map<number, number>();
   let all = 0;

@@ -20,7 +20,9 @@ const pollMillis = 1_000;
 /** The only reader of the rules is in this process, and has the same clock. */
 const propagationDelayMillis = 2_000;
 
-/** How long ago the first rules take effect, so that they cover samples that senders have queued. */
+/**
+ * How long ago the first rules take effect, so that they cover samples that senders have queued.
+ */
 const firstRulesAgeMillis = 24 * 3_600_000;
 
 /** Rules of a kind that the file leaves out are deleted too. */

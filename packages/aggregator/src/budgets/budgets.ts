@@ -1,14 +1,14 @@
 /**
- * Decides which series receivers get. A series that has a place keeps it; a new one gets a place if its pool
- * is below its share, or may borrow:
+ * Decides which series receivers get. A series that has a place keeps it; a new one gets a place if
+ * its pool is below its share, or may borrow:
  *
  * ```text
  * inputs ─► aggregation ─► results ──────┐
  *               └────────► pass-through ─┴─► budgets ─► receivers
  * ```
  *
- * Budgets come after the aggregation, so totals never depend on them. Only the leader admits series; its
- * followers get the admissions from the log.
+ * Budgets come after the aggregation, so totals never depend on them. Only the leader admits
+ * series; its followers get the admissions from the log.
  */
 import type { Placement } from "@quorate/placement";
 import type { PoolStatus } from "@quorate/placement/internal";
@@ -35,7 +35,10 @@ import { type ActiveBudget, PoolFinder, type PoolMatch } from "./pool-finder.ts"
 import { isScrapeReport, metricOf } from "./scrape-reports.ts";
 
 export interface BudgetsOptions {
-  /** The maximum number of places that are assigned before a budget's cut-over, or kept for ended series. */
+  /**
+   * The maximum number of places that are assigned before a budget's cut-over, or kept for ended
+   * series.
+   */
   readonly maxSeries: number;
   readonly clock: Clock;
   readonly ownership: {
@@ -145,21 +148,22 @@ export class Budgets {
         if (at >= 0) this.ledger.remove(at);
         return undefined;
       }
-      // A sample that arrives after its staleness marker, or is sent twice, must not revive its series.
+      // A sample that arrives after its staleness marker, or is sent twice, must not revive its
+      // series.
       if (returns && !candidate.isOutput && candidate.atMillis < match.pool.endedMillis)
         return undefined;
       if (candidate.hasEnded)
         match.pool.endedMillis = Math.max(match.pool.endedMillis, candidate.atMillis);
-      // Other series may have used the room of ended ones, so only one share of ended series may return
-      // without a new admission. None may after a rule change, or a rollback would bring back every series
-      // that a rule had ended.
+      // Other series may have used the room of ended ones, so only one share of ended series may
+      // return without a new admission. None may after a rule change, or a rollback would bring
+      // back every series that a rule had ended.
       const isOutdated = !isSame && (state & epochMask) !== 0;
       if (returns && (isOutdated || match.pool.hasChurn(this.ledger.held.fraction))) {
         this.ledger.remove(at);
         at = -1;
       }
-      // Pass a staleness marker unless the pool is rejecting series: a former owner may have admitted its
-      // series.
+      // Pass a staleness marker unless the pool is rejecting series: a former owner may have
+      // admitted its series.
       const mayEnter = candidate.hasValue
         ? this.#hasRoom(match, candidate.isOutput)
         : candidate.hasEnded && this.#isCalm(match.pool);
@@ -224,7 +228,8 @@ export class Budgets {
     const { ledger } = this;
     if (!isEnforced) return ledger.places.size < this.maxSeries;
     const { share = 0, limit } = pool.settings ?? {};
-    // Series that have exploded hold their places for five minutes. The rule that answers them need not wait.
+    // Series that have exploded hold their places for five minutes. The rule that answers them need
+    // not wait.
     const isAnswer = isOutput && this.nowMillis - pool.rejectedPassThroughMillis < exceededMillis;
     const reserve = pool.changeReserve + (isAnswer ? outputReserve * share : 0);
     if (pool.used - pool.uncertainty(ledger.held.fraction) < share + reserve - 1e-6) return true;
@@ -232,7 +237,11 @@ export class Budgets {
     return this.#total === undefined ? limit !== undefined : ledger.used < this.#total + reserve;
   }
 
-  /** Puts a series into a pool. @param at - The offset of its place; -1 if it has none. @returns The offset. */
+  /**
+   * Puts a series into a pool.
+   * @param at - The offset of its place; -1 if it has none.
+   * @returns The offset.
+   */
   #assign(candidate: Candidate, pool: Pool, at: number, flags: number): number {
     const [kind, spread] = candidate.locate();
     const state =

@@ -8,7 +8,10 @@ import { viewOf } from "../series/interner.ts";
 import { SeriesRef } from "../series/series-ref.ts";
 import { kinds } from "./places.ts";
 
-/** A series on its way to the receivers. One object stands for each series of a batch or flush in turn. */
+/**
+ * A series on its way to the receivers. One object stands for each series of a batch or flush in
+ * turn.
+ */
 export class Candidate {
   readonly series: SeriesRef = new SeriesRef();
   /** The 64-bit hash of the series' labels and tenant. */
@@ -17,12 +20,17 @@ export class Candidate {
   isOutput = false;
   /** Whether this is a pass-through series that did not come through a router. */
   isEverywhere = false;
-  /** Whether the series has a sample other than a staleness marker, and whether it ends with such a marker. */
+  /**
+   * Whether the series has a sample other than a staleness marker, and whether it ends with such a
+   * marker.
+   */
   hasValue = false;
   hasEnded = false;
   /** The timestamp of the last sample of a pass-through series. */
   atMillis: number = -Infinity;
-  /** The time between samples that does not count as silence: the window of an output series, else 0. */
+  /**
+   * The time between samples that does not count as silence: the window of an output series, else 0.
+   */
   intervalMillis = 0;
   /** The plan of an output series; undefined for a pass-through series. */
   plan: Plan | undefined;
@@ -37,7 +45,10 @@ export class Candidate {
     this.#tenantHash = shardOf(tenant, 2 ** 32) | 0;
   }
 
-  /** Takes the hash of the labels from `words[at]` and the next word. It must not change: places are saved. */
+  /**
+   * Takes the hash of the labels from `words[at]` and the next word. It must not change: places are
+   * saved.
+   */
   setHash(words: Int32Array, at: number): void {
     const first = mix((this.#labelHash[0] = words[at] ?? 0) ^ this.#tenantHash);
     this.high = mix((this.#labelHash[1] = words[at + 1] ?? 0) ^ first);
@@ -57,7 +68,10 @@ export class Candidate {
     return this;
   }
 
-  /** Computes the kind of place, and the hash that gives the shard. Called only when a place is assigned. */
+  /**
+   * Computes the kind of place, and the hash that gives the shard. Called only when a place is
+   * assigned.
+   */
   locate(): readonly [kind: number, spread: number] {
     const { plan } = this;
     if (plan === undefined)

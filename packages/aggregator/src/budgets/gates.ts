@@ -1,4 +1,6 @@
-/** Puts pass-through samples and results before the budgets, and holds back those without a place. */
+/**
+ * Puts pass-through samples and results before the budgets, and holds back those without a place.
+ */
 import { prometheusMetric } from "@quorate/rules";
 import {
   decodeLabels,
@@ -21,7 +23,10 @@ export interface BatchOrigin {
   readonly isDivided: boolean;
 }
 
-/** Removes the series without a place from what a batch passes through, and reports them as rejected. */
+/**
+ * Removes the series without a place from what a batch passes through, and reports them as
+ * rejected.
+ */
 // Hot: once for each pass-through series, if there are budgets.
 export function gatePassThrough(
   budgets: Budgets,
@@ -60,7 +65,8 @@ export function gatePassThrough(
     if (pool === undefined) continue;
     const samples = passThrough.dropSeries(index);
     rejectedExemplars += layout[row + seriesLayout.exemplars] ?? 0;
-    // The marker or exemplar of a rejected series is no error, but would create the series in the receiver.
+    // The marker or exemplar of a rejected series is no error, but would create the series in the
+    // receiver.
     if (!candidate.hasValue) continue;
     budgets.noteRejection(pool, candidate.series, samples);
     pool.rejectedPassThroughMillis = budgets.nowMillis;

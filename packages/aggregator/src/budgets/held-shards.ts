@@ -1,6 +1,8 @@
 import { isOwnedAt, type Placement } from "@quorate/placement";
 
-/** The shards whose series a shard set counts at one time: those that it owns, or is about to own. */
+/**
+ * The shards whose series a shard set counts at one time: those that it owns, or is about to own.
+ */
 export class HeldShards {
   /** The held part of all shards; 1 without a placement. */
   readonly fraction: number;

@@ -7,8 +7,9 @@ const rowsPerFreeRow = 4;
 const sampledRows = 2_000;
 
 /**
- * Keeps one pool from filling `--max-series` with the inputs of rules: it gets four fifths of what the others
- * leave. Nothing is counted until the table is that full; then a sample of its rows tells whose they are.
+ * Keeps one pool from filling `--max-series` with the inputs of rules: it gets four fifths of what
+ * the others leave. Nothing is counted until the table is that full; then a sample of its rows
+ * tells whose they are.
  */
 export class InputGuard {
   readonly #budgets: Budgets;

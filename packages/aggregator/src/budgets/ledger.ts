@@ -1,6 +1,6 @@
 /**
- * The places of all pools in one shard set, and what each pool has used. Time passes in ticks, and only
- * while samples arrive, so that an outage frees no place.
+ * The places of all pools in one shard set, and what each pool has used. Time passes in ticks, and
+ * only while samples arrive, so that an outage frees no place.
  */
 import type { SavedPlaces } from "../model/saved-places.ts";
 import { HeldShards } from "./held-shards.ts";
@@ -29,7 +29,10 @@ export class Ledger {
   tick = 0;
   /** The sum of what all pools have used. */
   used = 0;
-  /** The hashes of the places that have changed since {@link Ledger.takeChanges}; undefined on a follower. */
+  /**
+   * The hashes of the places that have changed since {@link Ledger.takeChanges}; undefined on a
+   * follower.
+   */
   changed: number[] | undefined;
   /** The pools by id. No pool has the id 0, which marks an empty slot. */
   readonly #byId: (Pool | undefined)[] = [undefined];
@@ -139,7 +142,9 @@ export class Ledger {
     this.#removeWhere(() => true);
   }
 
-  /** Copies the places of some pools, or those of them that `isWanted` chooses. @remarks O(places) */
+  /**
+   * Copies the places of some pools, or those of them that `isWanted` chooses. @remarks O(places)
+   */
   save(pools: readonly Pool[], isWanted?: PlaceFilter): readonly SavedPlaces[] {
     const { slots } = this.places;
     const positions = new Map(pools.map((pool, position) => [pool, position]));
@@ -228,7 +233,10 @@ export class Ledger {
     return isHeld ? state | countedFlag : state & ~countedFlag;
   }
 
-  /** Removes the places for which `isGone` is true. It may be asked twice about a place that has moved. */
+  /**
+   * Removes the places for which `isGone` is true. It may be asked twice about a place that has
+   * moved.
+   */
   #removeWhere(isGone: (at: number, state: number) => boolean): void {
     const { slots } = this.places;
     for (let at = 0; at < slots.length;) {

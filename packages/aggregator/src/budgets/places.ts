@@ -1,6 +1,7 @@
 /**
- * The series that budgets have admitted, as an open-addressing hash table in one typed array. A series is
- * known by a 64-bit hash of its labels and tenant; two that collide share a place, which loses no sample.
+ * The series that budgets have admitted, as an open-addressing hash table in one typed array. A
+ * series is known by a 64-bit hash of its labels and tenant; two that collide share a place, which
+ * loses no sample.
  */
 
 /** The columns of a place. */
@@ -16,7 +17,9 @@ export const place = {
   stride: 5,
 } as const;
 
-/** How the series of a pool are divided among shard sets, which decides what one of them stands for. */
+/**
+ * How the series of a pool are divided among shard sets, which decides what one of them stands for.
+ */
 export const kinds = {
   /** A pass-through series from a sender that writes to all instances: one set has all of them. */
   direct: 0,
@@ -64,7 +67,9 @@ export class Places {
     }
   }
 
-  /** Adds a place for a series that has none. The caller must set its state. @returns Its offset. */
+  /**
+   * Adds a place for a series that has none. The caller must set its state. @returns Its offset.
+   */
   add(low: number, high: number): number {
     if (++this.size > 0.75 * this.#mask) this.#resize(2 * (this.#mask + 1));
     const at = this.#freeOffset(low);
@@ -95,7 +100,10 @@ export class Places {
     if (this.#mask >= minSlots && this.size < this.#mask / 8) this.#resize((this.#mask + 1) / 2);
   }
 
-  /** Makes room for `size` places at once. Adding places in the order of another table is slow without it. */
+  /**
+   * Makes room for `size` places at once. Adding places in the order of another table is slow
+   * without it.
+   */
   reserve(size: number): void {
     if (size > 0.75 * this.#mask) this.#resize(2 ** Math.ceil(Math.log2(size / 0.75 + 1)));
   }

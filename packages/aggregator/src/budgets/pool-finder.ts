@@ -25,7 +25,10 @@ const maxValueLength = 200;
 const key = new Int32Array(maxLabelBytes / 8 + 2);
 const keyBytes = viewOf(key);
 
-/** Finds the pool of a series. Budgets are matched once for all series that agree in the labels they read. */
+/**
+ * Finds the pool of a series. Budgets are matched once for all series that agree in the labels they
+ * read.
+ */
 export class PoolFinder {
   readonly #budgets: readonly ActiveBudget[];
   readonly #poolOf: (name: PoolName) => Pool;
@@ -107,7 +110,9 @@ export class PoolFinder {
   }
 }
 
-/** Budgets in force come first, then those with more conditions, then those earlier in the alphabet. */
+/**
+ * Budgets in force come first, then those with more conditions, then those earlier in the alphabet.
+ */
 function byPrecedence(one: ActiveBudget, other: ActiveBudget): number {
   return (
     Number(other.isEnforced) - Number(one.isEnforced) ||
@@ -116,7 +121,10 @@ function byPrecedence(one: ActiveBudget, other: ActiveBudget): number {
   );
 }
 
-/** A tenant and each label matcher count as a condition. One that names its values counts a little more. */
+/**
+ * A tenant and each label matcher count as a condition. One that names its values counts a little
+ * more.
+ */
 function conditionsOf({ selector, snapshot }: BudgetVersion): number {
   const counts = selector.alternatives.map((matchers) =>
     matchers.reduce((sum, each) => sum + (each.literals() === undefined ? 1_000 : 1_001), 0),

@@ -21,7 +21,9 @@ export class Pool {
   readonly id: number;
   readonly name: PoolName;
   readonly key: string;
-  /** The rejected samples of each metric since the pool began to reject, by the bytes of its name. */
+  /**
+   * The rejected samples of each metric since the pool began to reject, by the bytes of its name.
+   */
   readonly rejectedMetrics: Map<string, number> = new Map();
   /** The settings that are in force, or soon will be; undefined if the budget has been deleted. */
   settings: Budget | undefined;
@@ -36,11 +38,14 @@ export class Pool {
   /** The timestamp of its newest staleness marker. */
   endedMillis: number = -Infinity;
   /**
-   * Extra room beyond the share, for series that replace outputs which have not had their staleness markers
-   * yet.
+   * Extra room beyond the share, for series that replace outputs which have not had their staleness
+   * markers yet.
    */
   changeReserve = 0;
-  /** The counted places of each kind: those of live series, the outputs among them, and those that have ended. */
+  /**
+   * The counted places of each kind: those of live series, the outputs among them, and those that
+   * have ended.
+   */
   readonly #live = new Int32Array(4);
   readonly #outputs = new Int32Array(4);
   readonly #ended = new Int32Array(4);
@@ -59,7 +64,10 @@ export class Pool {
       this.#outputs[kindOf(state)] = (this.#outputs[kindOf(state)] ?? 0) + change;
   }
 
-  /** The live series that this shard set sends. @param passesDirect - Whether it sends the direct ones. */
+  /**
+   * The live series that this shard set sends.
+   * @param passesDirect - Whether it sends the direct ones.
+   */
   sent(passesDirect: boolean): number {
     const all = this.#live.reduce((sum, count) => sum + count, 0);
     return passesDirect ? all : all - (this.#live[kinds.direct] ?? 0);
@@ -80,7 +88,10 @@ export class Pool {
     return scaled(this.#ended, fraction) > (this.settings?.share ?? 0);
   }
 
-  /** How far {@link Pool.used} may be too high, because more series hash to this shard set than to others. */
+  /**
+   * How far {@link Pool.used} may be too high, because more series hash to this shard set than to
+   * others.
+   */
   uncertainty(fraction: number): number {
     const buckets = this.#live[kinds.bucket] ?? 0;
     const series = (this.#live[kinds.spread] ?? 0) + buckets;

@@ -21,7 +21,9 @@ const names = new Set([
 const up = 0x7570;
 const sc = 0x7363;
 
-/** Whether a series is a scraper's report on a target, without which the target would look absent. */
+/**
+ * Whether a series is a scraper's report on a target, without which the target would look absent.
+ */
 // Hot: once for each sample of a series without a place.
 export function isScrapeReport(series: SeriesRef): boolean {
   const { bytes } = series;

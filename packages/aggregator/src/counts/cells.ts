@@ -11,7 +11,10 @@ export interface Cell {
   readonly routes?: ReadonlyMap<string, readonly string[]> | undefined;
 }
 
-/** Estimates all cells of a census from their sampled series, in steps. The keys are those of the census. */
+/**
+ * Estimates all cells of a census from their sampled series, in steps. The keys are those of the
+ * census.
+ */
 export function* cellsOf({ tables }: Census): Generator<undefined, ReadonlyMap<string, Cell>> {
   let records = 0;
   const sampled = new Map<string, Map<string, number>>();
@@ -39,7 +42,9 @@ export function* cellsOf({ tables }: Census): Generator<undefined, ReadonlyMap<s
 const routesMax = 20;
 const routedShare = 0.75;
 
-/** @param sampled - The number of sampled values, by cell and label. @returns The routes, likewise. */
+/**
+ * @param sampled - The number of sampled values, by cell and label. @returns The routes, likewise.
+ */
 function routesOf(
   sketches: Census["tables"]["routes"],
   sampled: ReadonlyMap<string, ReadonlyMap<string, number>>,
@@ -67,8 +72,8 @@ function routesOf(
 const readMin = 8;
 
 /**
- * The number of values for which a sample of `read` series is expected to show `seen` of them, if all
- * values have equally many series.
+ * The number of values for which a sample of `read` series is expected to show `seen` of them, if
+ * all values have equally many series.
  */
 function estimateValues(seen: number, read: number, series: number): number {
   const expected = (values: number): number =>

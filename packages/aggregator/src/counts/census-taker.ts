@@ -6,7 +6,9 @@ import { Census, joinKey, sampling, seriesLabel } from "./census.ts";
 import { ScrapeTimes } from "./scrape-times.ts";
 import type { Sketch } from "./sketch.ts";
 
-/** A sketch, cached by the 64-bit hash of the labels in its key, so that finding it needs no string. */
+/**
+ * A sketch, cached by the 64-bit hash of the labels in its key, so that finding it needs no string.
+ */
 interface Entry {
   /** The half of the hash that is not the key in the cache. */
   readonly check: number;
@@ -18,7 +20,10 @@ interface Entry {
   times: ScrapeTimes | undefined;
 }
 
-/** The labels of a cell's first sampled series are not read, so that the many small cells stay cheap. */
+/**
+ * The labels of a cell's first sampled series are not read, so that the many small cells stay
+ * cheap.
+ */
 const unreadSeries = 4;
 const cachedMax = 100_000;
 const labelsMax = 64;

@@ -17,7 +17,9 @@
  */
 import { Sketch } from "./sketch.ts";
 
-/** Processes of different releases exchange these tables, so their order and precisions must stay. */
+/**
+ * Processes of different releases exchange these tables, so their order and precisions must stay.
+ */
 const tables = {
   total: { precision: 14, keysMax: 1 },
   metrics: { precision: 11, keysMax: 20_000 },

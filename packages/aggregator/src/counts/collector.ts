@@ -37,13 +37,19 @@ export class Collector {
     await inTurns(this.#timers, this.#arrived.merge([encoded]));
   }
 
-  /** Begins a round. Sketches stay for two rounds, so that a process whose turn comes late is not missed. */
+  /**
+   * Begins a round. Sketches stay for two rounds, so that a process whose turn comes late is not
+   * missed.
+   */
   rotate(): void {
     this.#earlier = this.#arrived;
     this.#arrived = new Census();
   }
 
-  /** Counts the series in `own` and in the sketches that have arrived. The history is the present point. */
+  /**
+   * Counts the series in `own` and in the sketches that have arrived. The history is the present
+   * point.
+   */
   async collect(own: Uint8Array, atMillis: number, signal: AbortSignal): Promise<SeriesCounts> {
     const options = this.#options;
     const census = new Census();
@@ -77,7 +83,10 @@ export class Collector {
   }
 }
 
-/** The label of a metric that explodes, or else the one with the most values; empty if the counts have none. */
+/**
+ * The label of a metric that explodes, or else the one with the most values; empty if the counts
+ * have none.
+ */
 export function leadingLabelOf(
   counts: Pick<SeriesCounts, "explosions" | "metrics"> | undefined,
   metric: string,

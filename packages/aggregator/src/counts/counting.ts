@@ -6,8 +6,8 @@
  *                  ◄── the cluster's counts ──────
  * ```
  *
- * Each process thus has the counts and their history. The collector's next successors also get the usual
- * sizes, so an explosion stays known when it dies.
+ * Each process thus has the counts and their history. The collector's next successors also get the
+ * usual sizes, so an explosion stays known when it dies.
  */
 import { json } from "node:stream/consumers";
 import type { ConnectionOptions } from "node:tls";
@@ -53,7 +53,9 @@ export class Counting {
   readonly #roundMillis: number;
   readonly #closed = new AbortController();
   #counts: SeriesCounts | undefined;
-  /** Monotonic times: when the counts last changed, and from when this instance may report its own. */
+  /**
+   * Monotonic times: when the counts last changed, and from when this instance may report its own.
+   */
   #countedMillis = 0;
   #collectsFromMillis: number | undefined;
   #problem: string | undefined;
@@ -170,7 +172,8 @@ export class Counting {
         await this.#exchange(counter, url, round.signal);
         this.#problem = undefined;
       } catch (error) {
-        // One failed round is usual when the collector stops. It is worth a line once the counts are gone.
+        // One failed round is usual when the collector stops. It is worth a line once the counts
+        // are gone.
         if (
           this.#counts !== undefined &&
           this.counts === undefined &&
@@ -191,7 +194,8 @@ export class Counting {
 
   async #exchange(counter: SeriesCounter, ownUrl: string, signal: AbortSignal): Promise<void> {
     const { client } = this.#dependencies;
-    // The instances are sorted by the age of their election keys, so the first one leads its shard set.
+    // The instances are sorted by the age of their election keys, so the first one leads its shard
+    // set.
     const { instances } = await findInstances(client, this.#options.prefix, { signal });
     const place = instances.findIndex(({ url }) => url === ownUrl);
     for (const [index, { url }] of instances.entries()) {

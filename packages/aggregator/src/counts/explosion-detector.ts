@@ -1,6 +1,6 @@
 /**
- * Finds the labels that explode, by comparing each cell, which is one metric of one job, with its usual
- * size. The usual size follows the real one slowly, and stands still during an explosion.
+ * Finds the labels that explode, by comparing each cell, which is one metric of one job, with its
+ * usual size. The usual size follows the real one slowly, and stands still during an explosion.
  *
  * ```text
  *                      series           targets      series for each target
@@ -50,7 +50,10 @@ export interface DetectorOptions {
 
 export const noBaselines: Baselines = { atMillis: 0, metrics: [], jobs: [], cells: [] };
 
-/** The growth that makes an explosion. A rollout doubles the series even if no label names its targets. */
+/**
+ * The growth that makes an explosion. A rollout doubles the series even if no label names its
+ * targets.
+ */
 const factor = 3;
 /** Smaller cells have too few sampled series for a usual size of their own. */
 const smallSeries = 200;
@@ -65,21 +68,27 @@ const followingWindows = 6;
 const lastingWindows = 144;
 const sightingsMax = 50_000;
 
-/** Compares the cells with their usual sizes. @returns The explosions, and the baselines for the next call. */
+/**
+ * Compares the cells with their usual sizes.
+ * @returns The explosions, and the baselines for the next call.
+ */
 export function detectExplosions(
   before: Baselines,
   now: {
     readonly atMillis: number;
     readonly cells: ReadonlyMap<string, Cell>;
-    /** Metrics and jobs are counted from all series. A small one may have none in the sample that makes cells. */
+    /**
+     * Metrics and jobs are counted from all series. A small one may have none in the sample that
+     * makes cells.
+     */
     readonly metrics: Sizes;
     readonly jobs: Sizes;
   },
   { countWindowMillis: windowMillis, explosionSeries }: DetectorOptions,
 ): { readonly growths: readonly Growth[]; readonly baselines: Baselines } {
   const { atMillis, cells } = now;
-  // Time without rounds, as during a store outage, does not age the baselines. The first round after such a
-  // pause may lack the sketches of other processes.
+  // Time without rounds, as during a store outage, does not age the baselines. The first round
+  // after such a pause may lack the sketches of other processes.
   const pauseMillis = Math.max(0, atMillis - before.atMillis - windowMillis / 10);
   const isRecent = (millis: number): boolean => before.atMillis - millis < windowMillis / 2;
   const sight = (known: Baselines["jobs"], sizes: Sizes): Map<string, Sighting> => {
@@ -168,7 +177,8 @@ function causesOf(cell: Cell, usual: Usual, ease: number): readonly string[] {
     .sort((one, other) => other.values - other.before - (one.values - one.before));
   const [first, ...others] = grown;
   if (first === undefined) return [];
-  // A further label must have more values than the cell had series, since the usual values of a small cell are unknown.
+  // A further label must have more values than the cell had series, since the usual values of a
+  // small cell are unknown.
   const further = others.filter(
     ({ values }) => values >= first.values / 4 && values >= factor * usual.series,
   );

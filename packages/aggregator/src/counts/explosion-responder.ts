@@ -38,9 +38,9 @@ type Finder = Awaited<ReturnType<typeof alertConflictFinder>>;
 const explosionsMax = 20;
 
 /**
- * Proposes a rule for each explosion, or writes it if `applies`. The plan is made again from the stored rules
- * within the transaction that writes it, so the rule is written only once, however many instances try. A rule
- * that would break a known alert is only proposed.
+ * Proposes a rule for each explosion, or writes it if `applies`. The plan is made again from the
+ * stored rules within the transaction that writes it, so the rule is written only once, however
+ * many instances try. A rule that would break a known alert is only proposed.
  */
 export async function respond(
   growths: readonly Growth[],
@@ -76,8 +76,8 @@ export async function respond(
 }
 
 /**
- * Describes the problem if a receiver would get both the inputs and the results of a replacing rule, or
- * neither.
+ * Describes the problem if a receiver would get both the inputs and the results of a replacing
+ * rule, or neither.
  */
 export function harmToReceivers(
   rule: AggregationDefinition,
@@ -101,7 +101,10 @@ export function harmToReceivers(
   return layoutWarnings(layout, [rule]).find((each) => !known.includes(each));
 }
 
-/** Keeps the part of a histogram that exploded first, so that an alert keeps its labels while sizes change. */
+/**
+ * Keeps the part of a histogram that exploded first, so that an alert keeps its labels while sizes
+ * change.
+ */
 function oneOfEachFamily(
   growths: readonly Growth[],
   metrics: ReadonlySet<string>,
@@ -117,7 +120,10 @@ function oneOfEachFamily(
   return [...families.values()];
 }
 
-/** Writes the rule, unless the stored rules speak against it. @returns The plan for the rules afterwards. */
+/**
+ * Writes the rule, unless the stored rules speak against it.
+ * @returns The plan for the rules afterwards.
+ */
 async function write(
   growth: Growth,
   context: PlanContext,

@@ -1,6 +1,7 @@
 /**
- * Plans the change of rules that removes an exploding label. The plan depends only on the explosion and
- * on the stored rules with their history, so any instance that makes it again finds the work done.
+ * Plans the change of rules that removes an exploding label. The plan depends only on the explosion
+ * and on the stored rules with their history, so any instance that makes it again finds the work
+ * done.
  *
  * - A rule that aggregates the metric and keeps the label gets the label added to its `without`.
  * - The job's series that no rule replaces or drops get a new rule. If the label's values are
@@ -65,7 +66,10 @@ const protectedMetrics = ["up", "scrape_.*", "ALERTS.*", "target_info", "quorate
 const histogramParts = ["_bucket", "_count", "_sum"];
 const opposites = { "=": "!=", "!=": "=", "=~": "!~", "!~": "=~" } as const;
 const alternativesMax = 48;
-/** The instance that has written a rule may have another clock than the one that found the explosion. */
+/**
+ * The instance that has written a rule may have another clock than the one that found the
+ * explosion.
+ */
 const clockSlackMillis = 60_000;
 
 /** The metrics that must lose a label together: all parts of a classic histogram or summary. */
@@ -138,7 +142,10 @@ export function planRemoval(growth: Growth, context: PlanContext): Plan {
     : { state: "proposed", detail: "a rule is proposed", changes };
 }
 
-/** The regular expression of a protected metric, as a selector. @throws RuleTextError if it is invalid. */
+/**
+ * The regular expression of a protected metric, as a selector.
+ * @throws RuleTextError if it is invalid.
+ */
 export function metricSelector(pattern: string): ReturnType<typeof parseSelector> {
   return parseSelector(formatSelector([{ label: "__name__", operator: "=~", value: pattern }]));
 }
@@ -160,7 +167,10 @@ function protectionOf({ protectLabel, protectMetric }: PlanContext): {
   };
 }
 
-/** For each alternative of a selector that can match a metric of a job, its conditions on other labels. */
+/**
+ * For each alternative of a selector that can match a metric of a job, its conditions on other
+ * labels.
+ */
 function conditionsOf(
   filter: string,
   name: string,
@@ -189,7 +199,10 @@ function lets({ aggregate, tags }: AggregationDefinition, labels: readonly strin
   );
 }
 
-/** The alternatives of a selector for those series of a metric and a job that no rule replaces or drops. */
+/**
+ * The alternatives of a selector for those series of a metric and a job that no rule replaces or
+ * drops.
+ */
 function unreplaced(
   name: string,
   job: string,
@@ -353,14 +366,18 @@ function outputOf(
   context: PlanContext,
 ): Exclude<AggregateOutput["type"], "quantiles"> {
   if (names.some((name) => context.isMisnamed(name))) return "sum";
-  // Most series of an explosion appear with the value 1 and stay there. Only `total` counts that first value.
+  // Most series of an explosion appear with the value 1 and stay there. Only `total` counts that
+  // first value.
   if (names.length > 1 || metric.endsWith("_total")) return "total";
   if (metric.endsWith("_min")) return "min";
   const hasNoSum = /_(info|created|max|ratio|percent|celsius|timestamp(_seconds)?)$/.test(metric);
   return hasNoSum ? "max" : "sum";
 }
 
-/** Whether an aggregator has written a version of a rule that removes these labels, during this explosion. */
+/**
+ * Whether an aggregator has written a version of a rule that removes these labels, during this
+ * explosion.
+ */
 function wasWritten(
   { job, labels, sinceMillis }: Growth,
   names: readonly string[],

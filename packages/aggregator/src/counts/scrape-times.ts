@@ -1,6 +1,7 @@
 /**
- * Measures how often jobs and their metrics are scraped. A router sees only some samples of a series, so all
- * processes note the timestamps of the same one, that with the lowest hash, and the collector merges them.
+ * Measures how often jobs and their metrics are scraped. A router sees only some samples of a
+ * series, so all processes note the timestamps of the same one, that with the lowest hash, and the
+ * collector merges them.
  */
 import { type Census, joinKey, splitKey } from "./census.ts";
 
@@ -11,7 +12,9 @@ const defaultSeconds = 15;
 /** This interval plus the lateness must stay within Prometheus' five-minute lookback. */
 const longestSeconds = 240;
 
-/** Notes the timestamps of one series of a cell. A cell without a metric stands for its whole job. */
+/**
+ * Notes the timestamps of one series of a cell. A cell without a metric stands for its whole job.
+ */
 export class ScrapeTimes {
   readonly #census: Census;
   readonly #cell: string;
@@ -39,7 +42,9 @@ export class ScrapeTimes {
   }
 }
 
-/** The usual time between the samples of a metric in a job, or else of that job, rounded to seconds. */
+/**
+ * The usual time between the samples of a metric in a job, or else of that job, rounded to seconds.
+ */
 export function scrapeMillisOf({ tables }: Census, metric: string, job: string): number {
   const medianOf = (cell: string): number | undefined => {
     const gaps = [...tables.times].flatMap(([key, sketch]) => {

@@ -1,10 +1,10 @@
 /**
  * Counts the series that senders have written to this process within a sliding window.
  *
- * Time is cut into epochs, each with its own census. The window is the open epoch and the five before
- * it. A table of fingerprints remembers the series of the open epoch, so most samples cost one look-up
- * by the hash that their batch already has. A series that finds no room in the table is added to the
- * census again with each sample, which is slower but changes no count.
+ * Time is cut into epochs, each with its own census. The window is the open epoch and the five
+ * before it. A table of fingerprints remembers the series of the open epoch, so most samples cost
+ * one look-up by the hash that their batch already has. A series that finds no room in the table is
+ * added to the census again with each sample, which is slower but changes no count.
  */
 import { hashedLayoutOf, type SeriesBatch, seriesLayout } from "@quorate/samples";
 import { mix } from "../model/mix.ts";
@@ -50,7 +50,8 @@ export class SeriesCounter {
     const bytes = viewOf(batch.bytes);
     let seed = 0;
     for (let at = 0; at < tenant.length; at++) seed = mix(seed + tenant.charCodeAt(at));
-    // Clearing the table only now spares its memory in an instance behind routers, which counts nothing.
+    // Clearing the table only now spares its memory in an instance behind routers, which counts
+    // nothing.
     if (this.#isEmpty) this.#fingerprints.fill(0);
     this.#isEmpty = false;
     for (let first = 0; first < batch.seriesCount; first += runLength) {
@@ -67,7 +68,9 @@ export class SeriesCounter {
     return new SeriesCounter(this.#countBy);
   }
 
-  /** Closes the open epoch, and forgets the oldest one. Only series may be added between its steps. */
+  /**
+   * Closes the open epoch, and forgets the oldest one. Only series may be added between its steps.
+   */
   *rotate(): Generator<undefined> {
     const { census } = this.#open;
     this.#open = new CensusTaker(this.#countBy);
@@ -93,7 +96,9 @@ export class SeriesCounter {
     }
   }
 
-  /** Reads each series' first slot. In a loop that does nothing else, the waits for memory overlap. */
+  /**
+   * Reads each series' first slot. In a loop that does nothing else, the waits for memory overlap.
+   */
   #fetchRun(count: number): void {
     const hashes = this.#hashes;
     const fetched = this.#fetched;

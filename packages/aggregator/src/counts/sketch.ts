@@ -1,7 +1,7 @@
 /**
- * Counts distinct 32-bit hashes in bounded memory. A sketch keeps the hashes themselves while they are
- * few, and then becomes a HyperLogLog of the same size. It depends only on the set of its hashes, so
- * sketches can be merged in any order, and any number of times.
+ * Counts distinct 32-bit hashes in bounded memory. A sketch keeps the hashes themselves while they
+ * are few, and then becomes a HyperLogLog of the same size. It depends only on the set of its
+ * hashes, so sketches can be merged in any order, and any number of times.
  *
  * The estimator needs no tables of bias. It is that of Otmar Ertl, "New cardinality estimation
  * algorithms for HyperLogLog sketches" (2017).
@@ -17,8 +17,8 @@ export class Sketch {
   #registers: Uint8Array | undefined;
 
   /**
-   * @param precision - The sketch takes up to 2^precision bytes, and is exact up to an eighth as many
-   *   hashes. Beyond that, its standard error is 1.04 / sqrt(2^precision).
+   * @param precision - The sketch takes up to 2^precision bytes, and is exact up to an eighth as
+   *   many hashes. Beyond that, its standard error is 1.04 / sqrt(2^precision).
    */
   constructor(precision: number) {
     this.#precision = precision;

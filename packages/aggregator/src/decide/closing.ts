@@ -1,8 +1,8 @@
 /**
  * Decides up to when windows may be closed. It has no clock and no state.
  *
- * **A window closes once the lateness has passed since its end: by the clock, by the timestamps that senders have
- * delivered, and at every entrance.**
+ * **A window closes once the lateness has passed since its end: by the clock, by the timestamps
+ * that senders have delivered, and at every entrance.**
  *
  * ```text
  * clock                  12:01:20
@@ -37,22 +37,29 @@ export interface EntranceView {
 export interface OutageView {
   /** The age of the watermark at the start of the outage. */
   readonly ageMillis: number;
-  /** Whether the outage ended so recently that even a complete window does not prove all senders are back. */
+  /**
+   * Whether the outage ended so recently that even a complete window does not prove all senders are
+   * back.
+   */
   readonly isRecent: boolean;
 }
 
 export interface SendersView {
-  /** The newest timestamp from any sender (-Infinity if none counts), and how long ago it arrived. */
+  /**
+   * The newest timestamp from any sender (-Infinity if none counts), and how long ago it arrived.
+   */
   readonly newestMillis: number;
   readonly sinceMillis: number;
   /** The least age at which a recent request's newest sample arrived. */
   readonly bestLagMillis: number;
   /**
-   * The time of `steady` senders advances with the clock between requests. For other senders it stands still.
+   * The time of `steady` senders advances with the clock between requests. For other senders it
+   * stands still.
    */
   readonly pace: "steady" | "slow" | "silent";
   /**
-   * The senders that are catching up within the open windows, each with the timestamp of its slowest queue.
+   * The senders that are catching up within the open windows, each with the timestamp of its
+   * slowest queue.
    */
   readonly backlogs: readonly { readonly source: string; readonly reachedMillis: number }[];
 }
@@ -68,8 +75,8 @@ export interface Closing {
 const usualMillis = 1_000;
 
 /**
- * @param delayMillis - Given for a window that has samples of all its known series: the time that a new
- *   series may need to arrive. It replaces the lateness.
+ * @param delayMillis - Given for a window that has samples of all its known series: the time that a
+ *   new series may need to arrive. It replaces the lateness.
  */
 export function closingOf(view: ClosingView, delayMillis?: number): Closing {
   const { clockMillis, latenessMillis, outage, senders } = view;
@@ -101,7 +108,9 @@ export function closingOf(view: ClosingView, delayMillis?: number): Closing {
   return isUsual ? { untilMillis: first.untilMillis } : first;
 }
 
-/** The entrances to wait for. A silent one is included until its senders have had time to fail over. */
+/**
+ * The entrances to wait for. A silent one is included until its senders have had time to fail over.
+ */
 export function awaited<Entrance extends EntranceView>(
   entrances: readonly Entrance[],
 ): readonly Entrance[] {
@@ -110,15 +119,18 @@ export function awaited<Entrance extends EntranceView>(
 }
 
 /**
- * The entrances that a complete window waits for. After a clean stop that left no request behind, such a window
- * shows that the senders have moved to another entrance.
+ * The entrances that a complete window waits for. After a clean stop that left no request behind,
+ * such a window shows that the senders have moved to another entrance.
  */
 export function staying(entrances: readonly EntranceView[]): readonly EntranceView[] {
   const rest = entrances.filter((each) => !each.isStopping || each.heldMillis >= usualMillis);
   return rest.length > 0 ? rest : entrances;
 }
 
-/** The time of the sender furthest ahead if it trails the clock by more than is usual, else the clock. */
+/**
+ * The time of the sender furthest ahead if it trails the clock by more than is usual, else the
+ * clock.
+ */
 function sendersTimeOf(
   { clockMillis, latenessMillis, senders }: ClosingView,
   isComplete: boolean,
@@ -129,7 +141,8 @@ function sendersTimeOf(
   const millis = newestMillis + (goesOn ? sinceMillis : 0);
   // Senders always appear slightly behind, because their samples take time to arrive.
   const usualLagMillis = latenessMillis / 5;
-  // If other requests were prompt, the clocks agree, and the last batch has only waited for its deadline.
+  // If other requests were prompt, the clocks agree, and the last batch has only waited for its
+  // deadline.
   const isBatched = goesOn && !isComplete && bestLagMillis <= usualLagMillis;
   const lagMillis = isBatched ? latenessMillis / 2 : usualLagMillis;
   return clockMillis - millis > lagMillis ? millis : clockMillis;

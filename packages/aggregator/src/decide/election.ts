@@ -1,5 +1,6 @@
 /**
- * Decides whether a replica begins a term. It has no clock and no state: a view goes in, and one action comes out.
+ * Decides whether a replica begins a term. It has no clock and no state: a view goes in, and one
+ * action comes out.
  *
  * ```text
  * this replica                                    begins a term
@@ -29,7 +30,10 @@ export interface ElectionView {
   readonly earlierId?: string | undefined;
   /** Whether the leader has been silent for its TTL, or nothing listens at its address. */
   readonly isLeaderLost: boolean;
-  /** Whether the store was recently unresponsive, so that a leader may be about to write its key again. */
+  /**
+   * Whether the store was recently unresponsive, so that a leader may be about to write its key
+   * again.
+   */
   readonly wasStoreSilent: boolean;
   /** How long ago another member, or such an instance, was last seen running. */
   readonly aloneMillis: number;
@@ -37,15 +41,18 @@ export interface ElectionView {
   readonly hasClaimed: boolean;
   readonly log: {
     /**
-     * Whose state the log holds: none, this shard set's, another set's, or that of an instance in no shard
-     * set.
+     * Whose state the log holds: none, this shard set's, another set's, or that of an instance in
+     * no shard set.
      */
     readonly origin: "empty" | "own" | "other" | "unplaced";
     /** Whether the state was written by a release that has no log. */
     readonly isEarlier: boolean;
     /** Whether no checkpoint is in progress, so that all entries are applied. */
     readonly isIdle: boolean;
-    /** Whether receivers have results of a window that this log has not closed, as with an old disk image. */
+    /**
+     * Whether receivers have results of a window that this log has not closed, as with an old disk
+     * image.
+     */
     readonly isBehind: boolean;
   };
   /** The shard set that this replica was in before, if its current one has no in-sync set. */
@@ -53,8 +60,8 @@ export interface ElectionView {
     | {
         readonly wasInSync: boolean;
         /**
-         * Whether another replica of the current shard set was in sync there, or receivers have this set's
-         * results.
+         * Whether another replica of the current shard set was in sync there, or receivers have
+         * this set's results.
          */
         readonly hasHeir: boolean;
       }
@@ -63,7 +70,8 @@ export interface ElectionView {
 
 export type Action =
   /**
-   * Keep following or waiting. `obstacle` says why this replica does not lead although there is no leader.
+   * Keep following or waiting. `obstacle` says why this replica does not lead although there is no
+   * leader.
    */
   | { readonly kind: "wait"; readonly obstacle?: string }
   /** Begin a term. `isEmpty` is set if that discards the state of earlier terms. */
@@ -106,12 +114,14 @@ export function nextAction(view: ElectionView): Action {
   const [successor] = others;
   if (set.isOffered === true || view.hasClaimed || successor === undefined)
     return { kind: "claim", followers: set.members.filter((each) => each !== replica) };
-  // This process replaces one that was the leader. After a power cut, only other replicas may have the last
-  // entries.
+  // This process replaces one that was the leader. After a power cut, only other replicas may have
+  // the last entries.
   return { kind: "offer", successor };
 }
 
-/** The first term of a shard set, or the first one after an upgrade or the loss of the store's data. */
+/**
+ * The first term of a shard set, or the first one after an upgrade or the loss of the store's data.
+ */
 function founding(view: ElectionView): Action {
   const { log, past: { wasInSync = true, hasHeir = false } = {} } = view;
   const hasSet = log.origin === "own" || log.origin === "other";
@@ -122,7 +132,8 @@ function founding(view: ElectionView): Action {
 }
 
 /**
- * Decides when no other member of the in-sync set runs, and this replica is not a member or has lost entries.
+ * Decides when no other member of the in-sync set runs, and this replica is not a member or has
+ * lost entries.
  */
 function outOfSync(view: ElectionView, members: readonly string[]): Action {
   const { replica, log } = view;

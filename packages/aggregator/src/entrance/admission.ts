@@ -1,8 +1,8 @@
 /**
- * Limits the requests in progress to the amount of work that was finished in the last half second. An
- * admitted request is therefore acknowledged in about that time, however many senders wait, and followers
- * keep up. Other requests wait in order without being parsed. Those that would wait too long are refused
- * before they cost any work.
+ * Limits the requests in progress to the amount of work that was finished in the last half second.
+ * An admitted request is therefore acknowledged in about that time, however many senders wait, and
+ * followers keep up. Other requests wait in order without being parsed. Those that would wait too
+ * long are refused before they cost any work.
  */
 import type { Clock, Timer, Timers } from "@quorate/platform";
 import { Fifo } from "../model/fifo.ts";
@@ -37,7 +37,9 @@ export class Admission {
     this.#timers = timers;
   }
 
-  /** Runs a request's work now or after queueing. @throws NotReadyError if it would wait too long. */
+  /**
+   * Runs a request's work now or after queueing. @throws NotReadyError if it would wait too long.
+   */
   async run<Result>(sizeBytes: number, work: () => Promise<Result>): Promise<Result> {
     const cost = sizeBytes + requestCost;
     if (this.#waiting.length === 0 && this.#hasRoom(cost)) this.#begin(cost);
@@ -45,8 +47,8 @@ export class Admission {
     try {
       return await work();
     } finally {
-      // Synchronous work counts as running until the next turn of the event loop, so that heartbeats get
-      // through.
+      // Synchronous work counts as running until the next turn of the event loop, so that
+      // heartbeats get through.
       this.#timers.setImmediate(() => this.#finish(cost));
     }
   }

@@ -1,7 +1,7 @@
 /**
- * The single entry point for samples. Every process that receives samples has an entrance: a router, a
- * worker, a follower and a leader. The entrance admits, parses and forwards requests, and tracks the time up
- * to which it has forwarded all of them.
+ * The single entry point for samples. Every process that receives samples has an entrance: a
+ * router, a worker, a follower and a leader. The entrance admits, parses and forwards requests, and
+ * tracks the time up to which it has forwarded all of them.
  *
  * ```text
  * sender ─► entrance ─► parts, each with the watermark ─► a link, or a call ─► the leader's sequencer
@@ -39,7 +39,10 @@ export interface EntranceDependencies extends Pick<Runtime, "timers" | "random">
   passOn(request: Request): Promise<InputCounts>;
 }
 
-/** A parsed request. Its batch is valid only until the next request is parsed, so use all of it at once. */
+/**
+ * A parsed request. Its batch is valid only until the next request is parsed, so use all of it at
+ * once.
+ */
 export interface Request {
   readonly batch: SeriesBatch;
   readonly samples: Omit<RoutedSamples, "use">;
@@ -74,8 +77,8 @@ export class Entrance {
   /** The monotonic time of the last request of each kind of sender. */
   readonly #seen = new Map<SlowSender, number>();
   /**
-   * The time spent parsing and ingesting in the current period, and the share of the previous period so
-   * spent.
+   * The time spent parsing and ingesting in the current period, and the share of the previous
+   * period so spent.
    */
   #work = { sinceMillis: 0, millis: 0, share: 0 };
 
@@ -85,7 +88,10 @@ export class Entrance {
     this.#admission = new Admission(dependencies.clock, dependencies.timers);
   }
 
-  /** Whether vmagent has written lately. Its parallel queues reorder requests when one of them retries. */
+  /**
+   * Whether vmagent has written lately. Its parallel queues reorder requests when one of them
+   * retries.
+   */
   get expectsDisorder(): boolean {
     return this.#seen.has("vmagent");
   }
@@ -101,7 +107,8 @@ export class Entrance {
       if (nowMillis - seenMillis > patienceMillis) this.#seen.delete(sender);
       else backoff = longerOf(backoff, backoffs[sender]);
     let oldestMillis = Math.min(arrivedMillis, this.#refusals.oldestMillis(nowMillis));
-    // A request that hangs here may be the retry for which another entrance is about to stop waiting.
+    // A request that hangs here may be the retry for which another entrance is about to stop
+    // waiting.
     if (nowMillis - Math.max(arrivedMillis, this.#passedMillis) > horizonMillis)
       for (const { madeMillis } of this.#held) oldestMillis = Math.min(oldestMillis, madeMillis);
     return {
@@ -116,8 +123,8 @@ export class Entrance {
   }
 
   /**
-   * Ingests a sender's request. When the promise resolves, all replicas that are in sync have the accepted
-   * samples.
+   * Ingests a sender's request. When the promise resolves, all replicas that are in sync have the
+   * accepted samples.
    *
    * @throws NotReadyError if the sender should retry later; InputError if the request is malformed.
    */
@@ -127,8 +134,8 @@ export class Entrance {
     const held = { arrivedMillis, oldestMillis: arrivedMillis, madeMillis: arrivedMillis };
     if (input.sender !== undefined) this.#seen.set(input.sender, arrivedMillis);
     this.isUsed = true;
-    // StatsD senders never retry, so their lines are neither refused nor waited for. The listener limits
-    // them.
+    // StatsD senders never retry, so their lines are neither refused nor waited for. The listener
+    // limits them.
     if (input.format === "statsd") return await this.#passOn(input, held);
     this.#held.add(held);
     try {
@@ -148,7 +155,10 @@ export class Entrance {
     }
   }
 
-  /** Counts the requests that await their retries as refused again, since a load balancer may have done that. */
+  /**
+   * Counts the requests that await their retries as refused again, since a load balancer may have
+   * done that.
+   */
   refuseAgain(): void {
     const { sentMillis: nowMillis, backoff } = this.watermark;
     const oldestMillis = this.#refusals.oldestMillis(nowMillis);
@@ -170,7 +180,8 @@ export class Entrance {
     inspect?.(read);
     const batch = counter?.add(tenant, read) ?? read;
     const { oldestMillis, newestMillis } = timesOf(batch);
-    // A retry may arrive at another entrance, and only its timestamps show how long it has been delayed.
+    // A retry may arrive at another entrance, and only its timestamps show how long it has been
+    // delayed.
     held.oldestMillis -= Math.min(patienceMillis, Math.max(0, receivedMillis - oldestMillis));
     if (batch.sampleCount > 0) held.madeMillis -= Math.max(0, receivedMillis - newestMillis);
     const samples = { source, tenant, canRepeat, isPlain: batch.compressed !== undefined };
@@ -181,7 +192,8 @@ export class Entrance {
 }
 
 /**
- * The oldest and newest timestamps in a batch. Samples of any age may be queued behind a metadata-only batch.
+ * The oldest and newest timestamps in a batch. Samples of any age may be queued behind a
+ * metadata-only batch.
  */
 function timesOf({ numbers, sampleCount }: SeriesBatch): {
   readonly oldestMillis: number;

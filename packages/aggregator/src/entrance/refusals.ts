@@ -1,14 +1,22 @@
 import { patienceMillis, senderRetryMillis } from "../model/times.ts";
 
-/** The requests whose senders were told to retry. An entrance counts them as held until the retry is due and passed on. */
+/**
+ * The requests whose senders were told to retry. An entrance counts them as held until the retry is
+ * due and passed on.
+ */
 export class Refusals {
-  /** The refusals that no later refusal supersedes. The times are monotonic, and the oldest samples come first. */
+  /**
+   * The refusals that no later refusal supersedes. The times are monotonic, and the oldest samples
+   * come first.
+   */
   readonly #recent: { readonly dueMillis: number; readonly oldestMillis: number }[] = [];
   /** The start of the current run of refusals. */
   #firstMillis = 0;
   readonly #held: Iterable<{ readonly arrivedMillis: number }>;
 
-  /** @param held - The unacknowledged requests, oldest first. Any that came in time may be a retry. */
+  /**
+   * @param held - The unacknowledged requests, oldest first. Any that came in time may be a retry.
+   */
   constructor(held: Iterable<{ readonly arrivedMillis: number }>) {
     this.#held = held;
   }
@@ -27,7 +35,8 @@ export class Refusals {
   }
 
   /**
-   * The oldest time in a request that awaits its retry; Infinity if there is none, or after `patienceMillis`.
+   * The oldest time in a request that awaits its retry; Infinity if there is none, or after
+   * `patienceMillis`.
    */
   oldestMillis(nowMillis: number): number {
     this.#expire(nowMillis);

@@ -15,8 +15,8 @@ const batchMillis = 100;
 /** The most bytes that may be waiting for ingestion. Beyond that, new lines are dropped. */
 const waitingBytesMax = 16 * 1024 * 1024;
 /**
- * After the clock steps back, batch timestamps keep increasing, unless the step is at least this large.
- * Then they follow the clock, or their samples would be rejected as too far in the future.
+ * After the clock steps back, batch timestamps keep increasing, unless the step is at least this
+ * large. Then they follow the clock, or their samples would be rejected as too far in the future.
  */
 const aheadMillisMax = 10 * 60_000;
 
@@ -35,7 +35,9 @@ export class LineBatches {
     this.#dependencies = dependencies;
   }
 
-  /** Adds one or more complete lines. The bytes are not copied, so the caller must not change them. */
+  /**
+   * Adds one or more complete lines. The bytes are not copied, so the caller must not change them.
+   */
   add(lines: Uint8Array): void {
     if (this.#waitingBytes >= waitingBytesMax) {
       this.droppedLines += countLines(lines);
@@ -88,7 +90,10 @@ export class LineBatches {
     }
   }
 
-  /** The timestamp for the next batch's lines. It increases strictly, so that it preserves their order. */
+  /**
+   * The timestamp for the next batch's lines. It increases strictly, so that it preserves their
+   * order.
+   */
   #nextMillis(): number {
     const nowMillis = this.#dependencies.clock.wallMillis();
     const isHeld = nowMillis <= this.#lastMillis && this.#lastMillis - nowMillis < aheadMillisMax;

@@ -27,8 +27,8 @@ interface Seen {
 }
 
 /**
- * Warns of OTLP resources whose labels do not tell which process they are. It follows the first series of each
- * stream, and its first counter.
+ * Warns of OTLP resources whose labels do not tell which process they are. It follows the first
+ * series of each stream, and its first counter.
  *
  * One resource replacing another, as after a restart, is harmless. So the warning comes only when a
  * resource is seen again after another one with the same labels: A, B, A.

@@ -21,16 +21,16 @@ export interface OtlpGrpcDependencies {
   readonly tracer: Tracer | undefined;
   readonly credentials: Pick<SenderCredentials, "problemOf">;
   /**
-   * Ingests a request, and resolves when it may be acknowledged. @throws InputError if a retry cannot
-   * help.
+   * Ingests a request, and resolves when it may be acknowledged.
+   * @throws InputError if a retry cannot help.
    */
   accept(input: Input): Promise<InputCounts>;
 }
 
 const method = "opentelemetry.proto.collector.metrics.v1.MetricsService/Export";
 /**
- * The most concurrent calls on one connection; the sender queues the rest. A collector makes 10 at a
- * time.
+ * The most concurrent calls on one connection; the sender queues the rest. A collector makes 10 at
+ * a time.
  */
 const maxCalls = 64;
 /** How long `close` waits for calls in progress. */
@@ -81,7 +81,9 @@ export class OtlpGrpcListener {
     this.#certificates?.onChange((changed) => this.#port.setSecureContext(changed));
   }
 
-  /** Starts listening. @returns The port, which the system picks if it was 0. @throws ListenError */
+  /**
+   * Starts listening. @returns The port, which the system picks if it was 0. @throws ListenError
+   */
   async start(): Promise<number> {
     const address = await this.#port.listen();
     const port = address.kind === "tcp" ? address.port : 0;

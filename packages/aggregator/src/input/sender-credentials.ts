@@ -7,7 +7,9 @@ import { type Clock, codeOf, type Logger, messageOf } from "@quorate/platform";
 import { Reloadable } from "@quorate/platform/internal";
 import { type Settings, text } from "@quorate/program";
 
-/** The files with the credentials that senders must present. Without either file, anybody may send. */
+/**
+ * The files with the credentials that senders must present. Without either file, anybody may send.
+ */
 export interface SenderCredentialFiles {
   /** A file with one bearer token on each line. */
   readonly senderTokenFile?: string | undefined;
@@ -27,7 +29,10 @@ export const senderSettings: Settings<Required<SenderCredentialFiles>> = {
   }),
 };
 
-/** How often the files are read again. Senders drop samples after a 401, so new tokens must apply soon. */
+/**
+ * How often the files are read again. Senders drop samples after a 401, so new tokens must apply
+ * soon.
+ */
 const readAgainMillis = 1_000;
 
 /** Authenticates senders by a token or a password, against files that may change at run time. */
@@ -78,8 +83,8 @@ export class SenderCredentials implements Access<undefined> {
   }
 
   /**
-   * Serves a request if its credentials are valid. @throws {@link HttpError} 401, before the body is
-   * read.
+   * Serves a request if its credentials are valid.
+   * @throws {@link HttpError} 401, before the body is read.
    */
   admit(
     request: IncomingMessage,
@@ -117,8 +122,8 @@ export function sendersOrTicket(
 }
 
 /**
- * Admits the callers that `writer` admits. A store without users admits everybody, so there a caller also
- * needs a ticket or a sender's credentials.
+ * Admits the callers that `writer` admits. A store without users admits everybody, so there a
+ * caller also needs a ticket or a sender's credentials.
  */
 export function trustedWriter(
   writer: Access<unknown>,

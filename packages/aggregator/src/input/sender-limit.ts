@@ -1,6 +1,9 @@
 import type { Clock } from "@quorate/platform";
 
-/** The burst allowance: a sender may be this far ahead of its rate, as a whole scrape arrives at once. */
+/**
+ * The burst allowance: a sender may be this far ahead of its rate, as a whole scrape arrives at
+ * once.
+ */
 const aheadMillis = 30_000;
 /** When this many senders are tracked, the idle ones are removed. */
 const sendersMax = 10_000;

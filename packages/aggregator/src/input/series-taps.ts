@@ -1,6 +1,6 @@
 /**
- * Serves `/arrivals`, which lists each series that arrives within a period once, for `quoratectl rules
- * suggest`. The response looks like a `/metrics` page without values:
+ * Serves `/arrivals`, which lists each series that arrives within a period once, for
+ * `quoratectl rules suggest`. The response looks like a `/metrics` page without values:
  *
  * ```text
  * # The series that arrive within 70 s, also at http://r2:7206     where else senders write, if anywhere
@@ -62,13 +62,18 @@ export class SeriesTaps {
     this.#limits = limits;
   }
 
-  /** @param others - Finds the URLs of the other processes that get a part of the senders' requests. */
+  /**
+   * @param others - Finds the URLs of the other processes that get a part of the senders' requests.
+   */
   route(access: Access<undefined>, others?: () => Promise<readonly string[]>): Route {
     const handle = async (call: Call): Promise<void> => this.#serve(call, (await others?.()) ?? []);
     return route({ methods: ["GET"], path: "/arrivals", access, handle });
   }
 
-  /** Shows a batch to the current callers. Call it for every batch; it costs nothing if there are none. */
+  /**
+   * Shows a batch to the current callers. Call it for every batch; it costs nothing if there are
+   * none.
+   */
   offer(tenant: string, batch: SeriesBatch, types: MetricTypes): void {
     for (const tap of this.#taps) if (tap.tenant === tenant) tap.list(batch, types);
   }

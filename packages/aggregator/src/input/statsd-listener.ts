@@ -10,7 +10,9 @@ export interface StatsdListenerOptions {
   readonly host: string;
   /** The port for both UDP and TCP, usually 8125; 0 picks a free port for each. */
   readonly port: number;
-  /** The path of a mapping file of statsd_exporter. @default names and units stay as they are sent */
+  /**
+   * The path of a mapping file of statsd_exporter. @default names and units stay as they are sent
+   */
   readonly mappingFile?: string | undefined;
 }
 
@@ -20,7 +22,10 @@ export interface StatsdListenerDependencies extends LineBatchesDependencies {
   readonly logger?: Logger;
 }
 
-/** The UDP receive buffer; the kernel drops datagrams when it is full. `net.core.rmem_max` may cap it. */
+/**
+ * The UDP receive buffer; the kernel drops datagrams when it is full. `net.core.rmem_max` may cap
+ * it.
+ */
 const receiveBufferBytes = 8 * 1024 * 1024;
 /** The longest line accepted over TCP. */
 const lineBytesMax = 64 * 1024;
@@ -62,12 +67,18 @@ export class StatsdListener {
     this.#tcp.maxConnections = connectionsMax;
   }
 
-  /** The number of lines dropped because they came too fast, were too long for TCP, or failed to ingest. */
+  /**
+   * The number of lines dropped because they came too fast, were too long for TCP, or failed to
+   * ingest.
+   */
   get droppedLines(): number {
     return this.#batches.droppedLines + this.#longLines;
   }
 
-  /** Starts listening. @throws Error if a port is in use, for example, or the mapping file is invalid. */
+  /**
+   * Starts listening.
+   * @throws Error if a port is in use, for example, or the mapping file is invalid.
+   */
   async start(): Promise<{ readonly udpPort: number; readonly tcpPort: number }> {
     const { host, port } = this.#options;
     await this.#mappingFile?.load();

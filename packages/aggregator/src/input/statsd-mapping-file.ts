@@ -40,8 +40,8 @@ export class StatsdMappingFile {
   }
 
   /**
-   * Applies a change once two checks in a row have read the same content. A half-written file could be
-   * valid and would produce wrong series. Each problem is logged once.
+   * Applies a change once two checks in a row have read the same content. A half-written file could
+   * be valid and would produce wrong series. Each problem is logged once.
    */
   async check(): Promise<void> {
     try {

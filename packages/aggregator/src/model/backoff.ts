@@ -2,7 +2,10 @@
 import type { PackedInput } from "@quorate/samples";
 import { senderRetryMillis } from "./times.ts";
 
-/** Pauses grow by a factor, so the next one is at most the first, plus a share of the time since the first failure. */
+/**
+ * Pauses grow by a factor, so the next one is at most the first, plus a share of the time since the
+ * first failure.
+ */
 export type Backoff = readonly [firstMillis: number, share: number, maxMillis: number];
 
 /** Each includes the sender's jitter, and time for the request itself. */

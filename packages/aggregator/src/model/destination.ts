@@ -2,7 +2,9 @@ import type { Destination } from "@quorate/planner";
 
 export { convertedPolicy, type Destination } from "@quorate/planner";
 
-/** The destination of results without a tenant, which go to receivers that name no storage policy. */
+/**
+ * The destination of results without a tenant, which go to receivers that name no storage policy.
+ */
 export const defaultDestination: Destination = { tenant: "", storagePolicies: [], isFinest: true };
 
 /** Whether two destinations are equal. The order of their storage policies matters. */

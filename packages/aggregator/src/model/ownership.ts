@@ -23,20 +23,25 @@ const allShards = "all";
 const always: readonly PassThroughPeriod[] = [{ fromMillis: -Infinity, untilMillis: Infinity }];
 
 /**
- * Which output series an instance computes, according to the placement. An instance computes those of
- * its whole shard set, so that replicas agree even while one is replacing another. Without a placement,
- * it computes all of them.
+ * Which output series an instance computes, according to the placement. An instance computes those
+ * of its whole shard set, so that replicas agree even while one is replacing another. Without a
+ * placement, it computes all of them.
  */
 export class Ownership {
-  /** Whether routers send to this instance, so that it gets only the samples of its own output series. */
+  /**
+   * Whether routers send to this instance, so that it gets only the samples of its own output
+   * series.
+   */
   isDivided = false;
   #placement: Placement | undefined;
   #shardCount = 0;
-  /** Windows that begin at or after this time are sharded by histogram, and earlier ones by series. */
+  /**
+   * Windows that begin at or after this time are sharded by histogram, and earlier ones by series.
+   */
   #wholeHistogramsMillis = Infinity;
   /**
-   * The shards of this instance's shard set, by shard id. An id has several entries if the shard was
-   * given away and came back.
+   * The shards of this instance's shard set, by shard id. An id has several entries if the shard
+   * was given away and came back.
    */
   #shards: ReadonlyMap<number, readonly Shard[]> | undefined;
   #shardSet: number | undefined = 0;
@@ -64,8 +69,8 @@ export class Ownership {
   }
 
   /**
-   * The shard sets that handed shards over to this instance's set. Their last windows must reach the
-   * receivers before this set's first ones.
+   * The shard sets that handed shards over to this instance's set. Their last windows must reach
+   * the receivers before this set's first ones.
    */
   get formerOwners(): readonly FormerOwner[] {
     return this.#formerOwners;
@@ -76,7 +81,9 @@ export class Ownership {
     return this.#cutoffsMillis;
   }
 
-  /** The shard sets that forwarded pass-through samples before this one, with or without routers. */
+  /**
+   * The shard sets that forwarded pass-through samples before this one, with or without routers.
+   */
   get formerPassThroughOwners(): readonly FormerOwner[] {
     const direct = this.#periods.flatMap(({ former }) => former ?? []);
     return this.isDivided ? [...direct, ...this.#formerOwners] : direct;
@@ -112,30 +119,39 @@ export class Ownership {
   }
 
   /**
-   * Whether this instance's shard set owns an output series at any time of the placement, and so must
-   * aggregate it.
+   * Whether this instance's shard set owns an output series at any time of the placement, and so
+   * must aggregate it.
    */
   has(key: SeriesKey): boolean {
     const shards = this.#shards;
     if (shards === undefined) return true;
-    // While the placement is being upgraded, a series has one shard before the switch and one after it.
+    // While the placement is being upgraded, a series has one shard before the switch and one after
+    // it.
     const times = [0, Number.MAX_SAFE_INTEGER];
     return times.some((atMillis) => shards.has(this.#shardOf(key, atMillis)));
   }
 
-  /** Whether this instance's shard set owns the shard of a series' hash at any time of the placement. */
+  /**
+   * Whether this instance's shard set owns the shard of a series' hash at any time of the
+   * placement.
+   */
   hasShard(spread: number): boolean {
     return this.#shards?.has((spread >>> 0) % this.#shardCount) ?? true;
   }
 
-  /** Whether this instance's shard set owns an output series for the window that begins at `startMillis`. */
+  /**
+   * Whether this instance's shard set owns an output series for the window that begins at
+   * `startMillis`.
+   */
   owns(key: SeriesKey, startMillis: number): boolean {
     if (this.#shards === undefined) return true;
     const shards = this.#shards.get(this.#shardOf(key, startMillis)) ?? [];
     return shards.some((shard) => isOwnedAt(shard, startMillis));
   }
 
-  /** This shard set's latest cut-over before `endMillis`, or 0. Undefined unless routers send here. */
+  /**
+   * This shard set's latest cut-over before `endMillis`, or 0. Undefined unless routers send here.
+   */
   routedSince(endMillis: number): number | undefined {
     if (!this.isDivided) return undefined;
     return Math.max(0, ...this.#cutoversMillis.filter((millis) => millis < endMillis));
@@ -150,9 +166,11 @@ export class Ownership {
   }
 
   /**
-   * The cut-over at which a pass-through sample's series came to this shard set; 0 if there was none.
+   * The cut-over at which a pass-through sample's series came to this shard set; 0 if there was
+   * none.
    *
-   * @param spread - The series' {@link spreadOfLabels}; undefined unless a router has split the request.
+   * @param spread - The series' {@link spreadOfLabels}; undefined unless a router has split the
+   *   request.
    */
   movedMillis(spread: number | undefined, atMillis: number): number {
     if (spread === undefined)
@@ -171,12 +189,17 @@ export class Ownership {
   }
 }
 
-/** The labels of an output series that decide its shard, in a placement that keeps histograms whole. */
+/**
+ * The labels of an output series that decide its shard, in a placement that keeps histograms whole.
+ */
 export function shardKeyOf(key: SeriesKey): SeriesKey {
   return withoutType(familyKeyOf(key));
 }
 
-/** Mixes the hash of a series' labels. Changing this would move pass-through series between shard sets. */
+/**
+ * Mixes the hash of a series' labels. Changing this would move pass-through series between shard
+ * sets.
+ */
 export function spreadOfLabels(layout: Int32Array, place: number): number {
   return mix(Math.imul(layout[place] ?? 0, 0x9e37_79b1) ^ (layout[place + 1] ?? 0)) >>> 0;
 }
@@ -212,8 +235,8 @@ function formerOwnersOf(
 
 /**
  * The periods in which a shard set forwards pass-through samples. Only one set does so at a time,
- * because receivers reject out-of-order samples: the set with the lowest number among those that own
- * shards.
+ * because receivers reject out-of-order samples: the set with the lowest number among those that
+ * own shards.
  */
 function passThroughPeriodsOf(
   shardSet: number | undefined,

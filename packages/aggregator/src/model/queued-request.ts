@@ -20,33 +20,38 @@ import { countSamples, type Extras, findExtras } from "./write-request.ts";
 /** Facts about a queued request that can be read without decoding its body. */
 export interface Envelope {
   readonly destination: Destination;
-  /** The number of samples, native histograms included. If absent, they must be counted in the body. */
+  /**
+   * The number of samples, native histograms included. If absent, they must be counted in the body.
+   */
   readonly samples?: number;
   readonly isCompressed?: boolean;
   /**
-   * Only for pass-through requests. Consecutive requests with the same round number share no series, so
-   * they may be sent in parallel.
+   * Only for pass-through requests. Consecutive requests with the same round number share no
+   * series, so they may be sent in parallel.
    */
   readonly round?: number;
   /** Whether this pass-through request has a sample older than one that its series had earlier. */
   readonly isLate?: boolean;
   /**
-   * Whether all samples of this pass-through request arrived too late to be sent before their series' newer
-   * ones.
+   * Whether all samples of this pass-through request arrived too late to be sent before their
+   * series' newer ones.
    */
   readonly isOld?: boolean;
   /** Whether such old samples have probably come through another replica before. */
   readonly mayBeCopy?: boolean;
   /**
-   * When the series of this pass-through request moved here from another shard set, or when their wait for
-   * overtaken requests ends, whichever is later. Gates go by it; see `gated-queue.ts`.
+   * When the series of this pass-through request moved here from another shard set, or when their
+   * wait for overtaken requests ends, whichever is later. Gates go by it; see `gated-queue.ts`.
    */
   readonly movedMillis?: number | undefined;
   /** The newest timestamp of these pass-through samples, but no later than their arrival. */
   readonly newestMillis?: number | undefined;
   /** Whether these results are companions, which travel apart from all others. */
   readonly areCompanions?: boolean | undefined;
-  /** What remote write 2.0 would add. If absent, a compressed body has none, and a plain one must be read. */
+  /**
+   * What remote write 2.0 would add. If absent, a compressed body has none, and a plain one must be
+   * read.
+   */
   readonly extras?: Extras;
 }
 
@@ -55,7 +60,9 @@ export interface QueuedRequest extends Envelope {
   readonly body: Uint8Array;
 }
 
-/** The bytes that each request was decoded from, so that an unchanged one need not be encoded again. */
+/**
+ * The bytes that each request was decoded from, so that an unchanged one need not be encoded again.
+ */
 const sources = new WeakMap<QueuedRequest, Uint8Array>();
 
 /**
@@ -116,8 +123,8 @@ export function plainSizeOf({ body, isCompressed }: QueuedRequest): number {
 }
 
 /**
- * Joins several requests into one without decompressing them. This works because protobuf messages can
- * be concatenated, and so can Snappy's elements, whose back references are relative.
+ * Joins several requests into one without decompressing them. This works because protobuf messages
+ * can be concatenated, and so can Snappy's elements, whose back references are relative.
  */
 export function joinQueued(requests: readonly [QueuedRequest, ...QueuedRequest[]]): QueuedRequest {
   if (requests.length === 1) return requests[0];
@@ -142,7 +149,10 @@ export function joinQueued(requests: readonly [QueuedRequest, ...QueuedRequest[]
 
 const tenantParts = new WeakMap<Flush, ReadonlyMap<string, Flush>>();
 
-/** The part of each tenant in a flush, computed once. A flush without requests has no tenant, that is "". */
+/**
+ * The part of each tenant in a flush, computed once. A flush without requests has no tenant, that
+ * is "".
+ */
 export function byTenant(flush: Flush): ReadonlyMap<string, Flush> {
   const known = tenantParts.get(flush);
   if (known !== undefined) return known;

@@ -1,6 +1,6 @@
 /**
- * Codecs that convert objects in memory to stored records of plain data, and back. A record has field
- * names of its own and only the declared fields. Reading checks the type of each field.
+ * Codecs that convert objects in memory to stored records of plain data, and back. A record has
+ * field names of its own and only the declared fields. Reading checks the type of each field.
  */
 
 /** Converts values of one type to their stored form and back. */
@@ -97,7 +97,10 @@ export function map<K, V>(
   };
 }
 
-/** The codec of an object. After a change to the fields of `T`, it compiles only once `fields` matches. */
+/**
+ * The codec of an object. After a change to the fields of `T`, it compiles only once `fields`
+ * matches.
+ */
 export function record<T extends object>(fields: NoInfer<Fields<T>>): Codec<T> {
   const all = toEntries<T>(fields).map(([key, [name, codec]]) => ({ key, name, codec }));
   return {
@@ -132,9 +135,9 @@ export function union<Tag extends string, T extends Readonly<Record<Tag, string>
 }
 
 /**
- * The codec of an object that is equal in many records, and whose fields never change. Equal values are
- * written as one object, which the serializer stores only once, and are read back as one object. The
- * stored form must be JSON data.
+ * The codec of an object that is equal in many records, and whose fields never change. Equal values
+ * are written as one object, which the serializer stores only once, and are read back as one
+ * object. The stored form must be JSON data.
  */
 export function shared<T extends object>(fields: NoInfer<Fields<T>>): Codec<T> {
   const { write, read } = record<T>(fields);
@@ -179,7 +182,9 @@ function toComplete<T>(value: Partial<T>): T {
   return value as T;
 }
 
-/** Indexes a union's codecs by tag. The cast is safe because each gets only values with its own tag. */
+/**
+ * Indexes a union's codecs by tag. The cast is safe because each gets only values with its own tag.
+ */
 function toCodecs<T>(kinds: object): ReadonlyMap<unknown, Codec<T>> {
   return new Map(Object.entries(kinds)) as Map<unknown, Codec<T>>;
 }

@@ -13,7 +13,10 @@ export type Use = "results" | "originals" | "all";
 /** How a router has split a request, for one of its parts. */
 export interface Share {
   readonly use: Use;
-  /** Only samples from this time on, and before that one, pass through here. Absent if there is no bound. */
+  /**
+   * Only samples from this time on, and before that one, pass through here. Absent if there is no
+   * bound.
+   */
   readonly fromMillis?: number | undefined;
   readonly untilMillis?: number | undefined;
 }
@@ -33,11 +36,16 @@ export interface RoutedSamples extends Share {
 export interface LinesId {
   /** The id of the replica at which the batch arrived. */
   readonly entrance: string;
-  /** A random number. A replica submits one batch at a time, so only its last batch can be retried. */
+  /**
+   * A random number. A replica submits one batch at a time, so only its last batch can be retried.
+   */
   readonly serial: number;
 }
 
-/** An entrance's statement, in each message, that it has forwarded all requests older than `heldMillis`. */
+/**
+ * An entrance's statement, in each message, that it has forwarded all requests older than
+ * `heldMillis`.
+ */
 export interface Watermark {
   /** The entrance's name, a slash, and a part that differs for each process. */
   readonly entrance: string;
@@ -52,7 +60,9 @@ export interface Watermark {
   readonly backoff?: Backoff | undefined;
 }
 
-/** The store's revisions at the last changes of the rules and of the placement that a process knows. */
+/**
+ * The store's revisions at the last changes of the rules and of the placement that a process knows.
+ */
 export type Revisions = readonly [rules: number, placement: number];
 
 /** One message to a shard set's leader, from an entrance. One without samples is a heartbeat. */
@@ -60,16 +70,26 @@ export interface RoutedPart {
   /** The shard set that the part is meant for; 0 without a placement. */
   readonly shardSet: number | undefined;
   readonly samples?: RoutedSamples | undefined;
-  /** The series in the normal form of `@quorate/samples`, compressed with Snappy. Empty without `samples`. */
+  /**
+   * The series in the normal form of `@quorate/samples`, compressed with Snappy. Empty without
+   * `samples`.
+   */
   readonly compressed: Uint8Array;
-  /** The window lengths of all outputs. Shard sets wait for each other to close these, even without outputs. */
+  /**
+   * The window lengths of all outputs. Shard sets wait for each other to close these, even without
+   * outputs.
+   */
   readonly windowsMillis?: readonly number[] | undefined;
   /** The newest timestamp in the requests since the last heartbeat, for whichever shard set. */
   readonly newestMillis?: number | undefined;
-  /** The entrance's watermark; absent if the entrance is not ready and only asks whether the shard set is. */
+  /**
+   * The entrance's watermark; absent if the entrance is not ready and only asks whether the shard
+   * set is.
+   */
   readonly watermark?: Watermark | undefined;
   /**
-   * The age of a router's held requests, ready or not. Only earlier releases, which lack watermarks, use it.
+   * The age of a router's held requests, ready or not. Only earlier releases, which lack
+   * watermarks, use it.
    */
   readonly heldMillis?: number | undefined;
   readonly revisions?: Revisions | undefined;
@@ -77,7 +97,10 @@ export interface RoutedPart {
   readonly expectsDisorder?: boolean | undefined;
   /** The replica that forwarded the part, if any. A forwarded part is not forwarded again. */
   readonly via?: string | undefined;
-  /** Whether the shard set gets this part only once. If not, its other replicas may get the same samples. */
+  /**
+   * Whether the shard set gets this part only once. If not, its other replicas may get the same
+   * samples.
+   */
   readonly isSingle?: boolean | undefined;
   /** The identity of a batch of StatsD, and how long ago it arrived. */
   readonly lines?: (LinesId & { readonly ageMillis: number }) | undefined;
@@ -106,7 +129,9 @@ export interface Refusal {
 /** The bytes of a part without samples. */
 export const noSamples: Uint8Array = new Uint8Array();
 
-/** Whether a part's series are divided among the shard sets, or will be once there is a placement. */
+/**
+ * Whether a part's series are divided among the shard sets, or will be once there is a placement.
+ */
 export function isDivided({ samples, isSingle }: RoutedPart): boolean {
   return samples !== undefined && (samples.use !== "all" || isSingle === true);
 }
@@ -123,7 +148,9 @@ export function countsOf(batch: SeriesBatch): InputCounts {
   return { samples, histograms: histograms.size, exemplars: exemplarCount, skipped };
 }
 
-/** Subtracts what shard sets have rejected. A sample that two of them have rejected counts twice. */
+/**
+ * Subtracts what shard sets have rejected. A sample that two of them have rejected counts twice.
+ */
 export function withoutRejected(
   counts: InputCounts,
   outcomes: readonly (InputCounts | undefined)[],

@@ -8,25 +8,36 @@ export class Sample {
   histogram: NativeHistogram | undefined = undefined;
   /** Whether the sample is a staleness marker. */
   isMarker = false;
-  /** Whether the sample could arrive twice. False if its timestamp is its arrival time, as in StatsD. */
+  /**
+   * Whether the sample could arrive twice. False if its timestamp is its arrival time, as in
+   * StatsD.
+   */
   canRepeat = true;
-  /** Whether its sender has delivered current samples through another replica, and so probably this one too. */
+  /**
+   * Whether its sender has delivered current samples through another replica, and so probably this
+   * one too.
+   */
   mayBeCopy = false;
   /** Whether the next sample of the same series has the same timestamp. */
   isSuperseded = false;
-  /** Whether the value is added to the gauge's last value instead of replacing it, as with StatsD's `+5`. */
+  /**
+   * Whether the value is added to the gauge's last value instead of replacing it, as with StatsD's
+   * `+5`.
+   */
   isChange = false;
   /** Whether it was ingested before, and is applied again after an older sample. */
   isRedone = false;
   startMillis: number = Number.NaN;
   weight: number = Number.NaN;
-  /** The identity of an OTLP delta within its millisecond, as in `SeriesNotes`; 0 for other samples. */
+  /**
+   * The identity of an OTLP delta within its millisecond, as in `SeriesNotes`; 0 for other samples.
+   */
   deltaId = 0;
 }
 
 /**
- * The reasons for which a sample is not aggregated, as error messages word them. A repeated sample is
- * skipped silently; for all other reasons the sender gets an error.
+ * The reasons for which a sample is not aggregated, as error messages word them. A repeated sample
+ * is skipped silently; for all other reasons the sender gets an error.
  */
 export const rejections = {
   repeated: "it was already ingested",

@@ -3,6 +3,8 @@ export interface SavedPlaces {
   readonly part: "places";
   /** The pools that the copy covers, also those without places. Only its first part lists them. */
   readonly pools: readonly { readonly budget: string; readonly value: string }[];
-  /** Little-endian places as in `budgets/places.ts`, with positions in `pools` and ticks from now. */
+  /**
+   * Little-endian places as in `budgets/places.ts`, with positions in `pools` and ticks from now.
+   */
   readonly records: Uint8Array;
 }

@@ -1,6 +1,7 @@
 /**
- * Takes the 0 from the start of totals whose counter reset shows without it. The 0 is an extra sample, so it
- * lowers the average interval by which `rate()` decides whether to extrapolate, and `rate()` is then too low.
+ * Takes the 0 from the start of totals whose counter reset shows without it. The 0 is an extra
+ * sample, so it lowers the average interval by which `rate()` decides whether to extrapolate, and
+ * `rate()` is then too low.
  *
  * ```text
  * time          12:00   +1 ms   12:01
@@ -19,13 +20,17 @@ interface Reading {
   readonly value: number;
 }
 
-/** VictoriaMetrics takes a fall to more than this share for a partial reset, and counts only the difference. */
+/**
+ * VictoriaMetrics takes a fall to more than this share for a partial reset, and counts only the
+ * difference.
+ */
 const resetShare = 7 / 8;
 
 /**
  * Finds the zeros of a flush that the results before it make needless.
  *
- * @param readBefore - Hands over the requests of the window before, which other shard sets have sent.
+ * @param readBefore - Hands over the requests of the window before, which other shard sets have
+ *   sent.
  * @param nextTurn - Called between two requests, so that the event loop goes on.
  * @returns A byte for each series of the flush: 1 if its 0 is needless.
  */
@@ -34,7 +39,8 @@ export async function findNeedlessZeros(
   readBefore: (onRequest: (bytes: Uint8Array) => void) => Promise<unknown>,
   nextTurn: () => Promise<unknown>,
 ): Promise<Uint8Array> {
-  // Only this flush's series are noted, because the other flushes together can be many times as large.
+  // Only this flush's series are noted, because the other flushes together can be many times as
+  // large.
   const lasts = new Map<string, Reading | undefined>();
   for (const bytes of flush.requests) {
     for (const { cursor, place } = open(bytes); cursor.next();)

@@ -9,8 +9,8 @@
  * Histogram      78 <milliseconds: varint>  <other fields>
  * ```
  *
- * A sample may end with `18 <milliseconds>` and a histogram with `88 01 <milliseconds>`: its start time,
- * as in remote write 2.0. Receivers of 1.0 do not get that field.
+ * A sample may end with `18 <milliseconds>` and a histogram with `88 01 <milliseconds>`: its start
+ * time, as in remote write 2.0. Receivers of 1.0 do not get that field.
  *
  * Any slice of a request that consists of whole series is a valid request, too. Other senders omit
  * fields that are 0, and put the fields after the labels in any order.
@@ -27,7 +27,9 @@ export const histogramsTag = 0x22;
 
 /** The most series in a request that we build; Prometheus' own batches have this size. */
 export const requestSeriesMax = 2000;
-/** No series is added to a request that has reached this size. Many receivers reject several MiB. */
+/**
+ * No series is added to a request that has reached this size. Many receivers reject several MiB.
+ */
 export const requestBytesMax: number = 1024 * 1024;
 
 /** The parts of a request that remote write 2.0 delivers better than 1.0. */
@@ -45,7 +47,9 @@ export class SeriesSamples {
   readonly values: number[] = [];
   /** The encoded native histograms, by timestamp. */
   readonly histograms: Map<number, Uint8Array> = new Map();
-  /** The timestamps of staleness markers. An array of numbers would not preserve their special NaN. */
+  /**
+   * The timestamps of staleness markers. An array of numbers would not preserve their special NaN.
+   */
   readonly markers: Set<number> = new Set();
   /** The start time of the samples after that time; 0 if there is none. */
   startMillis = 0;
@@ -200,7 +204,9 @@ export class SeriesCursor {
   end: number;
   labelsBegin = 0;
   labelsEnd = 0;
-  /** The tag and the offsets of the field that {@link SeriesCursor.nextField} found, tag included. */
+  /**
+   * The tag and the offsets of the field that {@link SeriesCursor.nextField} found, tag included.
+   */
   fieldTag = 0;
   fieldBegin = 0;
   fieldEnd = 0;
@@ -228,7 +234,10 @@ export class SeriesCursor {
     return this.#contentBegin;
   }
 
-  /** The offset of the start time with which the current sample or histogram ends; -1 if it has none. */
+  /**
+   * The offset of the start time with which the current sample or histogram ends; -1 if it has
+   * none.
+   */
   get startBegin(): number {
     const wanted = this.fieldTag === samplesTag ? startTag : histogramStartTag;
     let begin = -1;
@@ -307,7 +316,9 @@ export class SeriesCursor {
     return false;
   }
 
-  /** Advances to the series' next field after its labels. @returns False at the end of the series. */
+  /**
+   * Advances to the series' next field after its labels. @returns False at the end of the series.
+   */
   nextField(): boolean {
     if (this.fieldEnd >= this.end) return false;
     this.fieldBegin = this.fieldEnd;
@@ -366,7 +377,9 @@ export class SeriesCursor {
     }
   }
 
-  /** Reads the low 28 bits of a varint: enough for a tag or a length, and a small integer for V8. */
+  /**
+   * Reads the low 28 bits of a varint: enough for a tag or a length, and a small integer for V8.
+   */
   #varint(begin: number): number {
     const bytes = this.#bytes;
     let at = begin;

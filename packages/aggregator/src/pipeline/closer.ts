@@ -1,4 +1,7 @@
-/** Closes windows on the leader when they are due, and frees the series and the places that have expired. */
+/**
+ * Closes windows on the leader when they are due, and frees the series and the places that have
+ * expired.
+ */
 import { type Logger, nextTurn, type Runtime, sleep } from "@quorate/platform";
 import { inSpan } from "@quorate/platform/tracing";
 import type { Tracer } from "@opentelemetry/api";
@@ -16,7 +19,10 @@ import type { Senders } from "./senders.ts";
 import { appendAdmissions, type Term } from "./term.ts";
 
 export interface CloserOptions extends Pick<Settings, "latenessMillis" | "seriesTtlMillis"> {
-  /** Whether a window is closed before its lateness is over, once all its samples have arrived. @default false */
+  /**
+   * Whether a window is closed before its lateness is over, once all its samples have arrived.
+   * @default false
+   */
   readonly closesEarly?: boolean;
   /** Whether late increases go into companions, where all receivers can use them. @default true */
   readonly writesCompanions?: boolean;
@@ -43,7 +49,10 @@ const searchMillis = 30_000;
 export class Closer {
   /** Warnings about output series with the same labels, as of the last search. */
   collisions: readonly string[] = [];
-  /** Warnings about rules that are faster than their scrapes, and the outputs that wait, as of that search. */
+  /**
+   * Warnings about rules that are faster than their scrapes, and the outputs that wait, as of that
+   * search.
+   */
   fastRules: readonly string[] = [];
   backlog: Backlog | undefined;
   /** Why windows wait beyond the lateness, as of the last tick; undefined if they do not. */
@@ -51,7 +60,10 @@ export class Closer {
   passThroughProgress: PassThroughProgress = { untilMillis: -Infinity, lastEndMillis: -Infinity };
   readonly #options: CloserOptions;
   readonly #dependencies: CloserDependencies;
-  /** For each window length, the first row that was not complete in the window that ends at `endMillis`. */
+  /**
+   * For each window length, the first row that was not complete in the window that ends at
+   * `endMillis`.
+   */
   readonly #incomplete = new Map<number, { readonly endMillis: number; readonly row: number }>();
   readonly #beganMillis: number;
   #forgottenMillis = -Infinity;
@@ -63,7 +75,10 @@ export class Closer {
     this.#beganMillis = dependencies.senders.now.logMillis;
   }
 
-  /** Finishes the operation that the previous leader has left, if any. @throws The reason of the term's signal. */
+  /**
+   * Finishes the operation that the previous leader has left, if any.
+   * @throws The reason of the term's signal.
+   */
   async finish(): Promise<void> {
     const { log, term, timers } = this.#dependencies;
     const { state } = log;
@@ -92,14 +107,18 @@ export class Closer {
     }
   }
 
-  /** Runs until the term ends. Ticks continue during long work, since watermarks keep arriving meanwhile. */
+  /**
+   * Runs until the term ends. Ticks continue during long work, since watermarks keep arriving
+   * meanwhile.
+   */
   async run(): Promise<void> {
     const { term, timers, problem } = this.#dependencies;
     const millis = Math.min(tickMillis, this.#options.latenessMillis / 4);
     let work: Promise<void> | undefined;
     let failure: { readonly error: unknown } | undefined;
     while (failure === undefined && (await sleep(timers, millis, term.signal))) {
-      // Senders that must retry, or that await an acknowledgement, still hold samples of open windows.
+      // Senders that must retry, or that await an acknowledgement, still hold samples of open
+      // windows.
       if (problem() !== undefined) continue;
       const [closableMillis, earlyMillis] = this.#decide();
       await term.committed("synced");
@@ -111,7 +130,9 @@ export class Closer {
     if (failure !== undefined) throw failure.error;
   }
 
-  /** The time up to which all windows may be closed, and the time up to which complete windows may. */
+  /**
+   * The time up to which all windows may be closed, and the time up to which complete windows may.
+   */
   #decide(): readonly [closableMillis: number, earlyMillis: number] {
     const { log, senders, watermark } = this.#dependencies;
     const { now, watermarks } = senders;
@@ -174,7 +195,10 @@ export class Closer {
       logger.warn("Results have the same labels", { problem });
   }
 
-  /** The windows that are complete before their lateness is over: the end of the next one, by length. */
+  /**
+   * The windows that are complete before their lateness is over: the end of the next one, by
+   * length.
+   */
   async #completeWindows(
     closableMillis: number,
     earlyMillis: number,

@@ -50,7 +50,10 @@ export function configOf(
   };
 }
 
-/** Compiles the rules of a config. Those that `before` has too are taken from `known`, its compiled rules. */
+/**
+ * Compiles the rules of a config. Those that `before` has too are taken from `known`, its compiled
+ * rules.
+ */
 export function rulesOf(
   { rules }: Config,
   before: Config | undefined,

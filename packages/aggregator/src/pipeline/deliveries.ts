@@ -1,6 +1,7 @@
 /**
- * Estimates from requests how far senders have delivered, since senders provide no watermark. Only the log's
- * entries change the estimate, and checkpoints hold it, so a new leader has what its predecessor had.
+ * Estimates from requests how far senders have delivered, since senders provide no watermark. Only
+ * the log's entries change the estimate, and checkpoints hold it, so a new leader has what its
+ * predecessor had.
  */
 import type { SendersView } from "../decide/closing.ts";
 import { maxDrift, patienceMillis, patientLatenesses, senderRetryMillis } from "../model/times.ts";
@@ -9,7 +10,8 @@ import type { Moment, RecentMax, SavedDeliveries } from "../storage/saved-sender
 import type { HoldUps } from "./watermarks.ts";
 
 /**
- * A sender is gone after this much silence, and is not catching up if its lag has not shrunk for this long.
+ * A sender is gone after this much silence, and is not catching up if its lag has not shrunk for
+ * this long.
  */
 const goneMillis = 30_000;
 const maxSenders = 100_000;
@@ -80,7 +82,8 @@ export class Deliveries {
   }
 
   /**
-   * Slightly more than the longest time that a recent sample took to arrive; Infinity until that is known.
+   * Slightly more than the longest time that a recent sample took to arrive; Infinity until that is
+   * known.
    */
   delayMillis(now: Moment): number {
     const [millis, firstMillis] = this.known.delays;
@@ -89,7 +92,10 @@ export class Deliveries {
     return 1.2 * Math.max(0, millis) + latenessMillis / 20;
   }
 
-  /** Continues the log's clock by a wall clock. If the last leader's was ahead, the senders' clocks stand in for it. */
+  /**
+   * Continues the log's clock by a wall clock. If the last leader's was ahead, the senders' clocks
+   * stand in for it.
+   */
   momentAt(wallMillis: number): Moment {
     const { at, newestMillis } = this.known;
     const sinceMillis =
@@ -101,7 +107,8 @@ export class Deliveries {
     const { known } = this;
     const { at, source, newestMillis, oldestMillis, heardMillis, watermarks } = request;
     const { logMillis } = (known.at = at ?? this.momentAt(request.receivedMillis));
-    // A leader of an earlier release logs neither times nor watermarks, so its entries outdate the last ones.
+    // A leader of an earlier release logs neither times nor watermarks, so its entries outdate the
+    // last ones.
     if (watermarks !== undefined || at === undefined) {
       known.watermarks = watermarks;
       known.watermarksMillis = logMillis;
@@ -113,7 +120,8 @@ export class Deliveries {
   }
 
   /**
-   * @param closedMillis - A sender whose backlog is older delays only its own outputs; see `lags.ts`.
+   * @param closedMillis - A sender whose backlog is older delays only its own outputs; see
+   *   `lags.ts`.
    * @param ours - When the aggregator last held senders up. The senders' timeouts count from then.
    * @param mayPause - Whether some queue of a sender may still be pausing after an outage.
    */
@@ -132,7 +140,8 @@ export class Deliveries {
       if (late.isOvertaken && !mayPause && logMillis - late.seenMillis > latenessMillis / 5)
         continue;
       if (late.newestMillis < closedMillis || lateMillis >= patienceMillis) continue;
-      // The wait after an outage includes the sender's pause. Its newer samples may go to other shard sets.
+      // The wait after an outage includes the sender's pause. Its newer samples may go to other
+      // shard sets.
       if (logMillis - late.seenMillis > goneMillis && ours.blockedAgoMillis > senderRetryMillis)
         continue;
       if (freeFor(late.gainedMillis) < goneMillis)
@@ -149,7 +158,8 @@ export class Deliveries {
 
   /**
    * @param source - Undefined if the request's samples went to other shard sets.
-   * @param oldestMillis - The oldest timestamp of the samples that rules aggregate, if there are any.
+   * @param oldestMillis - The oldest timestamp of the samples that rules aggregate, if there are
+   *   any.
    */
   #note(newestMillis: number, source?: string, oldestMillis: number = Infinity): void {
     const { known } = this;
@@ -157,8 +167,8 @@ export class Deliveries {
     const { logMillis, wallMillis } = known.at;
     const periodMillis = patientLatenesses * latenessMillis;
     const lagMillis = Math.max(0, wallMillis - newestMillis);
-    // An outage raises the usual pause only a little, while a sender that has slowed down raises it step by
-    // step.
+    // An outage raises the usual pause only a little, while a sender that has slowed down raises it
+    // step by step.
     const pauseMillis = Math.min(
       logMillis - known.lastMillis,
       0.6 * this.#silenceMillis(logMillis),
@@ -211,7 +221,10 @@ export class Deliveries {
     });
   }
 
-  /** The pause after which senders count as silent; Infinity until their usual request interval is known. */
+  /**
+   * The pause after which senders count as silent; Infinity until their usual request interval is
+   * known.
+   */
   #silenceMillis(nowMillis: number): number {
     const [millis, firstMillis] = this.known.pauses;
     const isKnown = nowMillis - firstMillis >= Math.max(minObservedMillis, 4 * millis);

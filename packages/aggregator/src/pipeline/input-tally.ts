@@ -12,7 +12,9 @@ interface SourceCounts {
 /** How many senders get counters of their own. Further ones are counted as "other". */
 const maxSources = 1_000;
 
-/** Counts ingested and rejected samples, for `/metrics` and `/status`. The counters never decrease. */
+/**
+ * Counts ingested and rejected samples, for `/metrics` and `/status`. The counters never decrease.
+ */
 export class InputTally {
   /** Accepted samples, whether or not a rule aggregated them. */
   samples = 0;

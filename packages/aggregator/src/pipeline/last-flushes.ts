@@ -5,7 +5,10 @@ import { patienceMillis } from "../model/times.ts";
 import type { TransferredState } from "../storage/saved-state.ts";
 import { partsOfFlush } from "../storage/state-transfer.ts";
 
-/** Keeps the last results of the shards that an instance gives away, in memory, for their new owners. */
+/**
+ * Keeps the last results of the shards that an instance gives away, in memory, for their new
+ * owners.
+ */
 export class LastFlushes {
   readonly #ownership: Ownership;
   readonly #outputs: () => OutputSet;
@@ -16,7 +19,10 @@ export class LastFlushes {
     this.#outputs = outputs;
   }
 
-  /** Whether a flush has a last window before a move of shards. Rules with a lateness have theirs in later flushes. */
+  /**
+   * Whether a flush has a last window before a move of shards. Rules with a lateness have theirs in
+   * later flushes.
+   */
   precedes({ windowMillis, endMillis }: FlushWindow, moveMillis: number): boolean {
     const { groups = [] } = this.#outputs().schedules.get(windowMillis) ?? {};
     const lastMillis = Math.ceil(moveMillis / windowMillis) * windowMillis;

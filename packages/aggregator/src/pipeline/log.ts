@@ -1,7 +1,7 @@
 /**
- * One replica's copy of its shard set's log. An entry is written to the journal and applied at once, before
- * it is committed. A replica whose last entries were never committed therefore cannot truncate them, and
- * copies the leader's state instead.
+ * One replica's copy of its shard set's log. An entry is written to the journal and applied at
+ * once, before it is committed. A replica whose last entries were never committed therefore cannot
+ * truncate them, and copies the leader's state instead.
  *
  * ```text
  * checkpoint ◄── synced ◄── written ◄── index        each is at most the one to its right
@@ -45,7 +45,9 @@ import { Tail } from "./tail.ts";
 export interface LogOptions extends Settings {
   /** The instance's name in placements. */
   readonly id: string;
-  /** The data directory, which no other instance may use. Without one, nothing survives a restart. */
+  /**
+   * The data directory, which no other instance may use. Without one, nothing survives a restart.
+   */
   readonly dataDirectory: string | undefined;
 }
 
@@ -142,7 +144,10 @@ export class Log implements LogHead {
     return Math.min(this.written, (this.#unsynced[0] ?? Infinity) - 1);
   }
 
-  /** Whether the state is empty: no leader has appended an entry, and no earlier release has left a state. */
+  /**
+   * Whether the state is empty: no leader has appended an entry, and no earlier release has left a
+   * state.
+   */
   get isEmpty(): boolean {
     return this.term === 0 && this.#state.shardSet === undefined;
   }
@@ -157,7 +162,10 @@ export class Log implements LogHead {
     return this.#disk.problem;
   }
 
-  /** Appends an entry of this replica's own term. The caller must be {@link Log.idle} to begin an operation. */
+  /**
+   * Appends an entry of this replica's own term. The caller must be {@link Log.idle} to begin an
+   * operation.
+   */
   append(term: number, entry: Entry): void {
     const logged = { term, index: this.index + 1, entry };
     this.#write(logged, encodeRecord(logged));
@@ -165,7 +173,10 @@ export class Log implements LogHead {
     this.onProgress?.();
   }
 
-  /** Appends the leader's next entry. @throws StateFormatError if it is not the next one, or cannot be read. */
+  /**
+   * Appends the leader's next entry.
+   * @throws StateFormatError if it is not the next one, or cannot be read.
+   */
   accept(encoded: Uint8Array): Entry {
     const logged = decodeRecord(encoded);
     if (!("entry" in logged) || logged.index !== this.index + 1)
@@ -183,7 +194,10 @@ export class Log implements LogHead {
     return this.#work === undefined;
   }
 
-  /** Waits for the checkpoint that is being made. Another may have begun by the time the caller goes on. */
+  /**
+   * Waits for the checkpoint that is being made. Another may have begun by the time the caller goes
+   * on.
+   */
   async idle(): Promise<void> {
     while (this.#work !== undefined) await this.#work;
   }
@@ -212,11 +226,12 @@ export class Log implements LogHead {
   }
 
   /**
-   * Makes a checkpoint for another replica. The checkpoint is streamed from disk, so it delays no window.
+   * Makes a checkpoint for another replica. The checkpoint is streamed from disk, so it delays no
+   * window.
    *
    * @param onPosition - Called at the moment of the snapshot, with the position of its last entry.
-   * @returns The encoded parts of the state and of the queue; undefined if no checkpoint can be made just
-   *   now.
+   * @returns The encoded parts of the state and of the queue; undefined if no checkpoint can be
+   *   made just now.
    * @throws FileSystemError
    */
   async copy(
@@ -247,8 +262,8 @@ export class Log implements LogHead {
   }
 
   /**
-   * Replaces the state and the queue with those of another replica, or with nothing. The log is empty if that
-   * fails, and gets a new name in any case.
+   * Replaces the state and the queue with those of another replica, or with nothing. The log is
+   * empty if that fails, and gets a new name in any case.
    *
    * @throws FileSystemError; StateFormatError; the error of `parts`.
    */
@@ -267,7 +282,10 @@ export class Log implements LogHead {
     });
   }
 
-  /** Saves the state for a quick start. @param keepsEntries - Whether to keep the journal instead, for followers. */
+  /**
+   * Saves the state for a quick start.
+   * @param keepsEntries - Whether to keep the journal instead, for followers.
+   */
   async close(keepsEntries: boolean = false): Promise<void> {
     await this.#exclusively(async () => {
       if (!keepsEntries)
@@ -296,7 +314,8 @@ export class Log implements LogHead {
   }
 
   /**
-   * Continues from a restored state. The state of an earlier release has no position and no table of samples.
+   * Continues from a restored state. The state of an earlier release has no position and no table
+   * of samples.
    */
   async #begin(head: Position | undefined): Promise<void> {
     if (head !== undefined) return this.#setPosition(head);
@@ -323,13 +342,14 @@ export class Log implements LogHead {
       for await (const encoded of journal.records()) {
         const logged = decodeRecord(encoded);
         if (!("entry" in logged)) await redoOldEntry(state, logged, lastValues);
-        // Skip other entries: earlier ones are in the checkpoint, and later ones follow a failed write or
-        // power cut.
+        // Skip other entries: earlier ones are in the checkpoint, and later ones follow a failed
+        // write or power cut.
         else if (logged.index === this.index + 1) {
           this.#keep(logged, encoded);
           this.written = logged.index;
           state.apply(logged.entry, false);
-          // A follower may lack the last entries, and cannot copy the state while the store is away.
+          // A follower may lack the last entries, and cannot copy the state while the store is
+          // away.
           while (this.tail.sizeBytes > maxRecoveredBytes) this.tail.trim(this.tail.baseIndex + 1);
         }
       }
@@ -389,8 +409,8 @@ export class Log implements LogHead {
         this.#fail(error);
       }
       this.onProgress?.();
-      // Skip the pause for a lone sender that waits for each response, since no other entry could share the
-      // sync.
+      // Skip the pause for a lone sender that waits for each response, since no other entry could
+      // share the sync.
       if (count > 1 || this.#unsynced.length > 0) await paused;
     }
     this.#isSyncing = false;
@@ -403,7 +423,10 @@ export class Log implements LogHead {
     return await result;
   }
 
-  /** @returns False if an operation was under way, so that nothing was saved. @throws FileSystemError */
+  /**
+   * @returns False if an operation was under way, so that nothing was saved.
+   * @throws FileSystemError
+   */
   async #checkpoint(onSnapshot?: () => void, keepsQueue = true): Promise<boolean> {
     const journal = this.#journal;
     if (journal === undefined) return ((this.#journalState = "whole"), true);
@@ -438,7 +461,10 @@ export class Log implements LogHead {
     return true;
   }
 
-  /** Yields the parts of a snapshot with turns in between, and then saves the flushes that only the journal has. */
+  /**
+   * Yields the parts of a snapshot with turns in between, and then saves the flushes that only the
+   * journal has.
+   */
   async *#slowly(
     parts: Iterable<TransferredState>,
     onRead: () => void,
@@ -450,7 +476,8 @@ export class Log implements LogHead {
     let blocks = 0;
     for (const part of parts) {
       yield part;
-      // Blocks are quick to write, and input that arrives during a pause must be replayed after a crash.
+      // Blocks are quick to write, and input that arrives during a pause must be replayed after a
+      // crash.
       if (part.part === "block" && ++blocks % 4 !== 0) continue;
       const pausedMillis = clock.monotonicMillis();
       await nextTurn(timers);

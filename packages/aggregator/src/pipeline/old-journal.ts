@@ -8,7 +8,10 @@ import { RemoteWriteFlushBuilder } from "../storage/remote-write-flush-builder.t
 import { type OldEntry, uncompress } from "../storage/state-format.ts";
 import type { StateMachine } from "./state-machine.ts";
 
-/** @param lastValues - The last value of each series without a row, which the entries of one journal share. */
+/**
+ * @param lastValues - The last value of each series without a row, which the entries of one journal
+ *   share.
+ */
 export async function redoOldEntry(
   state: StateMachine,
   entry: OldEntry,
@@ -49,8 +52,8 @@ export async function redoOldEntry(
 }
 
 /**
- * The writer of format 1 knew the last value of every series. So the totals that it has sent have a counter's
- * increase across the cut-over of a new rule, and the replay must add that too.
+ * The writer of format 1 knew the last value of every series. So the totals that it has sent have a
+ * counter's increase across the cut-over of a new rule, and the replay must add that too.
  */
 export function redoInput(
   state: Pick<StateMachine, "aggregation" | "ingest">,

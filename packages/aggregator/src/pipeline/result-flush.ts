@@ -51,7 +51,10 @@ export function* flushOf(
   };
 }
 
-/** A flush is one entry of the log, which is copied, checked and written without a pause. So it must be small. */
+/**
+ * A flush is one entry of the log, which is copied, checked and written without a pause. So it must
+ * be small.
+ */
 function* compressAll(
   requests: readonly Uint8Array[],
   areCompanions?: true,

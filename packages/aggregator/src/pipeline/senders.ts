@@ -5,13 +5,19 @@ import type { StateMachine } from "./state-machine.ts";
 import type { SteadyClock } from "./steady-clock.ts";
 import { Watermarks } from "./watermarks.ts";
 
-/** What a process knows of senders and of the time beyond its log. A leader's heartbeats hand it to the followers. */
+/**
+ * What a process knows of senders and of the time beyond its log. A leader's heartbeats hand it to
+ * the followers.
+ */
 export class Senders {
   readonly tally: InputTally = new InputTally();
   readonly clock: SteadyClock;
   readonly watermarks: Watermarks;
   readonly #latenessMillis: number;
-  /** How far the log's clock is ahead of the monotonic one; undefined until this process has led or followed. */
+  /**
+   * How far the log's clock is ahead of the monotonic one; undefined until this process has led or
+   * followed.
+   */
   #offsetMillis: number | undefined;
 
   constructor(latenessMillis: number, clock: SteadyClock) {
@@ -44,7 +50,8 @@ export class Senders {
     this.#offsetMillis = logMillis - this.clock.monotonicMillis();
     if (watermarks !== undefined || receivedMillis === undefined)
       return this.watermarks.begin(watermarks, logMillis - watermarksMillis);
-    // Earlier releases logged no watermarks. Their entrances may have held any sample of the open windows.
+    // Earlier releases logged no watermarks. Their entrances may have held any sample of the open
+    // windows.
     const openMillis = closedMillis > 0 ? receivedMillis - closedMillis - this.#latenessMillis : 0;
     const any = {
       entrance: "",

@@ -39,7 +39,9 @@ export function followResults(aggregation: Aggregation, { requests }: Flush): vo
   }
 }
 
-/** The output that writes a series. After a change of rules there are several, of which one goes on. */
+/**
+ * The output that writes a series. After a change of rules there are several, of which one goes on.
+ */
 function outputOf(
   { outputs }: Aggregation,
   key: SeriesKey,

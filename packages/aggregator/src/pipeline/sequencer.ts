@@ -1,5 +1,6 @@
 /**
- * Ingests requests on the leader, and turns each into a log entry. Only this file decides about a request.
+ * Ingests requests on the leader, and turns each into a log entry. Only this file decides about a
+ * request.
  */
 import { nextTurn, type Timers, within } from "@quorate/platform";
 import { type InputCounts, rereadBatch, Scratch, type SeriesBatch } from "@quorate/samples";
@@ -45,15 +46,18 @@ export interface SequencerDependencies {
   readonly senders: Senders;
   readonly timers: Timers;
   readonly taps?: Taps | undefined;
-  /** Whether the known rules and placement are certainly current. If not, senders are asked to retry. */
+  /**
+   * Whether the known rules and placement are certainly current. If not, senders are asked to
+   * retry.
+   */
   hasCurrentRules(): boolean;
 }
 
 /** Two replicas receive and forward their copies of a StatsD line within this time. */
 const copyMillis = 200;
 /**
- * Another replica's StatsD lines are counted once the chosen replica, though present, has had none for this
- * long.
+ * Another replica's StatsD lines are counted once the chosen replica, though present, has had none
+ * for this long.
  */
 const idleEntranceMillis = 60_000;
 /** The maximum number of senders that are tracked to see whether they write to several replicas. */
@@ -65,7 +69,10 @@ export class Sequencer {
   readonly #guard: InputGuard;
   readonly #passThrough: PassThroughWriter;
   readonly #scratch = new Scratch();
-  /** The newest timestamp in each sender's last request to the leader itself, and in its last one to a follower. */
+  /**
+   * The newest timestamp in each sender's last request to the leader itself, and in its last one to
+   * a follower.
+   */
   readonly #paths = new Map<string, [own: number, forwarded: number]>();
   /** When an earlier leader last received a request. That leader may have seen any older sample. */
   readonly #beforeMillis: number;
@@ -97,8 +104,8 @@ export class Sequencer {
   /** Why samples cannot be accepted now; undefined if they can. */
   problem(canRepeat: boolean = true): string | undefined {
     const { log, term, hasCurrentRules } = this.#dependencies;
-    // StatsD samples are accepted even without current rules or a working disk, because their senders
-    // never retry.
+    // StatsD samples are accepted even without current rules or a working disk, because their
+    // senders never retry.
     if (canRepeat && !hasCurrentRules())
       return "the leader waits for the store to confirm its rules, which may have changed";
     if (log.diskProblem !== undefined)
@@ -109,8 +116,8 @@ export class Sequencer {
   }
 
   /**
-   * Ingests a part, immediately unless a closing window is scanning the series. When the promise resolves,
-   * all in-sync replicas have the part.
+   * Ingests a part, immediately unless a closing window is scanning the series. When the promise
+   * resolves, all in-sync replicas have the part.
    *
    * @param read - The part's samples, if this process has just read them.
    * @throws NotReadyError if the sender should retry.
@@ -131,8 +138,9 @@ export class Sequencer {
       if (part.windowsMillis !== undefined) this.#append(this.#entryOf(part));
       await this.#committed();
     } else counts = await this.#ingest(part, samples, read ?? this.#reread(part));
-    // The window of a shard set's very first sample is skipped, so any sample is useful until that one has
-    // arrived. Newer ones may overtake it, which does not matter to a set whose shards come later.
+    // The window of a shard set's very first sample is skipped, so any sample is useful until that
+    // one has arrived. Newer ones may overtake it, which does not matter to a set whose shards come
+    // later.
     const { aggregation, deliveries, ownership } = log.state;
     const isSettled = senders.now.logMillis - deliveries.firstMillis >= this.#latenessMillis;
     const hasBegun =
@@ -144,8 +152,8 @@ export class Sequencer {
   }
 
   /**
-   * Waits for the scan. A request would force it to finish in one go, which delays heartbeats for the whole
-   * scan.
+   * Waits for the scan. A request would force it to finish in one go, which delays heartbeats for
+   * the whole scan.
    */
   async #awaitScan(): Promise<void> {
     const { log, term, timers } = this.#dependencies;
@@ -229,13 +237,17 @@ export class Sequencer {
       types: types.version === typesVersion ? undefined : types.exceptions,
       originals,
     });
-    // Even a duplicate pass-through sample needs the sync, because the original may still be waiting for it.
+    // Even a duplicate pass-through sample needs the sync, because the original may still be
+    // waiting for it.
     if (canRepeat || log.diskProblem === undefined)
       await this.#committed(passing === undefined ? "written" : "synced");
     return counts;
   }
 
-  /** Compresses some runs of a batch's bytes; undefined if that would spare followers less than it costs. */
+  /**
+   * Compresses some runs of a batch's bytes; undefined if that would spare followers less than it
+   * costs.
+   */
   #extract({ bytes }: SeriesBatch, runs: readonly number[]): Uint8Array | undefined {
     const size = runs.reduce((sum, offset, at) => (at % 2 === 0 ? sum - offset : sum + offset), 0);
     if (2 * size > bytes.length) return undefined;
@@ -249,7 +261,8 @@ export class Sequencer {
   }
 
   /**
-   * Frees the rows of ended series if new series need room, starting with those too old to return from a gap.
+   * Frees the rows of ended series if new series need room, starting with those too old to return
+   * from a gap.
    */
   #makeRoom(count: number): void {
     const { log, term } = this.#dependencies;
@@ -281,8 +294,8 @@ export class Sequencer {
       isDivided: isDivided(origin),
       source: samples?.source ?? "",
       tenant: samples?.tenant ?? "",
-      // After a jump of the system clock, it is not known at first whether the old or the new time is
-      // right. The later of the two decides which samples are rejected as too far in the future.
+      // After a jump of the system clock, it is not known at first whether the old or the new time
+      // is right. The later of the two decides which samples are rejected as too far in the future.
       receivedMillis: at.wallMillis + Math.max(0, senders.clock.stepMillis()),
       samples: 0,
       newestMillis: -Infinity,
@@ -312,9 +325,9 @@ export class Sequencer {
   }
 
   /**
-   * Whether StatsD lines have been counted already. A sender may write them to every replica, and a duplicate
-   * looks the same as an equal line. So only one replica's lines count, until that replica is gone or gets no
-   * more.
+   * Whether StatsD lines have been counted already. A sender may write them to every replica, and a
+   * duplicate looks the same as an equal line. So only one replica's lines count, until that
+   * replica is gone or gets no more.
    */
   #isCopy({ lines, isSingle }: RoutedPart): boolean {
     const { log, term, senders } = this.#dependencies;

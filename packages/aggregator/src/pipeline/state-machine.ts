@@ -1,6 +1,7 @@
 /**
- * The state of a shard set, which only the entries of its log change. Replicas that apply the same entries have
- * the same open windows and totals. Their queues are equal byte for byte, because flushes are entries too.
+ * The state of a shard set, which only the entries of its log change. Replicas that apply the same
+ * entries have the same open windows and totals. Their queues are equal byte for byte, because
+ * flushes are entries too.
  *
  * ```text
  * config ─► aggregation ─► results ─┬─► queue ─► sent
@@ -56,7 +57,10 @@ import { Deliveries } from "./deliveries.ts";
 import { LastFlushes } from "./last-flushes.ts";
 import { countRefused, followResults } from "./sent-results.ts";
 
-/** A result that waits for the end of its closing. A staleness marker has no value, as a NaN could lose its bits. */
+/**
+ * A result that waits for the end of its closing. A staleness marker has no value, as a NaN could
+ * lose its bits.
+ */
 type Result = readonly [SeriesKey, number, number | NativeHistogram | undefined, Plan, number?];
 
 /** Closing windows or forgetting series, from its first entry until `done`. */
@@ -94,7 +98,9 @@ export class StateMachine {
   receivedMillis: number | undefined;
   /** How many companions were made, and how many of those had no room. They are not saved. */
   readonly companions: Record<"made" | "refused", number> = { made: 0, refused: 0 };
-  /** An estimate of the replay cost, in samples. Samples whose rows were not guessed count twice. */
+  /**
+   * An estimate of the replay cost, in samples. Samples whose rows were not guessed count twice.
+   */
   work = 0;
   readonly #options: AggregationOptions;
   readonly #scratch = new Scratch();
@@ -172,7 +178,8 @@ export class StateMachine {
   /**
    * Applies an entry.
    *
-   * @param isIngested - True on the leader, which has ingested a request in order to make its entry.
+   * @param isIngested - True on the leader, which has ingested a request in order to make its
+   *   entry.
    */
   apply(entry: Entry, isIngested: boolean): void {
     // A scan counts as one step in the log, however many steps this replica needs for it.
@@ -410,7 +417,8 @@ export class StateMachine {
   }
 
   #finish(results: Flush | undefined): void {
-    // A state from a checkpoint can have its rows in other places, and so need a different number of steps.
+    // A state from a checkpoint can have its rows in other places, and so need a different number
+    // of steps.
     while (this.hasSteps) this.#step();
     this.#operation = undefined;
     if (results === undefined) return;

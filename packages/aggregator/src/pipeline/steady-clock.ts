@@ -2,25 +2,25 @@ import type { Clock } from "@quorate/platform";
 import { patienceMillis } from "../model/times.ts";
 
 /**
- * The smallest change of the wall clock that counts as a step. Smaller ones are drift, and are followed
- * at once.
+ * The smallest change of the wall clock that counts as a step. Smaller ones are drift, and are
+ * followed at once.
  */
 const stepMillis = 1_000;
 /** How long the timestamps of samples are observed before a step is followed. */
 const votingMillis = 5_000;
 
 /**
- * A wall clock that does not jump. A step of the system clock may be a correction or a mistake, and a
- * window that is closed too early stays closed. So this clock runs on by the monotonic clock, until most
- * arriving samples are nearer to the new wall time than to the old.
+ * A wall clock that does not jump. A step of the system clock may be a correction or a mistake, and
+ * a window that is closed too early stays closed. So this clock runs on by the monotonic clock,
+ * until most arriving samples are nearer to the new wall time than to the old.
  */
 export class SteadyClock {
   readonly #clock: Clock;
   /** This clock's offset from the monotonic clock. */
   #baseMillis: number;
   /**
-   * A step that is not followed yet. `votes` is the samples for it minus those against; the times are
-   * monotonic.
+   * A step that is not followed yet. `votes` is the samples for it minus those against; the times
+   * are monotonic.
    */
   #step: { readonly sinceMillis: number; observedMillis: number; votes: number } | undefined;
 
@@ -48,7 +48,10 @@ export class SteadyClock {
     return this.#clock.monotonicMillis();
   }
 
-  /** Lets a batch vote on a pending step, by its newest timestamp and with the weight of its samples. */
+  /**
+   * Lets a batch vote on a pending step, by its newest timestamp and with the weight of its
+   * samples.
+   */
   observe(newestMillis: number, samples: number): void {
     const aheadMillis = this.stepMillis();
     if (this.#step === undefined) return;

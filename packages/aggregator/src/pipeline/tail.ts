@@ -29,8 +29,8 @@ export class Tail {
   }
 
   /**
-   * Whether a log that ends at `position` is a prefix of this one, and all the entries that it lacks are
-   * kept.
+   * Whether a log that ends at `position` is a prefix of this one, and all the entries that it
+   * lacks are kept.
    */
   continues({ term, index }: Position): boolean {
     const own = index === this.#base.index ? this.#base : this.#entries[index - this.baseIndex - 1];

@@ -5,7 +5,10 @@ import type { Log } from "./log.ts";
 export interface Term {
   /** Aborts when the term is over, with a `NotReadyError`. */
   readonly signal: AbortSignal;
-  /** The ids of the members that block all commits until they return or are removed from the in-sync set. */
+  /**
+   * The ids of the members that block all commits until they return or are removed from the in-sync
+   * set.
+   */
   readonly missing: readonly string[];
   /** Appends an entry to the log, and applies it. @throws The signal's reason. */
   append(entry: Entry): void;
@@ -20,7 +23,10 @@ export interface Term {
   isPresent(id: string): boolean;
 }
 
-/** Logs the leader's changes of admitted series. It must follow them at once, since the term may end at any pause. */
+/**
+ * Logs the leader's changes of admitted series. It must follow them at once, since the term may end
+ * at any pause.
+ */
 export function appendAdmissions({ log, term }: { readonly log: Log; readonly term: Term }): void {
   const changes = log.state.budgets.ledger.takeChanges();
   if (changes !== undefined) term.append({ kind: "admissions", ...changes });

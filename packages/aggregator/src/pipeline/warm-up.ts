@@ -1,6 +1,6 @@
 /**
- * Makes V8 compile the ingestion path before an instance reports ready. Otherwise the first requests
- * take several times as long, just when senders deliver their backlog.
+ * Makes V8 compile the ingestion path before an instance reports ready. Otherwise the first
+ * requests take several times as long, just when senders deliver their backlog.
  *
  * Synthetic scrapes go through separate logs, which have no files and no receivers.
  */
@@ -87,7 +87,8 @@ export async function warmUp(
       await nextTurn(timers);
     }
     if (left < logs) continue;
-    // The first close changes fields that V8 has taken for constant, which discards the code that reads them.
+    // The first close changes fields that V8 has taken for constant, which discards the code that
+    // reads them.
     term.append({ kind: "close", windowMillis: 60_000, endMillis: receivedMillis });
     term.append({ kind: "done" });
   }

@@ -1,4 +1,7 @@
-/** The leader's record of each entrance's last watermark, and of outages in which senders may have failed unseen. */
+/**
+ * The leader's record of each entrance's last watermark, and of outages in which senders may have
+ * failed unseen.
+ */
 import type { Clock } from "@quorate/platform";
 import { awaited, type ClosingView, type EntranceView, staying } from "../decide/closing.ts";
 import { type Backoff, backoffs, longerOf, pauseOf } from "../model/backoff.ts";
@@ -31,7 +34,8 @@ export class Watermarks implements HoldUps {
   /** Whether the record is from the log, and no entrance has been heard since. */
   #isRestored = false;
   /**
-   * The calls of {@link Watermarks.view} since the last message. They measure silence without our own stalls.
+   * The calls of {@link Watermarks.view} since the last message. They measure silence without our
+   * own stalls.
    */
   #silentLooks = 0;
 
@@ -54,12 +58,17 @@ export class Watermarks implements HoldUps {
     return all.reduce((one, other) => longerOf(one, other), this.#outage?.backoff);
   }
 
-  /** The silence of an entrance that does no harm. While senders back off, any failure lengthens their pauses. */
+  /**
+   * The silence of an entrance that does no harm. While senders back off, any failure lengthens
+   * their pauses.
+   */
   get #harmlessMillis(): number {
     return Math.max(behindMillis, this.#outage === undefined ? this.#latenessMillis / 5 : 0);
   }
 
-  /** Begins a term, with the log's copy of the record unless the previous leader has handed it over. */
+  /**
+   * Begins a term, with the log's copy of the record unless the previous leader has handed it over.
+   */
   begin(logged: SavedWatermarks | undefined, ageMillis: number): void {
     this.#silentLooks = 0;
     if (this.#entrances.size > 0 || logged === undefined) return;
@@ -86,8 +95,8 @@ export class Watermarks implements HoldUps {
   }
 
   /**
-   * Treats a replica that was lost without a watermark as a silent entrance, if slow senders write to the others.
-   * A load balancer may have just sent one of them there.
+   * Treats a replica that was lost without a watermark as a silent entrance, if slow senders write
+   * to the others. A load balancer may have just sent one of them there.
    */
   lose(id: string, otherIds: readonly string[], silentMillis = 0): void {
     const all = [...this.#entrances.values()];
@@ -105,7 +114,8 @@ export class Watermarks implements HoldUps {
     const waitedMillis = this.#silentLooks++ * Math.min(tickMillis, this.#latenessMillis / 4);
     if (waitedMillis > patientLatenesses * this.#latenessMillis) this.#entrances.clear();
     const all = [...this.#entrances.values()].map((each) => viewOf(each, nowMillis));
-    // Slow senders of a silent entrance fail until they are moved to another one, and then they still pause.
+    // Slow senders of a silent entrance fail until they are moved to another one, and then they
+    // still pause.
     if (this.#backoff !== undefined)
       for (const { silentMillis } of this.#outage === undefined ? staying(all) : all)
         if (silentMillis > this.#harmlessMillis)
@@ -172,7 +182,8 @@ export class Watermarks implements HoldUps {
   }
 
   /**
-   * Lets windows wait for requests that may have failed from the oldest watermark until `endMillis`.
+   * Lets windows wait for requests that may have failed from the oldest watermark until
+   * `endMillis`.
    *
    * @param silentMillis - How long all entrances were silent.
    */

@@ -1,7 +1,7 @@
 /**
  * Finds out whether a receiver is also a sender. A Prometheus shows its `remote_write` URLs in its
- * configuration; if one of them is a URL at which this instance gets requests, there is a loop. Waiting
- * for a result to come back would be too late, since the first one already doubles a sum.
+ * configuration; if one of them is a URL at which this instance gets requests, there is a loop.
+ * Waiting for a result to come back would be too late, since the first one already doubles a sum.
  */
 import type { LayoutStatus, LoopStatus } from "@quorate/placement/internal";
 import { type Clock, parseFields, sleep, type Timers, toFields } from "@quorate/platform";
@@ -12,7 +12,9 @@ import { type Receiver, shownName } from "./receiver.ts";
 export interface LayoutOptions {
   readonly receivers: readonly Receiver[];
   readonly passesOriginals: boolean;
-  /** Whether `--originals` was left unset, so that nobody chose to drop input series. @default false */
+  /**
+   * Whether `--originals` was left unset, so that nobody chose to drop input series. @default false
+   */
   readonly dropsByDefault?: boolean;
 }
 
@@ -82,7 +84,9 @@ export class LayoutWatch {
     };
   }
 
-  /** Reads a receiver's configuration every minute, until it turns out to have none. Never rejects. */
+  /**
+   * Reads a receiver's configuration every minute, until it turns out to have none. Never rejects.
+   */
   async #watch(receiver: Receiver): Promise<void> {
     const url = new URL(receiver.url);
     if (!writePath.test(url.pathname)) return;
@@ -108,8 +112,8 @@ export class LayoutWatch {
 
 /**
  * Reads the `remote_write` URLs from Prometheus' `/api/v1/status/config`; undefined for any other
- * response. Prometheus prints its configuration in a fixed form, and parsing megabytes of YAML would
- * hold up samples.
+ * response. Prometheus prints its configuration in a fixed form, and parsing megabytes of YAML
+ * would hold up samples.
  */
 function remoteWriteUrls(body: string): readonly URL[] | undefined {
   const { yaml } = toFields(parseFields(body)["data"]);

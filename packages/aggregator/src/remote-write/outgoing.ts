@@ -10,10 +10,15 @@ import type { Extras } from "../model/write-request.ts";
 import { encodePoints, isSample, type Point, pointsOf } from "./request-points.ts";
 import { toVersion1, toVersion2 } from "./write-request-2.ts";
 
-/** A queued request on its way to one receiver. Each form of it is computed once, when it is needed. */
+/**
+ * A queued request on its way to one receiver. Each form of it is computed once, when it is needed.
+ */
 export class Outgoing {
   readonly request: QueuedRequest;
-  /** Whether a previous leader may have sent these samples. Rejections as duplicates are then no error. */
+  /**
+   * Whether a previous leader may have sent these samples. Rejections as duplicates are then no
+   * error.
+   */
   readonly isRepeated: boolean;
   readonly extras: Extras;
   #version1: Uint8Array | undefined;

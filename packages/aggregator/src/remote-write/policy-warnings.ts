@@ -1,4 +1,7 @@
-/** Warns of storage policies that only rules or only receivers name, which is valid but likely a mistake. */
+/**
+ * Warns of storage policies that only rules or only receivers name, which is valid but likely a
+ * mistake.
+ */
 import {
   formatStoragePolicy,
   parseStoragePolicy,
@@ -16,7 +19,10 @@ export interface PolicyOptions {
   readonly passesOriginals: boolean;
 }
 
-/** One warning for each storage policy that a receiver names and no current rule produces, or the reverse. */
+/**
+ * One warning for each storage policy that a receiver names and no current rule produces, or the
+ * reverse.
+ */
 export function policyWarnings(
   ruleSets: readonly RuleSet[],
   { receivers, passesOriginals }: PolicyOptions,

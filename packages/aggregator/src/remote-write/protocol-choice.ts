@@ -1,9 +1,10 @@
 /**
  * Chooses between remote write 1.0 and 2.0 for one receiver.
  *
- * A receiver that knows only 1.0 may respond to 2.0 with 415, with 400, or even with 204 after storing
- * nothing. So a 2.0 request counts as delivered only if the response has the `-Written` headers, and is
- * otherwise sent again as 1.0. Every response is checked, because a receiver may be replaced at any time.
+ * A receiver that knows only 1.0 may respond to 2.0 with 415, with 400, or even with 204 after
+ * storing nothing. So a 2.0 request counts as delivered only if the response has the `-Written`
+ * headers, and is otherwise sent again as 1.0. Every response is checked, because a receiver may be
+ * replaced at any time.
  */
 import type { Clock } from "@quorate/platform";
 import type { Receiver } from "./receiver.ts";
@@ -42,5 +43,8 @@ export class ProtocolChoice {
   }
 }
 
-/** How soon 2.0 is tried again with a receiver that did not understand it, and may have been upgraded. */
+/**
+ * How soon 2.0 is tried again with a receiver that did not understand it, and may have been
+ * upgraded.
+ */
 const tryAgainMillis = 300_000;

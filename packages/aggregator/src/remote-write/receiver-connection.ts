@@ -15,7 +15,10 @@ export interface ReceiverResponse {
 
 /** Posts requests to one receiver over keep-alive connections. */
 export class ReceiverConnection {
-  /** Whether the last success had the header that all programs of VictoriaMetrics send; undefined before the first. */
+  /**
+   * Whether the last success had the header that all programs of VictoriaMetrics send; undefined
+   * before the first.
+   */
   isVictoriaMetrics: boolean | undefined;
   readonly #receiver: Receiver;
   readonly #clock: Clock;
@@ -108,8 +111,8 @@ export class ReceiverConnection {
   }
 
   /**
-   * The HTTP agent and credentials. Their files are read again regularly, as certificates and tokens
-   * rotate.
+   * The HTTP agent and credentials. Their files are read again regularly, as certificates and
+   * tokens rotate.
    */
   #currentAccess(): Promise<Access> {
     const now = this.#clock.monotonicMillis();
@@ -152,7 +155,10 @@ export class ReceiverConnection {
 
 interface Access {
   readonly agent: http.Agent;
-  /** The agent's options as JSON. The agent and its connections are reused while these stay the same. */
+  /**
+   * The agent's options as JSON. The agent and its connections are reused while these stay the
+   * same.
+   */
   readonly identity: string;
   readonly authorization: string | undefined;
 }
@@ -184,7 +190,10 @@ async function readSecret(path: string, kind: "password" | "token"): Promise<str
   return secret;
 }
 
-/** Removes user and password from a URL. Node would turn them into an Authorization header of its own. */
+/**
+ * Removes user and password from a URL. Node would turn them into an Authorization header of its
+ * own.
+ */
 function withoutAuth(url: string): URL {
   const bare = new URL(url);
   bare.username = "";
@@ -193,7 +202,11 @@ function withoutAuth(url: string): URL {
 }
 
 const readAgainMillis = 10_000;
-/** Idle connections are closed after this time, including those opened with a replaced certificate. */
+/**
+ * Idle connections are closed after this time, including those opened with a replaced certificate.
+ */
 const idleMillis = 5 * 60 * 1000;
-/** The most bytes read of a response. It is large because Prometheus may list every rejected series. */
+/**
+ * The most bytes read of a response. It is large because Prometheus may list every rejected series.
+ */
 const responseBytesMax = 4 * 1024 * 1024;

@@ -57,8 +57,8 @@ interface ReceiverValues {
 }
 
 /**
- * The values of the `--remote-write-*` flags. The prefix `receiver.` keeps keys such as `user` apart
- * from those for the connection to etcd or Quorate.
+ * The values of the `--remote-write-*` flags. The prefix `receiver.` keeps keys such as `user`
+ * apart from those for the connection to etcd or Quorate.
  */
 type FlagValues = { readonly [Key in keyof Shared as `${typeof flagPrefix}${Key}`]: Shared[Key] };
 const flagPrefix = "receiver.";
@@ -134,7 +134,9 @@ const section: Settings<Section> = {
   },
 };
 
-/** All settings about receivers. {@link withReceivers} turns their values into {@link Receiver}s. */
+/**
+ * All settings about receivers. {@link withReceivers} turns their values into {@link Receiver}s.
+ */
 export const receiverSettings: Settings<ReceiverValues & FlagValues> = {
   remoteWriteUrl: list({
     help: "receivers of the results, separated by commas, or none; required without remote-write",
@@ -247,7 +249,10 @@ function toFlagSettings(settings: Settings<Shared>): Settings<FlagValues> {
   return Object.fromEntries(flags) as Settings<FlagValues>;
 }
 
-/** Separates the values of those flags, under their keys in {@link Shared}, from the values that are not about receivers. */
+/**
+ * Separates the values of those flags, under their keys in {@link Shared}, from the values that are
+ * not about receivers.
+ */
 function toFlagsAndRest<Values extends object>(values: Values): [Shared, Rest<Values>] {
   const flags: object = {};
   const rest: object = {};

@@ -9,13 +9,16 @@ const { validateHeaderName, validateHeaderValue } = process.getBuiltinModule("no
 /** A remote-write endpoint that gets the results, and the settings for reaching it. */
 export interface Receiver extends Reach {
   /**
-   * The endpoint, such as `http://prometheus:9090/api/v1/write`. A user and a password in the URL are
-   * sent as basic authentication.
+   * The endpoint, such as `http://prometheus:9090/api/v1/write`. A user and a password in the URL
+   * are sent as basic authentication.
    */
   readonly url: string;
   /** A name that distinguishes receivers with the same URL. */
   readonly name?: string;
-  /** Extra headers for each request. An `X-Scope-OrgID` here applies only to samples without a tenant. */
+  /**
+   * Extra headers for each request. An `X-Scope-OrgID` here applies only to samples without a
+   * tenant.
+   */
   readonly headers?: Readonly<Record<string, string>>;
   readonly basicAuth?: { readonly user: string; readonly password: string };
   readonly basicAuthFile?: { readonly user: string; readonly passwordFile: string };
@@ -25,27 +28,40 @@ export interface Receiver extends Reach {
   readonly tls?: ReceiverTls;
   /** How long a request may take. @default 30,000 */
   readonly timeoutMillis?: number;
-  /** The most concurrent requests, and so connections. Failing tenants share as many again. @default 4 */
+  /**
+   * The most concurrent requests, and so connections. Failing tenants share as many again.
+   * @default 4
+   */
   readonly parallelRequests?: number;
   /**
    * The receiver gets only results with one of these storage policies, written as by
    * `formatStoragePolicy`. By default it gets the results of each rule's finest window.
    */
   readonly storagePolicies?: readonly string[];
-  /** Whether the receiver gets pass-through samples. @default true unless it has storage policies */
+  /**
+   * Whether the receiver gets pass-through samples. @default true unless it has storage policies
+   */
   readonly originals?: boolean;
-  /** The tenants whose samples the receiver gets; "" stands for samples without a tenant. @default all */
+  /**
+   * The tenants whose samples the receiver gets; "" stands for samples without a tenant.
+   * @default all
+   */
   readonly tenants?: readonly string[];
   /** If set, the tenant is sent in a label of this name instead of the header `X-Scope-OrgID`. */
   readonly tenantLabel?: string;
-  /** The version of remote write. With `auto`, 2.0 is used where it helps and works. @default "auto" */
+  /**
+   * The version of remote write. With `auto`, 2.0 is used where it helps and works. @default "auto"
+   */
   readonly protocol?: "auto" | "1.0" | "2.0";
 }
 
 /** The header that names the tenant of a request, as in Mimir and Cortex. */
 export const tenantHeader = "X-Scope-OrgID";
 
-/** Whether a receiver gets the samples with this destination, given its tenants and storage policies. */
+/**
+ * Whether a receiver gets the samples with this destination, given its tenants and storage
+ * policies.
+ */
 export function isMeantFor(
   receiver: Receiver,
   destination: Destination,
@@ -59,8 +75,8 @@ export function isMeantFor(
 }
 
 /**
- * The key under which a receiver's progress is recorded: its URL without the password, plus its name.
- * The user and the query are kept, because many services identify tenants by them.
+ * The key under which a receiver's progress is recorded: its URL without the password, plus its
+ * name. The user and the query are kept, because many services identify tenants by them.
  */
 export function receiverName({ url, name }: Receiver): string {
   const parsed = new URL(url);
@@ -86,7 +102,9 @@ export interface ReceiverTls {
   readonly skipVerify?: boolean;
 }
 
-/** Validates a receiver's settings. @throws Error that says what is wrong and what would be right. */
+/**
+ * Validates a receiver's settings. @throws Error that says what is wrong and what would be right.
+ */
 export function checkReceiver(receiver: Receiver): void {
   const {
     url,
@@ -100,8 +118,8 @@ export function checkReceiver(receiver: Receiver): void {
   const { timeoutMillis = 1, parallelRequests = 1 } = receiver;
   const parsed = URL.canParse(url) ? new URL(url) : undefined;
   const fail = (problem: string): never => {
-    // A comma in a password splits a list of URLs, so an invalid URL may end in half a password. Hide
-    // it.
+    // A comma in a password splits a list of URLs, so an invalid URL may end in half a password.
+    // Hide it.
     const shown =
       parsed === undefined ? redactUrl(url).replace(/:(?!\/\/).*/s, ":…") : redactUrl(url);
     throw new Error(`Cannot send to receiver "${shown}": ${problem}`);

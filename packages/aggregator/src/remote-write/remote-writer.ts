@@ -30,8 +30,8 @@ export type RemoteWriterDependencies = RequestSenderDependencies;
 export interface SendResult {
   readonly accepted: number;
   /**
-   * Samples that a new leader resent, and that were rejected as duplicates or out of order, and those that
-   * the receiver has from another scraper. They are no loss.
+   * Samples that a new leader resent, and that were rejected as duplicates or out of order, and
+   * those that the receiver has from another scraper. They are no loss.
    */
   readonly repeated: number;
   /** All other samples that the receiver rejected for good, by cause. */
@@ -48,9 +48,15 @@ export interface RemoteWriterStatus extends SendResult, ReceiverHealth {
 
 /** What a previous leader may have sent of a flush, and when to drop the flush. */
 export interface SendOptions extends Pick<Retrying, "isInTheWay"> {
-  /** An earlier leader may have sent any of the samples. Rejections as duplicates or as out of order are then no loss. */
+  /**
+   * An earlier leader may have sent any of the samples. Rejections as duplicates or as out of order
+   * are then no loss.
+   */
   readonly isRepeated?: boolean;
-  /** An earlier leader may have sent these very requests, and nothing newer. This implies `isRepeated`. */
+  /**
+   * An earlier leader may have sent these very requests, and nothing newer. This implies
+   * `isRepeated`.
+   */
   readonly wasUnderWay?: boolean;
 }
 
@@ -59,7 +65,9 @@ interface Sending extends Retrying {
   readonly isPassThrough: boolean;
   readonly wasUnderWay: boolean;
   readonly tally: Tally;
-  /** False once an attempt with remote write 2.0 has failed; it is not tried again for this flush. */
+  /**
+   * False once an attempt with remote write 2.0 has failed; it is not tried again for this flush.
+   */
   mayTryVersion2: boolean;
   /** The number of tiny requests rejected as too large since a request was last accepted. */
   smallRejections: number;
@@ -68,12 +76,13 @@ interface Sending extends Retrying {
 /**
  * Sends flushes to one receiver, skipping the requests that are meant for other receivers.
  *
- * A request goes out as remote write 2.0 if it has something that 1.0 lacks; see `protocol-choice.ts`.
+ * A request goes out as remote write 2.0 if it has something that 1.0 lacks; see
+ * `protocol-choice.ts`.
  *
- * Prometheus stores nothing of a 1.0 request if it rejects one sample. So a rejected request is resent as remote write 2.0, of
- * which the receiver stores the valid samples. If the receiver does not support 2.0, the request is
- * resent in parts; see `rejection-search.ts`. A request that is too large is split until it fits; see
- * `request-size.ts`.
+ * Prometheus stores nothing of a 1.0 request if it rejects one sample. So a rejected request is
+ * resent as remote write 2.0, of which the receiver stores the valid samples. If the receiver does
+ * not support 2.0, the request is resent in parts; see `rejection-search.ts`. A request that is too
+ * large is split until it fits; see `request-size.ts`.
  */
 export class RemoteWriter {
   readonly #receiver: Receiver;
@@ -84,25 +93,30 @@ export class RemoteWriter {
   /** The limits of the tenants whose requests were stuck. Each tenant has its own rate limit. */
   readonly #tenantLimits = new Map<string, SizeLimit>();
   /**
-   * Until this monotonic time, requests rejected for an unknown cause are not split; only single samples
-   * are tried. Such a cause, like a series limit, may last. A search that delivered nothing begins the
-   * pause, and any accepted sample ends it.
+   * Until this monotonic time, requests rejected for an unknown cause are not split; only single
+   * samples are tried. Such a cause, like a series limit, may last. A search that delivered nothing
+   * begins the pause, and any accepted sample ends it.
    */
   #searchAgainMillis = -Infinity;
   /**
-   * Limits the splits of resent pass-through requests that contain a series twice, as fresh samples wait for
-   * them.
+   * Limits the splits of resent pass-through requests that contain a series twice, as fresh samples
+   * wait for them.
    */
   readonly #repeatSplits = new Allowance(250, 60_000);
   /**
-   * Limits the search requests to a receiver that has already stored the valid samples. They only make the
-   * count exact, and fresh samples wait for them. Samples that are not searched count as rejected.
+   * Limits the search requests to a receiver that has already stored the valid samples. They only
+   * make the count exact, and fresh samples wait for them. Samples that are not searched count as
+   * rejected.
    */
   readonly #countingRequests = new Allowance(100, 10_000);
   readonly #warnings = new Allowance(1, 60_000);
-  /** Until this monotonic time, the status warns that custom buckets went out as remote write 1.0. */
+  /**
+   * Until this monotonic time, the status warns that custom buckets went out as remote write 1.0.
+   */
   #customBucketsMillis = -Infinity;
-  /** The only tenant sent so far; undefined before the first request, and null once there were two. */
+  /**
+   * The only tenant sent so far; undefined before the first request, and null once there were two.
+   */
   #onlyTenant: string | null | undefined;
 
   /** @throws Error if the settings cannot be right. */
@@ -114,12 +128,17 @@ export class RemoteWriter {
     this.#sender = new RequestSender(receiver, dependencies);
   }
 
-  /** The key under which this receiver's progress is recorded. It may hold secrets, so do not log it. */
+  /**
+   * The key under which this receiver's progress is recorded. It may hold secrets, so do not log
+   * it.
+   */
   get name(): string {
     return receiverName(this.#receiver);
   }
 
-  /** @internal The `rate()` of VictoriaMetrics stretches a short-lived series over the whole range. */
+  /**
+   * @internal The `rate()` of VictoriaMetrics stretches a short-lived series over the whole range.
+   */
   get takesCompanions(): boolean {
     return this.#sender.isVictoriaMetrics === false;
   }
@@ -264,9 +283,9 @@ export class RemoteWriter {
   }
 
   /**
-   * Finds out whether a rejected request was stored when the previous leader sent it, and if so counts it.
-   * Prometheus accepts the newest sample of a series again, but none before it. The parts of a request that
-   * is too large go in order, so testing the last such sample is enough.
+   * Finds out whether a rejected request was stored when the previous leader sent it, and if so
+   * counts it. Prometheus accepts the newest sample of a series again, but none before it. The
+   * parts of a request that is too large go in order, so testing the last such sample is enough.
    */
   async #wasStored(outgoing: Outgoing, rejected: Rejected, sending: Sending): Promise<boolean> {
     const samples = outgoing.points.filter(isSample);
@@ -300,7 +319,9 @@ export class RemoteWriter {
       await this.#sender.sendRest(outgoing, sending.signal);
   }
 
-  /** Splits a request and sends the parts. @returns False, with nothing sent, if it cannot be split. */
+  /**
+   * Splits a request and sends the parts. @returns False, with nothing sent, if it cannot be split.
+   */
   async #deliverInParts(outgoing: Outgoing, count: number, sending: Sending): Promise<boolean> {
     const parts = splitRequest(plainBody(outgoing.request), count);
     if (parts.length < 2) return false;
@@ -342,8 +363,8 @@ export class RemoteWriter {
         if (scope === "histograms" && points.some(isHistogram)) return false;
         // The last split is left out: the search tries single samples instead.
         if (cause === "other") return !isPaused() && failures < splitsPerSearch - 1;
-        // A request with one sample per series is usually entirely older or entirely newer than another
-        // request.
+        // A request with one sample per series is usually entirely older or entirely newer than
+        // another request.
         if (isRepeatedRound && cause === "out-of-order") return false;
         if (failures < splitsPerSearch - 1) return true;
         if (!outgoing.isRepeated) return false;
@@ -389,7 +410,10 @@ export class RemoteWriter {
   }
 }
 
-/** Separates the series with native histograms from the others, since a receiver may lack only those. */
+/**
+ * Separates the series with native histograms from the others, since a receiver may lack only
+ * those.
+ */
 function byKind(points: readonly Point[]): readonly (readonly Point[])[] {
   const keys = new Set(points.filter(isHistogram).map(({ key }) => key));
   const parts = [false, true].map((has) => points.filter(({ key }) => keys.has(key) === has));
@@ -407,8 +431,8 @@ const warningMillis = 600_000;
 
 const searchPauseMillis = 60_000;
 /**
- * Splitting stops once this many tiny requests were rejected as too large, since the receiver then seems
- * to accept no size at all.
+ * Splitting stops once this many tiny requests were rejected as too large, since the receiver then
+ * seems to accept no size at all.
  */
 const smallRejectionsMax = 8;
 const smallBytes = 1024;

@@ -14,7 +14,8 @@ export const latestContentType = "text/plain; version=0.0.4; charset=utf-8";
  * The format allows only ASCII letters, digits and underscores in names, so other characters become
  * underscores, as in Prometheus. Native histograms and stale series are left out.
  *
- * @param flushes - The last flush of each window length. If a series is in several, the newest counts.
+ * @param flushes - The last flush of each window length. If a series is in several, the newest
+ *   counts.
  * @param tenant - The tenant whose results are rendered. Only those of the finest windows are.
  * @example
  * ```ts

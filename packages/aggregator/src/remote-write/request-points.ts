@@ -1,7 +1,7 @@
 /**
- * Splits requests into points (samples, histograms and exemplars), and builds new requests from points,
- * whose bytes stay unchanged. It allocates an object for each point, so it is used only for requests
- * that arrived out of order or were rejected.
+ * Splits requests into points (samples, histograms and exemplars), and builds new requests from
+ * points, whose bytes stay unchanged. It allocates an object for each point, so it is used only for
+ * requests that arrived out of order or were rejected.
  */
 import { varintSize, writeVarint } from "@quorate/encoding";
 import type { SeriesKey } from "@quorate/samples";
@@ -19,7 +19,10 @@ import {
 export interface Point {
   readonly key: SeriesKey;
   readonly tag: number;
-  /** The timestamp. An exemplar gets that of the preceding sample, so that sorting keeps it behind it. */
+  /**
+   * The timestamp. An exemplar gets that of the preceding sample, so that sorting keeps it behind
+   * it.
+   */
   readonly timeMillis: number;
   /** The protobuf field, including its tag and length. */
   readonly bytes: Uint8Array;
@@ -31,8 +34,8 @@ export function isSample({ tag }: Point): boolean {
 }
 
 /**
- * The samples, histograms and exemplars of a request, series by series as they are encoded; a series'
- * exemplars follow its samples. They share the request's memory.
+ * The samples, histograms and exemplars of a request, series by series as they are encoded; a
+ * series' exemplars follow its samples. They share the request's memory.
  */
 export function pointsOf(request: Uint8Array): Point[] {
   const points: Point[] = [];
@@ -81,12 +84,17 @@ export function metadataOf(request: Uint8Array): Uint8Array {
   return withSeries(request, () => false);
 }
 
-/** Encodes samples, histograms and exemplars as one request. Within each series they keep their order. */
+/**
+ * Encodes samples, histograms and exemplars as one request. Within each series they keep their
+ * order.
+ */
 export function encodePoints(points: readonly Point[]): Uint8Array {
   return encode([...bySeries(points).values()].flatMap(messagesOf));
 }
 
-/** Encodes series as requests within the usual size limits. No series is split between two requests. */
+/**
+ * Encodes series as requests within the usual size limits. No series is split between two requests.
+ */
 export function encodeRequests(series: Iterable<readonly Point[]>): readonly Uint8Array[] {
   const requests: Uint8Array[] = [];
   let messages: Message[] = [];

@@ -38,7 +38,9 @@ export interface ReceiverHealth {
   readonly isFailing: boolean;
   /** The wall time at which a request was last accepted. */
   readonly lastSuccessMillis: number | undefined;
-  /** The receiver's version of remote write; undefined as long as no request has been tried as 2.0. */
+  /**
+   * The receiver's version of remote write; undefined as long as no request has been tried as 2.0.
+   */
   readonly protocol: Protocol | undefined;
   readonly lastError: { readonly atMillis: number; readonly reason: string } | undefined;
 }
@@ -51,7 +53,10 @@ export interface Delivery {
   readonly rejected: Rejected | undefined;
   /** Whether the receiver has discarded it as a copy of another scraper's samples. */
   readonly isCopy?: boolean | undefined;
-  /** Whether the request has kept failing while single samples got through. The caller must send it in parts. */
+  /**
+   * Whether the request has kept failing while single samples got through. The caller must send it
+   * in parts.
+   */
   readonly isStuck?: boolean;
 }
 
@@ -59,12 +64,16 @@ export interface Delivery {
 export interface Retrying {
   readonly signal: AbortSignal;
   /**
-   * Whether keeping the samples would soon block other tenants or receivers. The samples are then dropped.
+   * Whether keeping the samples would soon block other tenants or receivers. The samples are then
+   * dropped.
    */
   readonly isInTheWay?: (() => boolean) | undefined;
 }
 
-/** The size of a request is suspected once it has failed for this long, if it has more than a few samples. */
+/**
+ * The size of a request is suspected once it has failed for this long, if it has more than a few
+ * samples.
+ */
 export const stuckMillis = 2_000;
 export const fewSamples = 100;
 
@@ -76,10 +85,14 @@ export class RequestSender {
   readonly #dependencies: RequestSenderDependencies;
   readonly #connection: ReceiverConnection;
   /**
-   * Separate connections for failing tenants, whose hanging requests would otherwise use up all connections.
+   * Separate connections for failing tenants, whose hanging requests would otherwise use up all
+   * connections.
    */
   readonly #failingConnection: ReceiverConnection;
-  /** The tenants whose requests are failing, with the monotonic time of the last failure, and the kinds that were logged. */
+  /**
+   * The tenants whose requests are failing, with the monotonic time of the last failure, and the
+   * kinds that were logged.
+   */
   readonly #failing = new Map<
     string,
     { readonly lastMillis: number; readonly kinds: Set<string> }
@@ -123,7 +136,8 @@ export class RequestSender {
   /**
    * Posts a request, and retries until it is accepted, rejected for good, or stuck.
    *
-   * @param isPart - Whether it is part of a rejected request, so that the receiver is known to work.
+   * @param isPart - Whether it is part of a rejected request, so that the receiver is known to
+   *   work.
    * @throws The signal's reason when it aborts.
    */
   async send(
@@ -171,9 +185,11 @@ export class RequestSender {
   }
 
   /**
-   * Posts a rejected request once as remote write 2.0, of which a receiver stores the valid samples.
+   * Posts a rejected request once as remote write 2.0, of which a receiver stores the valid
+   * samples.
    *
-   * @returns Undefined if the request failed, or the response does not tell how many samples were stored.
+   * @returns Undefined if the request failed, or the response does not tell how many samples were
+   *   stored.
    */
   async sendVersion2(request: Outgoing, signal: AbortSignal): Promise<Delivery | undefined> {
     if (!this.#protocol.mayTryVersion2) return undefined;
@@ -208,8 +224,8 @@ export class RequestSender {
   }
 
   /**
-   * Whether samples that are on time by our clock lie too far ahead of the receiver's. It will accept
-   * them later. Text and `Date` must agree on that, because the header may be a proxy's.
+   * Whether samples that are on time by our clock lie too far ahead of the receiver's. It will
+   * accept them later. Text and `Date` must agree on that, because the header may be a proxy's.
    */
   #isClockBehind(request: Outgoing, { cause, receiverMillis = NaN }: Rejected): boolean {
     const latestMillis = this.#dependencies.clock.wallMillis() + skewMillis;
@@ -220,7 +236,10 @@ export class RequestSender {
     );
   }
 
-  /** Returns the rejection, unless the receiver accepts no other request either. Then the samples wait. */
+  /**
+   * Returns the rejection, unless the receiver accepts no other request either. Then the samples
+   * wait.
+   */
   async #unlessAllFail(
     request: Outgoing,
     rejected: Rejected,
@@ -233,8 +252,9 @@ export class RequestSender {
   }
 
   /**
-   * Finds out whether a failure lies with the request's own series, as when a receiver responds with 500
-   * to a histogram, or a firewall with 403 to a label. That would block all other series for ever.
+   * Finds out whether a failure lies with the request's own series, as when a receiver responds
+   * with 500 to a histogram, or a firewall with 403 to a label. That would block all other series
+   * for ever.
    *
    * @returns A rejection if so, and otherwise the outcome to go by.
    */
@@ -268,7 +288,10 @@ export class RequestSender {
     return { kind: "rejected", cause: "other", status, reason };
   }
 
-  /** Whether the receiver accepts one sample: one that it has accepted before, or one of the request. */
+  /**
+   * Whether the receiver accepts one sample: one that it has accepted before, or one of the
+   * request.
+   */
   async #acceptsOthers(request: Outgoing, signal: AbortSignal): Promise<boolean> {
     const known = this.#accepted?.tenant === request.tenant ? this.#accepted.newest() : undefined;
     for (const sample of [known, request.oneSeries(this.#retries)]) {
@@ -280,8 +303,9 @@ export class RequestSender {
   }
 
   /**
-   * Whether one sample of a large, failing request gets through. A request above the burst of a rate limit gets
-   * 429 for ever, and one that is too large for a proxy or a slow link may never get a response.
+   * Whether one sample of a large, failing request gets through. A request above the burst of a
+   * rate limit gets 429 for ever, and one that is too large for a proxy or a slow link may never
+   * get a response.
    */
   async #isOvertaken(request: Outgoing, signal: AbortSignal): Promise<boolean> {
     const sample = request.samples > fewSamples ? request.oneSeries(this.#retries) : undefined;
@@ -325,7 +349,10 @@ export class RequestSender {
     return [outcome, "1.0"];
   }
 
-  /** @returns The outcome, and how many samples were stored if the receiver has understood the request. */
+  /**
+   * @returns The outcome, and how many samples were stored if the receiver has understood the
+   *   request.
+   */
   async #attemptVersion2(
     request: Outgoing,
     attempt: number,
@@ -417,7 +444,8 @@ function storedOf({ samples }: Outgoing, { counts }: Rejected): number {
 
 function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
-  // If a host has several addresses, Node throws an `AggregateError` that has a code but no message.
+  // If a host has several addresses, Node throws an `AggregateError` that has a code but no
+  // message.
   const code = "code" in error ? String(error.code) : error.name;
   return error.message || systemReason(code);
 }
@@ -439,7 +467,9 @@ const notVersion2 =
   'it does not confirm remote write 2.0 with the -Written headers; set its protocol to "auto"';
 /** The attempts with 2.0 alone, before a receiver that spoke it and now fails also gets 1.0. */
 const version2Attempts = 3;
-/** Prometheus and Mimir reject samples ten minutes ahead. This is a bit less, as `Date` is inexact. */
+/**
+ * Prometheus and Mimir reject samples ten minutes ahead. This is a bit less, as `Date` is inexact.
+ */
 const aheadMillis = 590_000;
 /** How far a sender's clock may be ahead of ours, for its samples to be worth waiting for. */
 const skewMillis = 60_000;
@@ -453,10 +483,13 @@ const delays = { firstMillis: 100, lastMillis: 10_000 };
 /** The backoff for a misconfigured receiver, which fails until somebody changes a setting. */
 const slowDelays = { firstMillis: 5_000, lastMillis: 60_000 };
 /**
- * How long requests must fail before any is dropped; longer if only an empty request shows that the receiver
- * works.
+ * How long requests must fail before any is dropped; longer if only an empty request shows that the
+ * receiver works.
  */
 const patienceMillis = 60_000;
 const weakEvidenceMillis = 300_000;
-/** A tenant no longer counts as failing after this long without an attempt. It exceeds every backoff. */
+/**
+ * A tenant no longer counts as failing after this long without an attempt. It exceeds every
+ * backoff.
+ */
 const silentMillis = 900_000;

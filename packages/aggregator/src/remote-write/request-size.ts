@@ -1,4 +1,7 @@
-/** Keeps requests within a receiver's size limit, which can only be learnt from its rejections and failures. */
+/**
+ * Keeps requests within a receiver's size limit, which can only be learnt from its rejections and
+ * failures.
+ */
 import { Reader } from "@quorate/api";
 import type { Clock } from "@quorate/platform";
 import { encodePoints, groupsOf, metadataOf, pointsOf } from "./request-points.ts";
@@ -22,13 +25,19 @@ export class SizeLimit {
     return Math.min(Math.ceil(sizeBytes / this.#bytes), partsMax);
   }
 
-  /** Lowers the limit after a request was too large: to a bit over half its size, as halves are uneven. */
+  /**
+   * Lowers the limit after a request was too large: to a bit over half its size, as halves are
+   * uneven.
+   */
   lower(sizeBytes: number, keptMillis: number = raiseMillis): void {
     this.#keptMillis = Math.min(keptMillis, raiseMillis);
     this.#set(Math.min(this.#bytes, 0.6 * sizeBytes));
   }
 
-  /** Resets the limit. Used when a single sample was too large, which says nothing about other requests. */
+  /**
+   * Resets the limit. Used when a single sample was too large, which says nothing about other
+   * requests.
+   */
   forget(): void {
     this.#set(Infinity);
   }
@@ -42,7 +51,8 @@ export class SizeLimit {
 /**
  * Splits a request into about `count` parts, to be sent in order. Metadata gets a part of its own.
  *
- * @returns Fewer than two parts if the request has only one sample, or only the metadata of one metric.
+ * @returns Fewer than two parts if the request has only one sample, or only the metadata of one
+ *   metric.
  */
 export function splitRequest(request: Uint8Array, count: number): readonly Uint8Array[] {
   const groups = groupsOf(pointsOf(request));

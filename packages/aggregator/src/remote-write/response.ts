@@ -1,7 +1,8 @@
 /**
- * Interprets a receiver's responses. The status and the headers decide what happens to a request. The text
- * may quote any label, so it only names the cause in statistics, and suggests which experiment to make first.
- * The exception is Mimir's 429, where only the error id distinguishes a series limit from a rate limit.
+ * Interprets a receiver's responses. The status and the headers decide what happens to a request.
+ * The text may quote any label, so it only names the cause in statistics, and suggests which
+ * experiment to make first. The exception is Mimir's 429, where only the error id distinguishes a
+ * series limit from a rate limit.
  */
 import { retryAfterMillis } from "@quorate/http/client";
 import { redactUrl } from "@quorate/platform";
@@ -15,7 +16,8 @@ import type { ReceiverResponse } from "./receiver-connection.ts";
  * - `out-of-bounds`: it no longer accepts that timestamp for any series.
  * - `too-old`: the sample is older than its out-of-order window.
  * - `limit`: the tenant or the metric has too many series there.
- * - `queue-full`: it failed or was too slow, until other tenants or receivers needed the room in the queue.
+ * - `queue-full`: it failed or was too slow, until other tenants or receivers needed the room in
+ *   the queue.
  * - `other`: any other reason, which the writer's status shows.
  */
 export type RefusalCause =
@@ -33,25 +35,31 @@ export function isRepetition(cause: RefusalCause): boolean {
 }
 
 /**
- * A response that rejects some samples for good. Prometheus stores nothing of such a remote-write 1.0
- * request.
+ * A response that rejects some samples for good. Prometheus stores nothing of such a remote-write
+ * 1.0 request.
  */
 export interface Rejected extends Problem {
   readonly kind: "rejected";
   readonly cause: RefusalCause;
   /**
-   * `all`: all samples count as rejected, without a search. `size`: the request seems too large, and its
-   * samples may be fine. `histograms`: the receiver seems to accept no native histograms.
+   * `all`: all samples count as rejected, without a search. `size`: the request seems too large,
+   * and its samples may be fine. `histograms`: the receiver seems to accept no native histograms.
    */
   readonly scope?: "histograms" | "all" | "size";
   /**
-   * The numbers of rejected samples by cause, if the receiver has stored the others, as remote write 2.0
-   * allows, and has said how many.
+   * The numbers of rejected samples by cause, if the receiver has stored the others, as remote
+   * write 2.0 allows, and has said how many.
    */
   readonly counts?: ReadonlyMap<RefusalCause, number> | undefined;
-  /** The total for the whole request that `counts` is a share of, if `counts` are series and not samples. */
+  /**
+   * The total for the whole request that `counts` is a share of, if `counts` are series and not
+   * samples.
+   */
   readonly seriesCount?: number;
-  /** Whether the response is worded like that of Mimir, Cortex or Thanos, which store the valid samples. */
+  /**
+   * Whether the response is worded like that of Mimir, Cortex or Thanos, which store the valid
+   * samples.
+   */
   readonly keepsRest?: boolean;
   /** The time of the receiver's clock, from the header `Date`. */
   readonly receiverMillis?: number;
@@ -59,7 +67,10 @@ export interface Rejected extends Problem {
 
 /** The meaning of a receiver's response. */
 export type Outcome =
-  /** `isCopy`: Mimir or Cortex has discarded the samples, because it stores those of another scraper. */
+  /**
+   * `isCopy`: Mimir or Cortex has discarded the samples, because it stores those of another
+   * scraper.
+   */
   | { readonly kind: "accepted"; readonly isCopy?: boolean }
   | Rejected
   /** A temporary failure: the same request may be accepted later. */
@@ -93,13 +104,13 @@ export function classifyResponse(
   const described = rejectionIn(withoutLabels(text));
   if (status === 400 || status === 409 || status === 422)
     return { ...rejected, ...described, keepsRest: keepsRest(text), ...statedCounts(text) };
-  // At its series limit, Mimir has stored the series it already knows. Thanos' 429 for that limit stores
-  // nothing.
+  // At its series limit, Mimir has stored the series it already knows. Thanos' 429 for that limit
+  // stores nothing.
   if (status === 429 && withoutLabels(text).includes("(err-mimir-max-active-series)"))
     return { ...rejected, cause: "limit", keepsRest: true, ...statedCounts(text) };
   if (status >= 500 || status === 429 || status === 408) {
-    // Prometheus 2 responds with 500 to some samples that it will never accept, and gRPC backends with
-    // any 5xx to a request that is too large.
+    // Prometheus 2 responds with 500 to some samples that it will never accept, and gRPC backends
+    // with any 5xx to a request that is too large.
     const isSuspect = status === 500 || (status > 500 && described?.scope === "size");
     const suspected = isSuspect && described ? { ...rejected, ...described } : undefined;
     const waitMillis = retryAfterMillis(headers["retry-after"], wallMillis);
@@ -114,8 +125,8 @@ export function classifyResponse(
 }
 
 /**
- * The number of samples and histograms that a receiver claims to have stored of a remote-write 2.0 request;
- * undefined if the response does not say so.
+ * The number of samples and histograms that a receiver claims to have stored of a remote-write 2.0
+ * request; undefined if the response does not say so.
  */
 export function writtenOf({ status, headers }: ReceiverResponse): number | undefined {
   const counts = ["samples", "histograms", "exemplars"].map(
@@ -128,9 +139,9 @@ export function writtenOf({ status, headers }: ReceiverResponse): number | undef
 }
 
 /**
- * The outcome of a remote-write 2.0 request whose response headers leave `missing` samples unconfirmed. In an
- * error response, only Prometheus' headers are accurate: Mimir's count all received samples, and Cortex's are
- * 0.
+ * The outcome of a remote-write 2.0 request whose response headers leave `missing` samples
+ * unconfirmed. In an error response, only Prometheus' headers are accurate: Mimir's count all
+ * received samples, and Cortex's are 0.
  */
 export function partialOutcome(response: ReceiverResponse, missing: number): Outcome {
   const outcome = classifyResponse(response, 0);
@@ -170,7 +181,8 @@ function keepsRest(text: string): boolean {
 }
 
 /**
- * Parses the number of rejected samples from Thanos, or of rejected series from Mimir at its series limit.
+ * Parses the number of rejected samples from Thanos, or of rejected series from Mimir at its series
+ * limit.
  */
 function statedCounts(text: string): Pick<Rejected, "counts" | "seriesCount"> {
   const unquoted = withoutLabels(text);
@@ -190,8 +202,8 @@ function statedCounts(text: string): Pick<Rejected, "counts" | "seriesCount"> {
 }
 
 /**
- * The rejected samples of a request, by cause. Thanos counts them once per replica, so the counts are capped
- * at the size of the request.
+ * The rejected samples of a request, by cause. Thanos counts them once per replica, so the counts
+ * are capped at the size of the request.
  */
 export function rejectedSamples(
   { counts, cause, seriesCount }: Rejected,
@@ -220,7 +232,8 @@ function causeIn(text: string): RefusalCause | undefined {
 }
 
 /**
- * The receivers' error messages. A text may match several, so real losses come before possible duplicates.
+ * The receivers' error messages. A text may match several, so real losses come before possible
+ * duplicates.
  */
 const causes: readonly (readonly [RefusalCause, RegExp])[] = [
   ["limit", /per-\w+ series limit/i],
@@ -231,6 +244,9 @@ const causes: readonly (readonly [RefusalCause, RegExp])[] = [
   ["other", /histogram's observation count|histogram has a /i],
 ];
 
-/** Matches "request too large" as worded by nginx, Thanos, Mimir, VictoriaMetrics and gRPC backends (5xx). */
+/**
+ * Matches "request too large" as worded by nginx, Thanos, Mimir, VictoriaMetrics and gRPC backends
+ * (5xx).
+ */
 const tooLarge =
   /(request|message|body|entity|payload) (is )?too (large|big)|message larger than max|max-write-(message|request-data-item)-size|too big (un)?packed request|maxInsertRequestSize/i;

@@ -49,7 +49,10 @@ export function withTenantLabel(request: Uint8Array, name: string, tenant: strin
   return Buffer.concat([target.subarray(0, at), source.subarray(copied)]);
 }
 
-/** The offset at which a label sorts into the current series; undefined if the series already has it. */
+/**
+ * The offset at which a label sorts into the current series; undefined if the series already has
+ * it.
+ */
 function placeOf(name: Uint8Array, reader: Reader, cursor: SeriesCursor): number | undefined {
   for (reader.offset = cursor.labelsBegin; reader.offset < cursor.labelsEnd;) {
     const begin = reader.offset;

@@ -1,6 +1,6 @@
 /**
- * Converts queued requests to the protocol that a receiver speaks. A queued request is remote write 1.0,
- * except that its samples and histograms may have a start time, encoded as in 2.0.
+ * Converts queued requests to the protocol that a receiver speaks. A queued request is remote write
+ * 1.0, except that its samples and histograms may have a start time, encoded as in 2.0.
  *
  * ```text
  * Request      22 <length> symbol ...  2a <length> TimeSeries ...
@@ -25,8 +25,8 @@ import {
 export interface Version2Request {
   readonly body: Uint8Array;
   /**
-   * A 1.0 request with what 2.0 cannot carry: exemplars and metadata whose series have no sample in the
-   * request. It is often empty.
+   * A 1.0 request with what 2.0 cannot carry: exemplars and metadata whose series have no sample in
+   * the request. It is often empty.
    */
   readonly rest: Uint8Array;
 }
@@ -123,7 +123,9 @@ class FieldWriter {
     this.#at += end - begin;
   }
 
-  /** Begins a length-delimited field. @returns The offset of its content, for `close` or `discard`. */
+  /**
+   * Begins a length-delimited field. @returns The offset of its content, for `close` or `discard`.
+   */
   open(tag: number): number {
     this.varint(tag);
     return (this.#at += 1);
@@ -154,7 +156,9 @@ class FieldWriter {
   }
 }
 
-/** A label as indices into the symbol table, and the offsets of its first occurrence in the request. */
+/**
+ * A label as indices into the symbol table, and the offsets of its first occurrence in the request.
+ */
 interface Label {
   readonly name: number;
   readonly value: number;
@@ -263,7 +267,9 @@ interface Family {
   isUsed: boolean;
 }
 
-/** Moves metadata from families, where remote write 1.0 has it, to their series, where 2.0 has it. */
+/**
+ * Moves metadata from families, where remote write 1.0 has it, to their series, where 2.0 has it.
+ */
 class Families {
   readonly #symbols: Symbols;
   readonly #byName = new Map<string, Family>();

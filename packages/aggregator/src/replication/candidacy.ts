@@ -24,7 +24,10 @@ export interface CandidacyDependencies {
 /** Extra time for the store to delete a key whose lease has expired. */
 const expiryMillis = 3_000;
 
-/** Keeps the key by which others see that this instance runs, and notices instances that have the same id. */
+/**
+ * Keeps the key by which others see that this instance runs, and notices instances that have the
+ * same id.
+ */
 export class Candidacy {
   /** The URLs of the other instances with this id, without credentials. */
   sameIdAt: readonly string[] = [];
@@ -87,7 +90,8 @@ export class Candidacy {
     const others = keys.candidates.filter((each) => each.id === id && each.key !== this.#key);
     this.#seen = new Map(others.map(({ key }) => [key, this.#seen.get(key) ?? nowMillis]));
     const ownRevision = this.own?.createRevision ?? Infinity;
-    // An older key may be this instance's own from before a crash, so it counts only if it outlives its TTL.
+    // An older key may be this instance's own from before a crash, so it counts only if it outlives
+    // its TTL.
     const urls = others
       .filter(
         ({ key, url, createRevision }) =>

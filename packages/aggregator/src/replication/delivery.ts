@@ -1,7 +1,8 @@
 /**
- * Sends the queue to the receivers, on the leader. Each lane (see `lane.ts`) sends its flushes one after the other,
- * and waits for no other lane. A flush goes out only once it is committed, and the next one only once the log says
- * that it has arrived. Of pass-through samples the log also says which round goes out.
+ * Sends the queue to the receivers, on the leader. Each lane (see `lane.ts`) sends its flushes one
+ * after the other, and waits for no other lane. A flush goes out only once it is committed, and the
+ * next one only once the log says that it has arrived. Of pass-through samples the log also says
+ * which round goes out.
  *
  * ```text
  * leader A    done 12:01   sends   sent 12:01   done 12:02   sends   dies
@@ -48,21 +49,29 @@ import { readProgress, writeProgress } from "./progress.ts";
 export interface ResultReceiver {
   /** The name under which the receiver's progress is recorded. */
   readonly name: string;
-  /** @internal Whether its queries are right with the short-lived series of `companions.ts`. @default false */
+  /**
+   * @internal Whether its queries are right with the short-lived series of `companions.ts`.
+   * @default false
+   */
   readonly takesCompanions?: boolean;
   /**
-   * Sends a flush, retrying as needed. Resolves when the receiver has accepted or rejected all of it;
-   * the promise is rejected only when the signal aborts.
+   * Sends a flush, retrying as needed. Resolves when the receiver has accepted or rejected all of
+   * it; the promise is rejected only when the signal aborts.
    */
   send(flush: Flush, signal: AbortSignal, options: SendOptions): Promise<SendResult | void>;
-  /** @internal Offers the starting zeros of companions. @returns Whether it has taken all of them. */
+  /**
+   * @internal Offers the starting zeros of companions. @returns Whether it has taken all of them.
+   */
   hasRoom?(zeros: Flush, signal: AbortSignal, options: SendOptions): Promise<boolean>;
 }
 
 export interface DeliveryOptions extends PassThroughDelays {
   /** The prefix of all the aggregator's keys. */
   readonly prefix: string;
-  /** Pass-through flushes that end by this time may have been sent by an earlier release, in any requests. */
+  /**
+   * Pass-through flushes that end by this time may have been sent by an earlier release, in any
+   * requests.
+   */
   readonly repeatedUntilMillis: number;
 }
 
@@ -92,8 +101,8 @@ interface ActiveLane {
 }
 
 /**
- * How often lanes poll for work. A pass-through sample waits for two polls, within the stated delay of a
- * second.
+ * How often lanes poll for work. A pass-through sample waits for two polls, within the stated delay
+ * of a second.
  */
 const dispatchMillis = 100;
 
@@ -105,10 +114,15 @@ export class Delivery {
   readonly #formerProgress = new Map<string, number>();
   /** The flushes that are in flight, until the log records their delivery. */
   readonly #underWay = new Set<Promise<unknown>>();
-  /** The lanes that have had work lately, and the tasks of those that have some now, by `progressId`. */
+  /**
+   * The lanes that have had work lately, and the tasks of those that have some now, by
+   * `progressId`.
+   */
   readonly #lanes = new Map<string, ActiveLane>();
   readonly #running = new Map<string, Promise<unknown>>();
-  /** What each receiver gets of a flush of results, so that its lanes ask former owners only once. */
+  /**
+   * What each receiver gets of a flush of results, so that its lanes ask former owners only once.
+   */
   readonly #fitted = new WeakMap<Flush, Map<string, Promise<Flush>>>();
   /** The end up to which the previous leader has queued results, by window length. */
   readonly #left: ReadonlyMap<number, number>;
@@ -138,7 +152,9 @@ export class Delivery {
     await Promise.all(this.#running.values());
   }
 
-  /** Starts no new sends until the result is disposed of. `idle` resolves when nothing is in flight. */
+  /**
+   * Starts no new sends until the result is disposed of. `idle` resolves when nothing is in flight.
+   */
   pause(): Disposable & { readonly idle: Promise<unknown> } {
     this.#isPaused = true;
     const idle = Promise.allSettled(this.#underWay);
@@ -232,7 +248,8 @@ export class Delivery {
   }
 
   /**
-   * Proves that this replica still leads by recommitting known progress, which a replaced leader cannot do.
+   * Proves that this replica still leads by recommitting known progress, which a replaced leader
+   * cannot do.
    */
   async #confirmTerm(known: Sent): Promise<void> {
     const { term, senders } = this.#dependencies;
@@ -245,7 +262,10 @@ export class Delivery {
     }
   }
 
-  /** Leaves out the results that belong to other shard sets since the first placement. Those send them too. */
+  /**
+   * Leaves out the results that belong to other shard sets since the first placement. Those send
+   * them too.
+   */
   #ownPart(flush: Flush): Flush {
     const { inheritedMillis, ownership } = this.#dependencies.log.state;
     if (flush.endMillis > inheritedMillis) return flush;
@@ -304,8 +324,8 @@ export class Delivery {
   ): Promise<true> {
     const { log, term } = this.#dependencies;
     const { untilMillis: endMillis, gateMillis } = first;
-    // The oldest flush decides, because a backlog merges it with newer ones. An earlier release has recorded
-    // its rounds for the whole receiver.
+    // The oldest flush decides, because a backlog merges it with newer ones. An earlier release has
+    // recorded its rounds for the whole receiver.
     const isRepeated =
       lane.nextEndMillis() <= this.#options.repeatedUntilMillis ||
       log.state.sending.has(receiver.name);
@@ -348,7 +368,8 @@ export class Delivery {
       const isInTheWay = (): boolean => this.#isInTheWay(lane);
       using _wait = this.freshness.awaitReceiver(lane);
       const all = { ...options, isInTheWay };
-      // Totals are the same for all receivers, so they cannot take what only one of several refuses.
+      // Totals are the same for all receivers, so they cannot take what only one of several
+      // refuses.
       const isAsked = receivers.length === 1 && receiver.hasRoom !== undefined;
       const parts = isAsked ? splitCompanions(flush) : undefined;
       const result = await receiver.send(parts?.totals ?? flush, term.signal, all);
@@ -371,9 +392,9 @@ export class Delivery {
   }
 
   /**
-   * Whether a lane holds the older half of a nearly full queue, while another tenant or receiver is getting
-   * the newer half. If all lanes fail or are slow, none counts as blocking: the queue fills, and senders keep
-   * their samples.
+   * Whether a lane holds the older half of a nearly full queue, while another tenant or receiver is
+   * getting the newer half. If all lanes fail or are slow, none counts as blocking: the queue
+   * fills, and senders keep their samples.
    */
   #isInTheWay(lane: Lane): boolean {
     const { crowdedMillis } = this.#dependencies.log.queue;
@@ -391,8 +412,8 @@ export class Delivery {
   }
 
   /**
-   * The shard sets that gave shards to this one, and have yet to send their last samples. A receiver would
-   * reject those after newer ones.
+   * The shard sets that gave shards to this one, and have yet to send their last samples. A
+   * receiver would reject those after newer ones.
    */
   #unfinished(windowMillis: number, id: string): readonly FormerOwner[] {
     const { log, senders } = this.#dependencies;
@@ -431,11 +452,16 @@ export class Delivery {
     });
   }
 
-  /** Copies the receivers' progress to the store, for other shard sets. Nothing here waits for that. */
+  /**
+   * Copies the receivers' progress to the store, for other shard sets. Nothing here waits for that.
+   */
   #publish(): Promise<void> {
     const { log, term, keys, receivers, passThroughProgress } = this.#dependencies;
     const { state } = log;
-    /** For each receiver, the progress of pass-through samples that holds once it has the flushes of that time. */
+    /**
+     * For each receiver, the progress of pass-through samples that holds once it has the flushes of
+     * that time.
+     */
     const goals = new Map(receivers.map(({ name }) => [name, passThroughProgress()]));
     const reached = new Map<string, number>();
     return this.#repeat(async () => {

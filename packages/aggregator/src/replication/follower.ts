@@ -1,4 +1,6 @@
-/** Follows one term of a leader: appends and acknowledges its entries, and forwards requests to it. */
+/**
+ * Follows one term of a leader: appends and acknowledges its entries, and forwards requests to it.
+ */
 import {
   codeOf,
   LinkedSignal,
@@ -35,9 +37,15 @@ export class Follower {
   readonly term: number;
   /** Carries requests to the leader. */
   readonly link: Link;
-  /** The monotonic time of the leader's last message, or else that at which this replica began to follow it. */
+  /**
+   * The monotonic time of the leader's last message, or else that at which this replica began to
+   * follow it.
+   */
   heardMillis: number;
-  /** Whether nothing listens at the leader's address any more, so that there is no need to wait for it. */
+  /**
+   * Whether nothing listens at the leader's address any more, so that there is no need to wait for
+   * it.
+   */
   isGone = false;
   /** Why the last attempt to follow has failed, until one succeeds. */
   problem: string | undefined;
@@ -45,7 +53,10 @@ export class Follower {
   readonly #dependencies: FollowerDependencies;
   readonly #closed = new AbortController();
   readonly #done: Promise<unknown>;
-  /** The monotonic time of the last heartbeat, which is sent only while this log matches the leader's. */
+  /**
+   * The monotonic time of the last heartbeat, which is sent only while this log matches the
+   * leader's.
+   */
   #matchedMillis = -Infinity;
   /** Reports this replica's progress to the leader; undefined without a connection. */
   #report: (() => void) | undefined;
@@ -89,8 +100,8 @@ export class Follower {
     const { signal } = this.#closed;
     for (let pauseMillis = 0; await sleep(timers, pauseMillis, signal);) {
       pauseMillis = tickMillis;
-      // A replica that cannot write could acknowledge nothing. It reconnects once a checkpoint repairs its
-      // journal.
+      // A replica that cannot write could acknowledge nothing. It reconnects once a checkpoint
+      // repairs its journal.
       if (log.diskProblem !== undefined && !log.state.isBusy) continue;
       const renewal = new AbortController();
       using connection = new LinkedSignal(signal, renewal.signal);
@@ -101,7 +112,8 @@ export class Follower {
         const problem = `Cannot follow ${redactUrl(this.#leader.url)}: ${messageOf(error)}`;
         if (this.problem === undefined && !signal.aborted)
           logger.warn("Cannot follow the leader", { problem });
-        // A connection that has worked is opened again at once, which shows whether the leader has died.
+        // A connection that has worked is opened again at once, which shows whether the leader has
+        // died.
         if (this.problem === undefined) pauseMillis = 0;
         this.problem = problem;
         this.#matchedMillis = -Infinity;
@@ -113,7 +125,9 @@ export class Follower {
     }
   }
 
-  /** Follows over one connection, until that is due to be renewed. @throws Error with the reason. */
+  /**
+   * Follows over one connection, until that is due to be renewed. @throws Error with the reason.
+   */
   async #follow(signal: AbortSignal): Promise<void> {
     const { log, logger, senders, peers, timers, watch } = this.#dependencies;
     const { clock } = senders;

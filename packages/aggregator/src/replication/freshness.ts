@@ -1,7 +1,7 @@
 /**
- * Measures on the leader how fresh each receiver's data are, in two ways. The newest accepted timestamp lets
- * an alerting system judge by its own clock, and reveals samples that have not even arrived. Overdue samples
- * in the queue reveal a single failing tenant.
+ * Measures on the leader how fresh each receiver's data are, in two ways. The newest accepted
+ * timestamp lets an alerting system judge by its own clock, and reveals samples that have not even
+ * arrived. Overdue samples in the queue reveal a single failing tenant.
  */
 import type { FreshnessStatus } from "@quorate/placement/internal";
 import type { Clock } from "@quorate/platform";
@@ -26,7 +26,9 @@ export class Freshness {
   readonly #newest = new Map<string, number>();
   /** The lanes of which everything has been rejected lately, with the first and the last time. */
   readonly #rejected = new Map<Lane, readonly [firstMillis: number, lastMillis: number]>();
-  /** How much of each lane's delay was spent waiting for the receiver, and since when it waits now. */
+  /**
+   * How much of each lane's delay was spent waiting for the receiver, and since when it waits now.
+   */
   readonly #waits = new Map<string, { readonly millis: number; readonly sinceMillis?: number }>();
 
   constructor(delays: PassThroughDelays, dependencies: FreshnessDependencies) {
@@ -34,7 +36,10 @@ export class Freshness {
     this.#dependencies = dependencies;
   }
 
-  /** Counts the time until the result is disposed of as the receiver's. All other delay is the aggregator's. */
+  /**
+   * Counts the time until the result is disposed of as the receiver's. All other delay is the
+   * aggregator's.
+   */
   awaitReceiver(lane: Lane): Disposable {
     const id = idOf(lane);
     const overdueMillis = this.#dueMillis(lane.windowMillis) - lane.nextEndMillis();
@@ -93,8 +98,8 @@ export class Freshness {
   }
 
   /**
-   * @param acceptedMillis - The newest timestamp that this leader has sent. If there is none, the progress
-   *   that an earlier leader recorded is used.
+   * @param acceptedMillis - The newest timestamp that this leader has sent. If there is none, the
+   *   progress that an earlier leader recorded is used.
    */
   #expected(
     receiver: string,
@@ -110,7 +115,8 @@ export class Freshness {
     const usualMillis = isPassThrough
       ? Math.max(latenessMillis, originalsDelayMillis) + deliveries.pauseMillis
       : latenessMillis + Math.min(...lengths);
-    // Time in which senders or windows advanced without samples of this kind counts as idle, not as delay.
+    // Time in which senders or windows advanced without samples of this kind counts as idle, not as
+    // delay.
     const reachedMillis = isPassThrough
       ? deliveries.known.newestMillis
       : Math.max(...finished.map(([, endMillis]) => endMillis));

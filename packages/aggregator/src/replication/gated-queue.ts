@@ -1,7 +1,8 @@
 /**
- * The queued pass-through samples that one lane may send now. A series that has moved here waits until its
- * former owner has sent all older samples. The others go ahead, since that owner may in turn wait for them.
- * A backlog that waits for its oldest requests (see `overtaking.ts`) counts as moved before that wait.
+ * The queued pass-through samples that one lane may send now. A series that has moved here waits
+ * until its former owner has sent all older samples. The others go ahead, since that owner may in
+ * turn wait for them. A backlog that waits for its oldest requests (see `overtaking.ts`) counts as
+ * moved before that wait.
  *
  * ```text
  * flushes                  1   2   3   4   5
@@ -19,7 +20,10 @@ export class GatedQueue {
   readonly #lane: Lane;
   readonly #gateMillis: () => number;
 
-  /** @param gateMillis - Gives the oldest cut-over whose former owner has not finished, the gate of a wait, or Infinity. */
+  /**
+   * @param gateMillis - Gives the oldest cut-over whose former owner has not finished, the gate of
+   *   a wait, or Infinity.
+   */
   constructor(lane: Lane, gateMillis: () => number) {
     this.#lane = lane;
     this.#gateMillis = gateMillis;

@@ -1,6 +1,7 @@
 /**
- * Keeps `rate()` right when shards move. The new owner's totals begin with a 0, which its leader leaves out
- * where the former owner's last results show that it is needless. Only what is sent changes, and no total.
+ * Keeps `rate()` right when shards move. The new owner's totals begin with a 0, which its leader
+ * leaves out where the former owner's last results show that it is needless. Only what is sent
+ * changes, and no total.
  */
 import type { Client } from "@quorate/client";
 import { shardSetPrefix } from "@quorate/placement";
@@ -67,7 +68,10 @@ export class Handover {
     return await withoutZeros(flush, needlessZeros, pause);
   }
 
-  /** Reads the requests of a shard set's flush, from its leader or else a follower. @throws Error with the reason. */
+  /**
+   * Reads the requests of a shard set's flush, from its leader or else a follower.
+   * @throws Error with the reason.
+   */
   async #read(
     shardSet: number,
     { windowMillis, endMillis, id }: FlushWindow & { readonly id: string },

@@ -1,6 +1,6 @@
 /**
- * Carries parts and the log between processes. Each connection is one long HTTP request, in which both sides
- * go on writing. A frame is its length in four bytes, and then its bytes.
+ * Carries parts and the log between processes. Each connection is one long HTTP request, in which
+ * both sides go on writing. A frame is its length in four bytes, and then its bytes.
  *
  * ```text
  * parts    request     frames: length of the head | head, in JSON | compressed series
@@ -45,7 +45,10 @@ const partsPath = "/api/v1/routed";
 const logPath = "/api/v1/log";
 const binaryKinds = ["entry", "state"] as const;
 
-/** The peers of a process. It authenticates by tickets in the store. @param file - Keeps them through a restart. */
+/**
+ * The peers of a process. It authenticates by tickets in the store.
+ * @param file - Keeps them through a restart.
+ */
 export function httpPeers(
   client: Client,
   prefix: string,
@@ -54,7 +57,10 @@ export function httpPeers(
 ): Peers {
   const ticketFor = ({ shardSet }: Peer, signal: AbortSignal): Promise<string> =>
     createTicket(client, shardSetPrefix(prefix, shardSet), { signal });
-  /** The last ticket for each URL. An instance that has seen it admits it again, even while the store is away. */
+  /**
+   * The last ticket for each URL. An instance that has seen it admits it again, even while the
+   * store is away.
+   */
   const tickets = new Map<string, string>();
   const loaded = file?.read().then((fields) => {
     for (const [url, ticket] of Object.entries(fields)) tickets.set(url, String(ticket));
@@ -125,8 +131,8 @@ function pathOf(query: StateQuery): string {
 }
 
 /**
- * The sending end of a connection for parts. Parts wait while earlier ones lack their responses, and then travel
- * together, so a busy instance wakes up once for many small parts.
+ * The sending end of a connection for parts. Parts wait while earlier ones lack their responses,
+ * and then travel together, so a busy instance wakes up once for many small parts.
  */
 class PartStream implements Connection<RoutedPart, Receipt | Refusal> {
   readonly messages: AsyncIterable<Receipt | Refusal>;
@@ -191,7 +197,10 @@ export interface PeerService {
   serveLog(messages: AsyncIterable<FollowerMessage>): AsyncIterable<readonly LeaderMessage[]>;
 }
 
-/** The routes at which an instance accepts parts, and streams its log. @param peer - From {@link peerAccess}. */
+/**
+ * The routes at which an instance accepts parts, and streams its log.
+ * @param peer - From {@link peerAccess}.
+ */
 export function peerRoutes(
   peer: Access<unknown>,
   service: PeerService,
@@ -237,13 +246,15 @@ async function serveParts(
         responded = responded.then(async () => {
           const line = await outcome;
           if (!response.writableEnded) response.write(`${JSON.stringify(line)}\n`);
-          // A router of release 0.2.0 names itself, and expects the connection to end with a refusal.
+          // A router of release 0.2.0 names itself, and expects the connection to end with a
+          // refusal.
           if ("error" in line && "router" in fields) response.end();
         });
       }
     }
   } catch {
-    // The caller has gone or renews the connection. Its senders retry whatever it has no receipt for.
+    // The caller has gone or renews the connection. Its senders retry whatever it has no receipt
+    // for.
   }
   await responded;
   response.end();
@@ -281,7 +292,8 @@ function frameOf(...chunks: readonly Uint8Array[]): readonly Uint8Array[] {
 }
 
 /**
- * Admits those whom `writer` admits, and a ticket that it has admitted before without asking the store again.
+ * Admits those whom `writer` admits, and a ticket that it has admitted before without asking the
+ * store again.
  *
  * @param file - Keeps the hashes of the admitted tickets through a restart.
  */

@@ -5,10 +5,11 @@
  * shard-sets/0/in-sync    {"term":1800000000000,"leader":"a1/k3f","url":"http://a1:7206","members":["a1/k3f","a2/x9b"]}
  * ```
  *
- * Safety rests on two rules, and on no clock. An entry is committed only once all members have it. And the
- * key changes only by a transaction that compares its revision: the leader changes the members, and a member
- * begins the next term. A leader that has been replaced thus cannot commit anything, since its successor no
- * longer confirms its entries, and it can no longer remove the successor from the set.
+ * Safety rests on two rules, and on no clock. An entry is committed only once all members have it.
+ * And the key changes only by a transaction that compares its revision: the leader changes the
+ * members, and a member begins the next term. A leader that has been replaced thus cannot commit
+ * anything, since its successor no longer confirms its entries, and it can no longer remove the
+ * successor from the set.
  */
 import { type Client, compare, type KeyValue, Mirror, op, type Txn } from "@quorate/client";
 import { sentPart, shardSetPrefix } from "@quorate/placement";
@@ -19,8 +20,8 @@ import type { KeptFields } from "../storage/kept-fields.ts";
 /** The value of the key. Replicas appear with the name of their log, which is `<id>/<random>`. */
 export interface InSyncSet {
   /**
-   * Greater than the term of any earlier leader. It starts as the Unix time, so it survives a restore of the
-   * store.
+   * Greater than the term of any earlier leader. It starts as the Unix time, so it survives a
+   * restore of the store.
    */
   readonly term: number;
   readonly leader: string;
@@ -41,7 +42,8 @@ export interface Candidate {
 }
 
 /**
- * The in-sync set as saved in the data directory. Its members include any that a later write may have added.
+ * The in-sync set as saved in the data directory. Its members include any that a later write may
+ * have added.
  */
 export interface KeptSet extends InSyncSet {
   readonly shardSet: number;
@@ -56,7 +58,10 @@ export interface SetKeysOptions {
   /** The prefix of all the aggregator's keys. */
   readonly prefix: string;
   readonly shardSet: number;
-  /** The revision of the last placement in which this instance has that shard set; 0 if there is no placement. */
+  /**
+   * The revision of the last placement in which this instance has that shard set; 0 if there is no
+   * placement.
+   */
   placementRevision(): number;
 }
 
@@ -88,8 +93,8 @@ export class SetKeys {
   /** The set that the store has. */
   stored: InSyncSet | undefined;
   /**
-   * The set of the latest term seen in the store. It survives a restore until the leader writes the key
-   * again.
+   * The set of the latest term seen in the store. It survives a restore until the leader writes the
+   * key again.
    */
   known: InSyncSet | undefined;
   kept: KeptSet | undefined;
@@ -146,8 +151,8 @@ export class SetKeys {
   }
 
   /**
-   * Replaces the in-sync set, unless that or the placement has changed unnoticed. A shard set that a placement
-   * dissolves thus keeps its last members, which have all that it has committed.
+   * Replaces the in-sync set, unless that or the placement has changed unnoticed. A shard set that
+   * a placement dissolves thus keeps its last members, which have all that it has committed.
    *
    * @throws The store's error; the write may still happen then.
    */

@@ -1,5 +1,6 @@
 /**
- * Lets a leader copy what other shard sets know of its series: their places in budgets, and the types of metrics.
+ * Lets a leader copy what other shard sets know of its series: their places in budgets, and the
+ * types of metrics.
  *
  * ```text
  * the next owner of a shard     from the former one   until the move is over
@@ -30,7 +31,9 @@ export interface InheritanceDependencies {
 const roundMillis = 1_000;
 /** The pause between copies from the same instance, while nothing is known to have changed. */
 const pauseMillis = 10_000;
-/** How long after a move the former owner is asked again, since it closes its last windows later. */
+/**
+ * How long after a move the former owner is asked again, since it closes its last windows later.
+ */
 const afterMoveMillis = 30_000;
 
 export class Inheritance {
@@ -104,8 +107,8 @@ export class Inheritance {
   /**
    * Asks the leader of a shard set, or else its followers, whose logs have the places too.
    *
-   * @returns Undefined if no replica runs, or the signal has aborted. @throws The error of the last replica
-   *   that was asked.
+   * @returns Undefined if no replica runs, or the signal has aborted.
+   * @throws The error of the last replica that was asked.
    */
   async #fetch(
     shardSet: number,

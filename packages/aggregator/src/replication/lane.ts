@@ -1,6 +1,7 @@
 /**
- * The path of one tenant's samples to one receiver, for one window length. Each lane reads the queue at its
- * own pace, and has its own progress in the log, under the name of the receiver and the tenant.
+ * The path of one tenant's samples to one receiver, for one window length. Each lane reads the
+ * queue at its own pace, and has its own progress in the log, under the name of the receiver and
+ * the tenant.
  *
  * ```text
  * flushes      1   2   3   4   5
@@ -48,7 +49,11 @@ export class Lane {
     return this.#state.queue.nextEndMillis(this.windowMillis, afterMillis, this.tenant);
   }
 
-  /** The tenant's part of that flush. @param prepare - Changes the whole flush first. @throws FileSystemError */
+  /**
+   * The tenant's part of that flush.
+   * @param prepare - Changes the whole flush first.
+   * @throws FileSystemError
+   */
   async next(
     afterMillis: number,
     prepare?: (flush: Flush) => Promise<Flush>,

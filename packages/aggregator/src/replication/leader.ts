@@ -1,5 +1,6 @@
 /**
- * One term of a leader: it streams the log to its followers, commits entries, and keeps the in-sync set.
+ * One term of a leader: it streams the log to its followers, commits entries, and keeps the in-sync
+ * set.
  *
  * ```text
  *              its log differs                  keeps pace            has all that was committed
@@ -37,10 +38,16 @@ export interface LeaderDependencies {
   readonly log: Log;
   readonly logger: Logger;
   readonly timers: Timers;
-  /** The shard set's keys; undefined for an instance that is in no shard set, and so has no followers. */
+  /**
+   * The shard set's keys; undefined for an instance that is in no shard set, and so has no
+   * followers.
+   */
   readonly keys: SetKeys | undefined;
   readonly watch: Pick<StoreWatch, "hear" | "isAway">;
-  /** The term of the entries, if this leader resumes an earlier one without the store. It then changes no members. */
+  /**
+   * The term of the entries, if this leader resumes an earlier one without the store. It then
+   * changes no members.
+   */
   readonly resumedTerm?: number | undefined;
   readonly senders: Senders;
 }
@@ -69,7 +76,10 @@ interface Progress {
 }
 
 const maxLagTicks = lagMillis / tickMillis;
-/** A follower keeps pace if it confirms within this many ticks. It has as long to renew its connection. */
+/**
+ * A follower keeps pace if it confirms within this many ticks. It has as long to renew its
+ * connection.
+ */
 const paceTicks = 1_000 / tickMillis;
 /**
  * The most bytes of entries that are kept for a follower that is away, and for one that catches up.
@@ -95,7 +105,10 @@ export class Leader implements Term {
   };
   #changed = deferred();
 
-  /** @param set - What this replica has written to begin the term. @param previous - The leader before, if any. */
+  /**
+   * @param set - What this replica has written to begin the term.
+   * @param previous - The leader before, if any.
+   */
   constructor(set: InSyncSet, previous: string | undefined, dependencies: LeaderDependencies) {
     const { log } = dependencies;
     this.term = set.term;
@@ -114,7 +127,9 @@ export class Leader implements Term {
     return this.#over.signal;
   }
 
-  /** Of the followers that are in sync, connected and keep pace, the one that has waited longest. */
+  /**
+   * Of the followers that are in sync, connected and keep pace, the one that has waited longest.
+   */
   get successor(): string | undefined {
     const { stored, candidates = [] } = this.#dependencies.keys ?? {};
     const fit = [...this.#followers]
@@ -164,7 +179,10 @@ export class Leader implements Term {
     await kept;
   }
 
-  /** Ends the term if the store has a later one. The caller must call it after each change of the keys. */
+  /**
+   * Ends the term if the store has a later one. The caller must call it after each change of the
+   * keys.
+   */
   checkSet(): void {
     const known = this.#dependencies.keys?.known;
     if (known === undefined || known.term < this.term) return;
@@ -201,10 +219,12 @@ export class Leader implements Term {
     const hello = first.done === true ? undefined : first.value;
     if (hello?.kind !== "hello" || hello.leaderTerm > this.term || this.signal.aborted)
       return yield [{ kind: "refused", reason: "it no longer leads" }];
-    // A follower that has missed a placement would replace its state with one that lacks its own shards.
+    // A follower that has missed a placement would replace its state with one that lacks its own
+    // shards.
     if ((hello.shardSet ?? shardSet) !== shardSet)
       return yield [{ kind: "refused", reason: `it is not in shard set ${hello.shardSet}` }];
-    // A follower of an earlier release would compute other totals, and must not take over with them.
+    // A follower of an earlier release would compute other totals, and must not take over with
+    // them.
     if ((hello.version ?? 0) < logVersion) {
       for (const each of this.#followers) if (each.replica === hello.replica) this.#forget(each);
       return yield [
@@ -319,7 +339,8 @@ export class Leader implements Term {
     let made: ReturnType<Log["copy"]> | undefined;
     try {
       while (!signal.aborted) {
-        // A member must keep its state while it may be elected, so copy only once it is out of the set.
+        // A member must keep its state while it may be elected, so copy only once it is out of the
+        // set.
         if (!this.#members.has(follower.replica))
           made ??= log.copy((position) => {
             index = position.index;
@@ -398,7 +419,10 @@ export class Leader implements Term {
     this.#advance();
   }
 
-  /** Commits what all awaited replicas have, frees what no follower needs, and wakes those that stream. */
+  /**
+   * Commits what all awaited replicas have, frees what no follower needs, and wakes those that
+   * stream.
+   */
   #advance(): void {
     const { log } = this.#dependencies;
     let { written, synced, index: keptIndex } = log;

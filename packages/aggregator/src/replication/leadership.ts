@@ -1,4 +1,7 @@
-/** All that a replica does while it leads: it orders requests, closes windows, replicates, and sends. */
+/**
+ * All that a replica does while it leads: it orders requests, closes windows, replicates, and
+ * sends.
+ */
 import { releasedWords } from "@quorate/api/internal";
 import { type Client, EtcdError } from "@quorate/client";
 import { type Logger, sleep, within } from "@quorate/platform";
@@ -38,7 +41,9 @@ export interface LeadershipDependencies extends Pick<
   readonly resumedTerm?: number | undefined;
   /** The receivers of results; at least one. */
   readonly receivers: readonly ResultReceiver[];
-  /** The present rules, and the last placement in which this instance has the leader's shard set. */
+  /**
+   * The present rules, and the last placement in which this instance has the leader's shard set.
+   */
   config(): Config;
   watermark: CloserDependencies["watermark"];
 }
@@ -67,7 +72,8 @@ export class Leadership {
 
   /**
    * @param previous - The leader of the term before, if there was one.
-   * @param membership - Undefined for an instance that the placement does not list. It ingests, and sends nothing.
+   * @param membership - Undefined for an instance that the placement does not list. It ingests, and
+   *   sends nothing.
    */
   constructor(
     options: LeadershipOptions,
@@ -124,14 +130,17 @@ export class Leadership {
     await Promise.all([guard(leader.run()), guard(this.#work(guard))]);
   }
 
-  /** Appends the present rules and placement. The caller must call it after each change of those. */
+  /**
+   * Appends the present rules and placement. The caller must call it after each change of those.
+   */
   configure(): void {
     if (this.leader.signal.aborted) return;
     this.leader.append({ kind: "config", config: this.#dependencies.config() });
   }
 
   /**
-   * Asks a follower that is in sync to begin the next term, once it has all of this leader's pending entries.
+   * Asks a follower that is in sync to begin the next term, once it has all of this leader's
+   * pending entries.
    *
    * @param options - `isLeaving`: this replica will not follow, and so leaves the in-sync set.
    * @returns False if there is none.
@@ -154,7 +163,8 @@ export class Leadership {
         const { stored } = keys;
         const { successor } = leader;
         if (stored === undefined || successor === undefined) return false;
-        // A successor whose key does not name its log yet would count as dead, and lose the term again.
+        // A successor whose key does not name its log yet would count as dead, and lose the term
+        // again.
         const url = keys.candidates.find(({ replica }) => replica === successor)?.url;
         if (url === undefined) {
           await sleep(timers, tickMillis, leader.signal);
@@ -187,7 +197,8 @@ export class Leadership {
     if (membership !== undefined) {
       const { prefix, latenessMillis } = this.#options;
       const parts = { ...this.#dependencies, term: leader, keys: membership.keys };
-      // Senders may have delivered to the earlier leader first, so it can be ahead by up to the lateness.
+      // Senders may have delivered to the earlier leader first, so it can be ahead by up to the
+      // lateness.
       const repeatedUntilMillis = isUpgraded ? senders.clock.wallMillis() + latenessMillis : 0;
       this.#delivery = new Delivery(
         { ...this.#options, repeatedUntilMillis },
@@ -217,15 +228,16 @@ export class Leadership {
     };
     for (const [id, endMillis] of keys.sent) {
       const windowMillis = Number.parseInt(id, 10);
-      // For pass-through samples the store has only a time before which all were sent, whereas the log is
-      // exact.
+      // For pass-through samples the store has only a time before which all were sent, whereas the
+      // log is exact.
       if (!(endMillis > 0 && (windowMillis > 0 || (windowMillis === 0 && origin.isFirst))))
         continue;
       // New totals must not begin in a window that receivers have already.
       if (windowMillis > 0) await this.closer.close({ windowMillis, endMillis });
       advance(id.slice(id.indexOf("/") + 1), windowMillis, endMillis);
     }
-    // After the first placement, all shard sets have the pass-through samples, and only one may send them.
+    // After the first placement, all shard sets have the pass-through samples, and only one may
+    // send them.
     const isSplit = origin.shardSet === 0 && state.shardSet !== 0;
     if (isSplit && !state.ownership.passesThrough(senders.clock.wallMillis()))
       for (const { name } of receivers)

@@ -11,7 +11,8 @@ export interface Target extends Peer {
 }
 
 /**
- * One connection of a link. While it is `connecting`, no part has been written; afterwards, all in `pending` have.
+ * One connection of a link. While it is `connecting`, no part has been written; afterwards, all in
+ * `pending` have.
  */
 interface Pipe {
   state: "connecting" | Connection<RoutedPart, Receipt | Refusal>;
@@ -23,12 +24,18 @@ interface Pipe {
   ticks: number;
 }
 
-/** Carries parts to one instance. It does not buffer parts that it cannot deliver, because senders retry. */
+/**
+ * Carries parts to one instance. It does not buffer parts that it cannot deliver, because senders
+ * retry.
+ */
 export class Link {
   readonly target: Target;
   readonly #clock: Clock;
   readonly #connect: Peers["connect"];
-  /** Parts are written to the last pipe. Earlier ones are being renewed, and close once they have their responses. */
+  /**
+   * Parts are written to the last pipe. Earlier ones are being renewed, and close once they have
+   * their responses.
+   */
   #pipes: readonly Pipe[] = [];
   /** Why the last connection has failed, until the next tick allows another one. */
   #failure: NotReadyError | undefined;

@@ -25,11 +25,14 @@ export interface Report extends Position {
   readonly synced: number;
 }
 
-/** What a follower says. It begins with `hello`, and sends `confirm` only once its log is the leader's. */
+/**
+ * What a follower says. It begins with `hello`, and sends `confirm` only once its log is the
+ * leader's.
+ */
 export type FollowerMessage =
   /**
-   * `leaderTerm` and `shardSet` identify the leader that the follower wants to follow. Earlier releases send
-   * neither a shard set nor a log version.
+   * `leaderTerm` and `shardSet` identify the leader that the follower wants to follow. Earlier
+   * releases send neither a shard set nor a log version.
    */
   | ({
       readonly kind: "hello";
@@ -41,7 +44,10 @@ export type FollowerMessage =
   | { readonly kind: "revisions"; readonly revisions: Revisions }
   | { readonly kind: "waiting" };
 
-/** What a leader says: a copy of its state if the follower needs one, and then entries and heartbeats. */
+/**
+ * What a leader says: a copy of its state if the follower needs one, and then entries and
+ * heartbeats.
+ */
 export type LeaderMessage =
   | { readonly kind: "waiting" }
   | { readonly kind: "state"; readonly encoded: Uint8Array }
@@ -72,7 +78,10 @@ export interface Peers {
 /** A part of an instance's state that others ask for. */
 export type StateQuery =
   | { readonly kind: "state" }
-  /** The types of metrics, and the series that budgets have admitted: all, or the pass-through series that came without a router. */
+  /**
+   * The types of metrics, and the series that budgets have admitted: all, or the pass-through
+   * series that came without a router.
+   */
   | { readonly kind: "places"; readonly places: "all" | "direct" }
   /** The results of the window after `afterMillis`, if it was the last before a move of shards. */
   | { readonly kind: "last results"; readonly windowMillis: number; readonly afterMillis: number };

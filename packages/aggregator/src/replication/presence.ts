@@ -6,7 +6,10 @@ import { sleep } from "@quorate/platform";
 const ttlSeconds = 24 * 3_600;
 const renewalMillis = 3_600_000;
 const retryMillis = 10_000;
-/** An instance that stops waits no longer than this for the store, whose members may be restarting too. */
+/**
+ * An instance that stops waits no longer than this for the store, whose members may be restarting
+ * too.
+ */
 const revokeMillis = 5_000;
 
 /** A running instance or router. */
@@ -19,9 +22,9 @@ interface Presence {
 }
 
 /**
- * Keeps a key with the instance's id and URL in the store, until the signal aborts. The doctor finds an
- * instance by it that has no key in the election, because it is still starting or is cut off from the store.
- * If the store refuses the key, a member is told so.
+ * Keeps a key with the instance's id and URL in the store, until the signal aborts. The doctor
+ * finds an instance by it that has no key in the election, because it is still starting or is cut
+ * off from the store. If the store refuses the key, a member is told so.
  */
 export async function keepPresent(
   client: Client,

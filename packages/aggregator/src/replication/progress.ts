@@ -1,7 +1,7 @@
 /**
- * How far a shard set has sent, as other shard sets and the doctor read it. There is a key for each window
- * length and receiver. Its value is the end of the last window that the receiver has, or for pass-through
- * samples the timestamp up to which it has all.
+ * How far a shard set has sent, as other shard sets and the doctor read it. There is a key for each
+ * window length and receiver. Its value is the end of the last window that the receiver has, or for
+ * pass-through samples the timestamp up to which it has all.
  *
  * ```text
  * quorate-aggregator/shard-sets/0/sent/60000/http://10.0.0.7:9090/api/v1/write    1800000000000

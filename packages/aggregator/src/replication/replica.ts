@@ -1,6 +1,6 @@
 /**
- * One aggregator instance. It follows the placement, keeps its copy of the log, and hands each request to the
- * leader of its shard set, which may be itself.
+ * One aggregator instance. It follows the placement, keeps its copy of the log, and hands each
+ * request to the leader of its shard set, which may be itself.
  *
  * ```text
  * placement ─► shard set 2: a3, a4 ─► a4 leads: makes the entries, and sends to the receivers
@@ -52,14 +52,19 @@ export interface ReplicaDependencies {
   readonly client: Client;
   readonly files: FileSystem;
   readonly logger: Logger;
-  /** Watches the rules. Whoever creates the matcher must call {@link Replica.onRules} after each change. */
+  /**
+   * Watches the rules. Whoever creates the matcher must call {@link Replica.onRules} after each
+   * change.
+   */
   readonly matcher: Matcher;
   /** The receivers of results; at least one. */
   readonly receivers: readonly ResultReceiver[];
   readonly peers: Peers;
   /** @default none */
   readonly taps?: Taps;
-  /** Counts the series that senders write here. Routers count those of their parts. @default none */
+  /**
+   * Counts the series that senders write here. Routers count those of their parts. @default none
+   */
   readonly counter?: Counter | undefined;
   /** Whether to run `warm-up.ts` before accepting samples. @default false */
   readonly warmsUp?: boolean;
@@ -67,7 +72,10 @@ export interface ReplicaDependencies {
   readonly onRecall?: ((config: Config) => void) | undefined;
 }
 
-/** The warm-up is skipped if the replay of the journal has done this much work, and so compiled the same code. */
+/**
+ * The warm-up is skipped if the replay of the journal has done this much work, and so compiled the
+ * same code.
+ */
 const warmWork = 50_000;
 
 export class Replica {
@@ -83,13 +91,18 @@ export class Replica {
   readonly #entrance: Entrance;
   readonly #setFile: KeptFields;
   #url = "";
-  /** The shard set that this instance works in, and the last placement that assigns it to that set. */
+  /**
+   * The shard set that this instance works in, and the last placement that assigns it to that set.
+   */
   #place: { readonly shardSet: number | undefined; readonly stored: StoredPlacement | undefined } =
     {
       shardSet: undefined,
       stored: undefined,
     };
-  /** The term of an instance that the placement does not list. It ingests, to be ready for a new shard set. */
+  /**
+   * The term of an instance that the placement does not list. It ingests, to be ready for a new
+   * shard set.
+   */
   #alone: { readonly leadership: Leadership; readonly done: Promise<void> } | undefined;
   #tasks: Promise<unknown> = Promise.resolve();
   /** The last change of shard set or placement; undefined until the instance has first joined. */
@@ -118,7 +131,10 @@ export class Replica {
     return isPlaced && this.log?.diskProblem === undefined && !this.waitsForStore;
   }
 
-  /** Whether only the store can let this instance accept samples. A follower needs no rules of its own. */
+  /**
+   * Whether only the store can let this instance accept samples. A follower needs no rules of its
+   * own.
+   */
   get waitsForStore(): boolean {
     const { leadership, watch, shardSet } = this;
     if (leadership === undefined) return watch.isSilent && shardSet?.isFollowing !== true;
@@ -132,7 +148,10 @@ export class Replica {
     return `neither the store nor ${missing} responds, expected one of them`;
   }
 
-  /** The number of this instance's shard set: 0 without a placement, undefined if the placement does not list it. */
+  /**
+   * The number of this instance's shard set: 0 without a placement, undefined if the placement does
+   * not list it.
+   */
   get shardSetNumber(): number | undefined {
     const { placement } = this.watch.placement ?? {};
     if (placement === undefined) return 0;
@@ -145,8 +164,8 @@ export class Replica {
   }
 
   /**
-   * Reads rules and placement, restores the log, and joins the shard set. Resolves once the instance accepts
-   * samples, or can only wait for replicas that do not run.
+   * Reads rules and placement, restores the log, and joins the shard set. Resolves once the
+   * instance accepts samples, or can only wait for replicas that do not run.
    *
    * @param url - The URL at which the other replicas reach this instance.
    */
@@ -261,7 +280,10 @@ export class Replica {
     await this.log?.close(leader === this.log.replica && members.length > 1);
   }
 
-  /** Tells the present and the next leader that this entrance stops. If that fails, they wait as after a crash. */
+  /**
+   * Tells the present and the next leader that this entrance stops. If that fails, they wait as
+   * after a crash.
+   */
   async #announceStop(): Promise<void> {
     this.#entrance.isStopping = true;
     const watermark = this.#watermark();
@@ -305,7 +327,8 @@ export class Replica {
     const arrivedMillis = clock.monotonicMillis();
     const id = { entrance: this.#options.id, serial: Number(random.nextBigUint64() >> 11n) };
     const ageMillis = (): number => clock.monotonicMillis() - arrivedMillis;
-    // The leader knows only the last batch of each replica, so the next one waits until that is settled.
+    // The leader knows only the last batch of each replica, so the next one waits until that is
+    // settled.
     const receipt = this.#lastLines.then(() =>
       submit(
         () => ({ ...part, lines: { ...id, ageMillis: ageMillis() } }),
@@ -338,7 +361,8 @@ export class Replica {
   }
 
   /**
-   * A replica that no sender writes to has no watermark: a silent router's senders cannot fail over to it.
+   * A replica that no sender writes to has no watermark: a silent router's senders cannot fail over
+   * to it.
    */
   #watermark(): Watermark | undefined {
     return this.#entrance.isUsed ? this.#entrance.watermark : undefined;
@@ -356,8 +380,8 @@ export class Replica {
       this.#joined = this.#joined.then(async () => {
         const isMoved = this.shardSetNumber !== this.#place.shardSet;
         const former = this.shardSet;
-        // A leader cannot write to a shard set that it has left. Its key is deleted, and a follower takes
-        // over.
+        // A leader cannot write to a shard set that it has left. Its key is deleted, and a follower
+        // takes over.
         if (isMoved) await this.#leave(false).then(() => log.idle());
         this.#takePlace();
         if (isMoved) this.#join(log, former);

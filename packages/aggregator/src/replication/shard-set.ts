@@ -1,8 +1,9 @@
 /**
- * One replica's role in its shard set: it follows the leader, and begins a term when `election.ts` says so.
+ * One replica's role in its shard set: it follows the leader, and begins a term when `election.ts`
+ * says so.
  *
- * No term begins without the store. But a leader that restarts while the store is unavailable resumes its own
- * term, and commits nothing unless all members still follow it.
+ * No term begins without the store. But a leader that restarts while the store is unavailable
+ * resumes its own term, and commits nothing unless all members still follow it.
  */
 import { EtcdError } from "@quorate/client";
 import { deferred, messageOf, onAbort, sleep, within } from "@quorate/platform";
@@ -18,9 +19,14 @@ import { type InSyncSet, SetKeys, type SetKeysOptions } from "./in-sync.ts";
 import { Leadership, type LeadershipDependencies, type LeadershipOptions } from "./leadership.ts";
 
 export interface ShardSetOptions extends LeadershipOptions, CandidacyOptions, SetKeysOptions {
-  /** The ids in this shard set if the placement has just been created, so that they come from set 0; else none. */
+  /**
+   * The ids in this shard set if the placement has just been created, so that they come from set 0;
+   * else none.
+   */
   readonly ids: readonly string[];
-  /** The in-sync set of the shard set that this instance has just left, in case its keys are gone. */
+  /**
+   * The in-sync set of the shard set that this instance has just left, in case its keys are gone.
+   */
   readonly formerSet: InSyncSet | undefined;
 }
 
@@ -32,7 +38,10 @@ export class ShardSet {
   readonly candidacy: Candidacy;
   /** Defined while this replica leads. */
   leadership: Leadership | undefined;
-  /** When this instance last began a term without the state of the earlier ones, in Unix milliseconds. */
+  /**
+   * When this instance last began a term without the state of the earlier ones, in Unix
+   * milliseconds.
+   */
   lostStateMillis: number | undefined;
   readonly #options: ShardSetOptions;
   readonly #dependencies: LeadershipDependencies;
@@ -41,13 +50,18 @@ export class ShardSet {
   readonly #done: Promise<unknown>;
   #follower: Follower | undefined;
   #changed = deferred();
-  /** The monotonic times at which the known term began, and at which a replica with a state was last seen. */
+  /**
+   * The monotonic times at which the known term began, and at which a replica with a state was last
+   * seen.
+   */
   #termMillis: number;
   #heldMillis: number;
   /** The monotonic time at which the store was last silent. */
   #silentMillis = -Infinity;
   readonly #startedMillis: number;
-  /** Whether this process is known to have all committed entries of the terms that its log has led. */
+  /**
+   * Whether this process is known to have all committed entries of the terms that its log has led.
+   */
   #hasClaimed = false;
   /** Why this replica does not begin a term although nobody leads. */
   #obstacle: string | undefined;
@@ -106,9 +120,9 @@ export class ShardSet {
   async submit(part: () => RoutedPart, waitMillis: number, batch?: SeriesBatch): Promise<Receipt> {
     const { clock, timers } = this.#dependencies.client.runtime;
     const endMillis = clock.monotonicMillis() + waitMillis;
-    // A leader that this replica cannot reach waits for it only briefly, so the sender must retry elsewhere
-    // in time. The limit counts from the loss of the leader, since a load balancer may send the sender here
-    // repeatedly.
+    // A leader that this replica cannot reach waits for it only briefly, so the sender must retry
+    // elsewhere in time. The limit counts from the loss of the leader, since a load balancer may
+    // send the sender here repeatedly.
     const hasLeader = this.isFollowing || this.leadership !== undefined;
     const releaseMillis = hasLeader ? endMillis : this.#ledMillis + requestMillis;
     for (let read = batch; ; read = undefined) {
@@ -132,7 +146,10 @@ export class ShardSet {
     this.#follower?.link.send({ ...part, via: this.#options.id }).catch(() => undefined);
   }
 
-  /** Notes that a replica runs, though it may not reach the store. If it is in sync, its state is not lost. */
+  /**
+   * Notes that a replica runs, though it may not reach the store. If it is in sync, its state is
+   * not lost.
+   */
   hear(replica: string): void {
     if (this.keys.latest?.members.includes(replica) === true)
       this.#heldMillis = this.#dependencies.client.runtime.clock.monotonicMillis();
@@ -219,15 +236,18 @@ export class ShardSet {
     });
   }
 
-  /** Leads again after a restart, until a term can be begun in the store. @returns False if this replica did not lead. */
+  /**
+   * Leads again after a restart, until a term can be begun in the store.
+   * @returns False if this replica did not lead.
+   */
   async #resume(): Promise<boolean> {
     const { client, log, watch } = this.#dependencies;
     const { kept, latest } = this.keys;
     if (kept?.leader !== log.replica || kept.isOffered === true || kept.term !== latest?.term)
       return false;
     if (log.term < kept.term || !log.isIdle || log.diskProblem !== undefined) return false;
-    // The half term distinguishes these entries from those lost in a power cut, and from those of any other
-    // term.
+    // The half term distinguishes these entries from those lost in a power cut, and from those of
+    // any other term.
     const led = this.#lead(kept, undefined, this.#nextTerm() + 0.5);
     const leader = this.leadership?.leader;
     while (leader !== undefined && (await sleep(client.runtime.timers, tickMillis, leader.signal)))
@@ -277,7 +297,8 @@ export class ShardSet {
       this.#obstacle = undefined;
     }
     const silentMillis = nowMillis - (this.#follower?.heardMillis ?? this.#termMillis);
-    // A live leader may have lost its key in an outage of the store that ended before this process began.
+    // A live leader may have lost its key in an outage of the store that ended before this process
+    // began.
     const storeMillis = Math.max(
       this.#silentMillis,
       this.isFollowing ? this.#startedMillis : -Infinity,
@@ -348,7 +369,10 @@ export class ShardSet {
     }
   }
 
-  /** Whether receivers have results of a window that this state has not closed, as with an old copy of a disk. */
+  /**
+   * Whether receivers have results of a window that this state has not closed, as with an old copy
+   * of a disk.
+   */
   #isBehind(): boolean {
     const closed = new Map(this.#dependencies.log.state.aggregation.closed);
     return [...this.keys.sent].some(([id, endMillis]) => {

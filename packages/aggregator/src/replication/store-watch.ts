@@ -18,20 +18,27 @@ export interface StoreWatchOptions {
 
 export interface StoreWatchDependencies {
   readonly client: Client;
-  /** A clock without jumps. A jump of the wall clock could make a future move of shards look long past. */
+  /**
+   * A clock without jumps. A jump of the wall clock could make a future move of shards look long
+   * past.
+   */
   readonly clock: Clock;
   readonly logger: Logger;
   readonly matcher: Matcher;
 }
 
-/** How long rules and shards count as confirmed. A change of shards can take effect ten seconds after it is written. */
+/**
+ * How long rules and shards count as confirmed. A change of shards can take effect ten seconds
+ * after it is written.
+ */
 const storeSilenceMaxMillis = 7_500;
 
 /**
  * Follows the placement, and tells whether samples may be accepted with it and the rules.
  *
- * A process cannot tell a store outage from being partitioned alone, but its peers can: they report which
- * changes they know. So the process continues without the store, unless a peer knows a change that it lacks.
+ * A process cannot tell a store outage from being partitioned alone, but its peers can: they report
+ * which changes they know. So the process continues without the store, unless a peer knows a change
+ * that it lacks.
  */
 export class StoreWatch {
   /** The last placement that was read; undefined if there is none. */
@@ -43,7 +50,9 @@ export class StoreWatch {
   readonly #read = deferred();
   /** The rules from before a restart, until the store has been read. */
   #recalled: Pick<StoreWatch, "rules" | "revisions"> | undefined;
-  /** The last changes that a peer knew before this process, and the monotonic time of its message. */
+  /**
+   * The last changes that a peer knew before this process, and the monotonic time of its message.
+   */
   #heard: { readonly revisions: Revisions; readonly millis: number } | undefined;
   /** The ticks since the store last confirmed anything, and its silence at the last one. */
   #silence = { ticks: 0, millis: 0 };
@@ -100,7 +109,10 @@ export class StoreWatch {
     return this.isSilent && this.#silence.ticks >= silenceMillis / tickMillis;
   }
 
-  /** Whether the store has not confirmed the rules and the placement lately, so that a call may hang. */
+  /**
+   * Whether the store has not confirmed the rules and the placement lately, so that a call may
+   * hang.
+   */
   get isSilent(): boolean {
     return this.#silentMillis() >= storeSilenceMaxMillis;
   }
@@ -129,15 +141,16 @@ export class StoreWatch {
   tick(): void {
     const { ticks, millis: before } = this.#silence;
     const millis = this.#silentMillis();
-    // A store that returns confirms the rules and the placement in turn. It is away until it has confirmed both.
+    // A store that returns confirms the rules and the placement in turn. It is away until it has
+    // confirmed both.
     this.#silence = { ticks: millis > before || this.isAway ? ticks + 1 : 0, millis };
     const areOld = this.oldRulesMillis !== undefined;
     if (areOld !== this.#hasLoggedOldRules && this.isCurrent()) this.#logOldRules(areOld);
   }
 
   /**
-   * Yields the placement once the rules are read, and then each new one, until the signal aborts. It starts
-   * again after errors: a permission can be revoked and granted again at any time.
+   * Yields the placement once the rules are read, and then each new one, until the signal aborts.
+   * It starts again after errors: a permission can be revoked and granted again at any time.
    */
   async *placements(signal: AbortSignal): AsyncGenerator<StoredPlacement | undefined, void> {
     const { client, clock, logger, matcher } = this.#dependencies;

@@ -28,8 +28,8 @@ export function encodeHead({ heldMillis = 0, ...head }: Head, clock: Clock): str
 }
 
 /**
- * Decodes the heads of one connection. A 0.3.0 router reports single requests, from which its watermark is
- * derived.
+ * Decodes the heads of one connection. A 0.3.0 router reports single requests, from which its
+ * watermark is derived.
  */
 export function headReader(address: string, clock: Clock): (fields: object) => Head {
   const refusals = new Refusals([]);
@@ -41,8 +41,8 @@ export function headReader(address: string, clock: Clock): (fields: object) => H
     if (held) refusals.add(nowMillis, nowMillis - (clock.wallMillis() - held.oldestMillis));
     if (head.windowsMillis === undefined) return { ...head, via };
     const heldMillis = Math.max(0, nowMillis - refusals.oldestMillis(nowMillis));
-    // This process's monotonic time means nothing to another process, so the entrance's name includes our
-    // pid.
+    // This process's monotonic time means nothing to another process, so the entrance's name
+    // includes our pid.
     const entrance = `the router at ${address}/${process.pid}`;
     return { ...head, via, watermark: { entrance, sentMillis: nowMillis, heldMillis } };
   };

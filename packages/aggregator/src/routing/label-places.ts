@@ -1,7 +1,10 @@
 import { maxLabelBytes } from "../series/series-index.ts";
 import { fieldEnd, type SeriesRef } from "../series/series-ref.ts";
 
-/** Knows where each label of one series begins, and compares the next series of the batch with that one. */
+/**
+ * Knows where each label of one series begins, and compares the next series of the batch with that
+ * one.
+ */
 // Hot: test/bench/aggregator.
 export class LabelPlaces {
   /** The offset of each label, and then the end of the last one. */
@@ -14,7 +17,9 @@ export class LabelPlaces {
     this.#bytes = undefined;
   }
 
-  /** Makes `series` the current one. @returns The offset of each of its labels, and then their end. */
+  /**
+   * Makes `series` the current one. @returns The offset of each of its labels, and then their end.
+   */
   offsetsOf({ bytes, begin, end }: SeriesRef): Int32Array {
     const offsets = this.#offsets;
     if (bytes === this.#bytes && offsets[0] === begin) return offsets;
@@ -27,8 +32,8 @@ export class LabelPlaces {
   }
 
   /**
-   * Makes `series` the current one if it has the label names of the current one, and also its values wherever
-   * `isCompared` says so. A label of more than 127 bytes counts as different.
+   * Makes `series` the current one if it has the label names of the current one, and also its
+   * values wherever `isCompared` says so. A label of more than 127 bytes counts as different.
    */
   moveIfAlike({ bytes, begin, end }: SeriesRef, isCompared: readonly boolean[]): boolean {
     if (bytes !== this.#bytes) return false;

@@ -29,7 +29,10 @@ export class Lane {
     this.isUsed = true;
   }
 
-  /** Takes over the series of another lane, in the order of the batch. A series in both counts twice in `samples`. */
+  /**
+   * Takes over the series of another lane, in the order of the batch. A series in both counts twice
+   * in `samples`.
+   */
   absorb(other: Lane): void {
     const all = [this, other].flatMap(({ indexes, count }) => [...indexes.subarray(0, count)]);
     this.indexes = Int32Array.from(new Set(all)).sort();

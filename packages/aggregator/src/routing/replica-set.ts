@@ -1,6 +1,7 @@
 /**
- * The replicas of one shard set, as a router sees them. Any of them confirms a part once all that are in sync
- * have it. The router prefers the leader, which saves a hop, and goes through a follower if it must.
+ * The replicas of one shard set, as a router sees them. Any of them confirms a part once all that
+ * are in sync have it. The router prefers the leader, which saves a hop, and goes through a
+ * follower if it must.
  */
 import type { RouteStatus } from "@quorate/placement/internal";
 import { type Logger, messageOf, redactUrl } from "@quorate/platform";
@@ -14,7 +15,9 @@ import type { StoreWatch } from "../replication/store-watch.ts";
 /** A router's connection to one instance. */
 export class Route {
   readonly link: Link;
-  /** Why the instance has not confirmed the last part; undefined if it has, or has not been tried. */
+  /**
+   * Why the instance has not confirmed the last part; undefined if it has, or has not been tried.
+   */
   problem: string | undefined;
   /** Whether the problem is that the instance runs a release without a log. */
   isEarlierRelease = false;
@@ -66,7 +69,10 @@ export class Route {
     return receipt;
   }
 
-  /** Sends a part without samples, unless the instance is down and has yet to respond to the last one. */
+  /**
+   * Sends a part without samples, unless the instance is down and has yet to respond to the last
+   * one.
+   */
   notify(part: RoutedPart): void {
     if (this.problem === undefined || this.link.isIdle) void this.send(part, 0);
   }

@@ -1,6 +1,6 @@
 /**
- * An instance in the role of a router. It keeps no series: it splits each request among the shard sets, and
- * confirms it when they have their parts.
+ * An instance in the role of a router. It keeps no series: it splits each request among the shard
+ * sets, and confirms it when they have their parts.
  *
  * ```text
  * sender ─► router ─┬─► shard set 1: a1, a2 ─► receivers
@@ -39,7 +39,10 @@ export interface RouterDependencies extends Pick<Peers, "connect"> {
   readonly counter?: Counter | undefined;
   readonly client: Client;
   readonly logger: Logger;
-  /** Watches the rules. Whoever creates the matcher must call {@link Router.onRules} after each change. */
+  /**
+   * Watches the rules. Whoever creates the matcher must call {@link Router.onRules} after each
+   * change.
+   */
   readonly matcher: Matcher;
   /** The rules with which a worker's instance has started without the store, if it does. */
   readonly recalled?: Promise<Config> | undefined;
@@ -66,7 +69,10 @@ export class Router {
   readonly #entrance: Entrance;
   readonly #types = new MetricTypes();
   readonly #sets = new Map<number, ReplicaSet>();
-  /** The URLs of the instances that have registered in the store, by id; undefined until they are read. */
+  /**
+   * The URLs of the instances that have registered in the store, by id; undefined until they are
+   * read.
+   */
   #present: ReadonlyMap<string, string> | undefined;
   #gone: readonly number[] = [];
   /** When the store was last silent. */
@@ -92,7 +98,10 @@ export class Router {
     });
   }
 
-  /** Why this router accepts no samples at all; undefined if it does, as far as the instances take them. */
+  /**
+   * Why this router accepts no samples at all; undefined if it does, as far as the instances take
+   * them.
+   */
   get problem(): string | undefined {
     const { problem, placement } = this.watch;
     if (problem !== undefined) return problem;
@@ -152,7 +161,8 @@ export class Router {
   /** Ingests a sender's request; see {@link Entrance.write}. */
   async write(input: SenderInput, inspect?: Inspect): Promise<InputCounts> {
     try {
-      // Windows have stopped waiting for a router that is gone. Its refusals must not delay them when it returns.
+      // Windows have stopped waiting for a router that is gone. Its refusals must not delay them
+      // when it returns.
       const problem = this.#isGone && input.format !== "statsd" ? this.problem : undefined;
       if (problem !== undefined) throw new NotReadyError(problem);
       return await this.#entrance.write(input, inspect);
@@ -195,7 +205,8 @@ export class Router {
     const head = {
       // Senders write to the workers of every machine.
       isSingle: this.#options.fixedPlacement === undefined,
-      // A leader without the store must not accept parts that were split by a placement it does not have.
+      // A leader without the store must not accept parts that were split by a placement it does not
+      // have.
       revisions: this.watch.revisions,
       watermark: this.#entrance.watermark,
     };
@@ -216,7 +227,10 @@ export class Router {
     return withoutRejected(counts, outcomes);
   }
 
-  /** @throws NotReadyError before anything is sent, so that each retry does not repeat the other parts. */
+  /**
+   * @throws NotReadyError before anything is sent, so that each retry does not repeat the other
+   *   parts.
+   */
   #split(batch: SeriesBatch, canRepeat: boolean, receivedMillis: number): readonly Split[] {
     const refuse = (problem: string | undefined): void => {
       if (problem !== undefined) throw new NotReadyError(problem);
@@ -242,14 +256,17 @@ export class Router {
     return splits;
   }
 
-  /** Whether a request must wait for a part. A shard set that is about to get shards need not have been started yet. */
+  /**
+   * Whether a request must wait for a part. A shard set that is about to get shards need not have
+   * been started yet.
+   */
   #isNeeded({ shardSet, isEarly }: Split): boolean {
     return isEarly !== true || this.#isRegistered(this.#setOf(shardSet));
   }
 
   /**
-   * Whether a shard set's samples are dropped, so that senders can keep writing to the other sets. Samples
-   * are not dropped during a change of leader.
+   * Whether a shard set's samples are dropped, so that senders can keep writing to the other sets.
+   * Samples are not dropped during a change of leader.
    */
   #isDropped(shardSet: number): boolean {
     if (this.#options.downShardSet !== "drop") return false;
@@ -271,7 +288,10 @@ export class Router {
     return this.#splitter;
   }
 
-  /** Notes the shard sets that have given all their shards away, and are stopped or lost. Late samples must not wait for them. */
+  /**
+   * Notes the shard sets that have given all their shards away, and are stopped or lost. Late
+   * samples must not wait for them.
+   */
   #findGone(): void {
     const nowMillis = this.#clock.wallMillis();
     const staying = this.watch.placement?.placement.instances.filter(({ shards }) =>
@@ -376,7 +396,8 @@ export class Router {
       const { revisions } = this.watch;
       const { watermark, expectsDisorder } = this.#entrance;
       const news = { windowsMillis, newestMillis, watermark, expectsDisorder };
-      // A load balancer keeps senders away from a router that is not ready, so windows must not count on it.
+      // A load balancer keeps senders away from a router that is not ready, so windows must not
+      // count on it.
       const isReady = this.problem === undefined;
       if (isReady) this.#readyMillis = watermark.sentMillis;
       const part = {

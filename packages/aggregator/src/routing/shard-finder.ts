@@ -1,6 +1,7 @@
 /**
- * Finds the shards of an input series' outputs, without keeping anything of the series. Series that the same
- * rules match have outputs that differ only in the values of the kept labels, so the first one gives a shape:
+ * Finds the shards of an input series' outputs, without keeping anything of the series. Series that
+ * the same rules match have outputs that differ only in the values of the kept labels, so the first
+ * one gives a shape:
  *
  * ```text
  * first series    latency_bucket{job="a",le="1",pod="x"}    its shard is that of latency{job="a"}
@@ -24,7 +25,10 @@ import { LabelPlaces } from "./label-places.ts";
 /** The labels that decide a shard, in order. */
 type Shape = readonly Piece[];
 
-/** The input labels from position `first` to before `end`, or else the `end` bytes of a label that a rule sets. */
+/**
+ * The input labels from position `first` to before `end`, or else the `end` bytes of a label that a
+ * rule sets.
+ */
 interface Piece {
   readonly given: DataView | undefined;
   readonly first: number;
@@ -33,7 +37,10 @@ interface Piece {
 
 /** What all series of one selection have in common. */
 interface Outputs {
-  /** The shapes of the outputs; undefined if label values change more than the label sets, so that each series must be planned. */
+  /**
+   * The shapes of the outputs; undefined if label values change more than the label sets, so that
+   * each series must be planned.
+   */
   readonly shapes: readonly Shape[] | undefined;
   /** Whether an output has the labels of the input series. */
   readonly continuesSeries: boolean;
@@ -51,7 +58,10 @@ export class ShardFinder {
   readonly #outputs: (Outputs | undefined)[] = [];
   readonly #hasher = new ShardHasher();
   readonly #places = new LabelPlaces();
-  /** Says for each label of a selection's series whether rules can depend on its value, by the selection's id. */
+  /**
+   * Says for each label of a selection's series whether rules can depend on its value, by the
+   * selection's id.
+   */
   readonly #reads: (readonly boolean[] | undefined)[] = [];
   /** The selection of the series in `#places`, and the type that it was made for. */
   #last: Selection | undefined;
@@ -62,7 +72,10 @@ export class ShardFinder {
     this.selector = new Selector(this.#rules, new SeriesIndex(), options, () => undefined);
   }
 
-  /** Works like {@link Selector.select}, and is faster for a series that resembles the one before it. */
+  /**
+   * Works like {@link Selector.select}, and is faster for a series that resembles the one before
+   * it.
+   */
   // Hot: test/bench/aggregator.
   select(series: SeriesRef, type: SeriesType | undefined, atMillis: number): Selection {
     const last = this.#last;
@@ -119,7 +132,10 @@ export class ShardFinder {
     }
   }
 
-  /** Whether an output goes on under the series' own labels, so that the series needs no staleness marker. */
+  /**
+   * Whether an output goes on under the series' own labels, so that the series needs no staleness
+   * marker.
+   */
   continuesSeries(
     series: SeriesRef,
     selection: Selection,
@@ -151,7 +167,10 @@ export class ShardFinder {
     });
   }
 
-  /** A series without a stated type is planned both ways, as only the instances know the sender's metadata. */
+  /**
+   * A series without a stated type is planned both ways, as only the instances know the sender's
+   * metadata.
+   */
   #plansOf(
     series: SeriesRef,
     { scope }: Selection,
@@ -170,7 +189,10 @@ export class ShardFinder {
   }
 }
 
-/** Whether each label of an output is either a copy of the input's, or the same for all input series. */
+/**
+ * Whether each label of an output is either a copy of the input's, or the same for all input
+ * series.
+ */
 function hasPlainLabels(output: SeriesKey, input: readonly Tag[]): boolean {
   const valueOf = (name: string): string | undefined =>
     input.find((label) => label.name === name)?.value;

@@ -1,12 +1,14 @@
 import { isOwnedAt, type Placement } from "@quorate/placement";
 
-/** Which shard sets get the samples of each shard, for the timestamps between two moves of shards. */
+/**
+ * Which shard sets get the samples of each shard, for the timestamps between two moves of shards.
+ */
 export interface ShardTable {
   readonly fromMillis: number;
   readonly untilMillis: number;
   /**
-   * The shard sets that aggregate the samples, by shard: the owner, and all later owners. A later owner
-   * needs a counter's last sample before the move, to know its first increase after it.
+   * The shard sets that aggregate the samples, by shard: the owner, and all later owners. A later
+   * owner needs a counter's last sample before the move, to know its first increase after it.
    */
   readonly results: readonly (readonly number[])[];
   /** The one shard set that passes the samples through, by shard. */
@@ -18,7 +20,8 @@ export interface ShardTable {
 /**
  * The tables of a placement for all times, in order.
  *
- * @param gone - Shard sets that have given all their shards away and stopped. Their successors get their samples.
+ * @param gone - Shard sets that have given all their shards away and stopped. Their successors get
+ *   their samples.
  */
 export function shardTablesOf(
   { instances, shardCount }: Placement,
@@ -34,7 +37,8 @@ export function shardTablesOf(
       if (entry.id === former.id && entry.cutoverMillis === former.cutoffMillis)
         entry.cutoverMillis = former.cutoverMillis;
   }
-  // A range in PromQL includes its end, so the former owner also gets the samples right at its cut-off.
+  // A range in PromQL includes its end, so the former owner also gets the samples right at its
+  // cut-off.
   const instants = entries.flatMap(({ cutoverMillis, cutoffMillis }) =>
     cutoffMillis === undefined ? [cutoverMillis] : [cutoverMillis, cutoffMillis, cutoffMillis + 1],
   );

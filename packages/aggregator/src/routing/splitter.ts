@@ -26,7 +26,9 @@ import { shardTablesOf } from "./shard-table.ts";
 export interface Split extends Share {
   readonly shardSet: number;
   readonly compressed: Uint8Array;
-  /** Whether the shard set only prepares to own shards, so that no result depends on the part yet. */
+  /**
+   * Whether the shard set only prepares to own shards, so that no result depends on the part yet.
+   */
   readonly isEarly?: boolean;
   /** The number of samples in it. */
   readonly samples: number;
@@ -64,7 +66,9 @@ export class Splitter {
     return this.#finder.windowsMillis;
   }
 
-  /** @param receivedMillis - Stands in for the timestamp of exemplars and metadata that come alone. */
+  /**
+   * @param receivedMillis - Stands in for the timestamp of exemplars and metadata that come alone.
+   */
   split(batch: SeriesBatch, canRepeat: boolean, receivedMillis: number): readonly Split[] {
     if (this.#finder.selector.sizeBytes > maxCacheBytes)
       this.#finder = new ShardFinder(this.#rules);
@@ -75,7 +79,8 @@ export class Splitter {
       this.#assign(batch, lanes, canRepeat, receivedMillis);
       const isNow = fromMillis <= receivedMillis && receivedMillis < untilMillis;
       if (batch.metadata.length > 0 && isNow) {
-        // Metadata that comes without samples concerns every shard set's types, and passes through once.
+        // Metadata that comes without samples concerns every shard set's types, and passes through
+        // once.
         if (batch.sampleCount === 0) for (const lane of lanes.results.flat()) lane.isUsed = true;
         const [first] = lanes.originals;
         const passesAny = lanes.all.some(({ use, isUsed }) => use === "originals" && isUsed);
@@ -154,12 +159,14 @@ export class Splitter {
       );
       const statedType = notes.kind === "gauge" && !canRepeat ? "level" : notes.kind;
       let passes = false;
-      // Remote write 1.0 carries exemplars as series without samples, after the samples of their scrape.
+      // Remote write 1.0 carries exemplars as series without samples, after the samples of their
+      // scrape.
       for (let at = first; at < end || at === first; at++) {
         const atMillis = end > 0 ? (numbers[2 * Math.min(at, end - 1)] ?? 0) : receivedMillis;
         if (atMillis < table.fromMillis || atMillis >= table.untilMillis) continue;
         const histogram = histograms.size === 0 || at === end ? undefined : histograms.get(at);
-        // The instance that would pass a sample through is also the one that rejects it, if that is due.
+        // The instance that would pass a sample through is also the one that rejects it, if that is
+        // due.
         if (series.end - series.begin > maxLabelBytes) passes = true;
         else if (histogram !== undefined && "problem" in histogram) passes = true;
         else {
@@ -194,7 +201,8 @@ export class Splitter {
     const finder = this.#finder;
     const series = this.#series;
     const selection = finder.select(series, type, atMillis);
-    // The outputs of rules that begin soon get the sample too, so that they know a counter's first increase.
+    // The outputs of rules that begin soon get the sample too, so that they know a counter's first
+    // increase.
     for (let each = selection, fromMillis = atMillis; shardCount > 0;) {
       if (each.isTracked)
         finder.addShards(series, each, type, fromMillis, shardCount, this.#shards);

@@ -2,19 +2,19 @@ import { absent } from "./interner.ts";
 import { SeriesState, StateArray } from "./series-state.ts";
 
 /**
- * The most entries in the ring buffer of earlier series states: 32 MiB, or one for each of a million
- * series.
+ * The most entries in the ring buffer of earlier series states: 32 MiB, or one for each of a
+ * million series.
  */
 const maxEntries = 2 ** 20;
 /** A value of `previous` that says the series had no sample before. Checkpoints store it. */
 const blank = -2;
 
 /**
- * The states that series had before their recent samples. With them, an out-of-order sample can be told
- * from a repeated one, and be inserted in its place.
+ * The states that series had before their recent samples. With them, an out-of-order sample can be
+ * told from a repeated one, and be inserted in its place.
  *
- * All series share one ring buffer, in which each state points to the previous state of its series. The
- * ring grows as long as it is too short for the time that it must cover.
+ * All series share one ring buffer, in which each state points to the previous state of its series.
+ * The ring grows as long as it is too short for the time that it must cover.
  */
 export class History {
   readonly #entries: StateArray;
@@ -60,9 +60,9 @@ export class History {
   }
 
   /**
-   * The ring's bytes for a checkpoint, not copied. States pushed while they are being saved overwrite
-   * the oldest ones. After a restore, {@link History.before} ignores those until the journal's replay
-   * pushes them again.
+   * The ring's bytes for a checkpoint, not copied. States pushed while they are being saved
+   * overwrite the oldest ones. After a restore, {@link History.before} ignores those until the
+   * journal's replay pushes them again.
    */
   image(): { readonly entries: Uint8Array; readonly next: number } {
     return { entries: this.#entries.bytes(this.#entries.capacity), next: this.#next };

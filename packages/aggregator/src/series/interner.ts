@@ -21,7 +21,9 @@ export interface InternerImage<Places = Int32Array> {
   readonly places: Places;
 }
 
-/** An array of a snapshot, in pieces. The caller must be done with one before it asks for the next. */
+/**
+ * An array of a snapshot, in pieces. The caller must be done with one before it asks for the next.
+ */
 export interface Blocks {
   readonly totalBytes: number;
   readonly blocks: Iterable<Uint8Array>;
@@ -30,11 +32,16 @@ export interface Blocks {
 /** The id that a lookup returns when it finds nothing. */
 export const absent = -1;
 
-/** The hash is seeded at random, so that no sender can craft collisions. Results do not depend on it. */
+/**
+ * The hash is seeded at random, so that no sender can craft collisions. Results do not depend on
+ * it.
+ */
 const seed = randomInt(2 ** 32) | 0;
 const multiplier = randomInt(2 ** 32) | 0x4000_0001;
 
-/** The successor of the table begins at this load, and each new string moves it on by so many ids. */
+/**
+ * The successor of the table begins at this load, and each new string moves it on by so many ids.
+ */
 const fullShare = 5 / 8;
 const idsPerAdd = 16;
 const idsPerBlock = 2 ** 17;
@@ -51,9 +58,9 @@ export class Interner {
   #garbageBytes = 0;
   #spans: Int32Array = new Int32Array(3 * 8);
   /**
-   * The hash table. A slot holds an id plus one, or 0 if it is empty. Its unused high bits hold part of
-   * the hash, so that a lookup can skip other strings without reading their spans, which would miss the
-   * cache.
+   * The hash table. A slot holds an id plus one, or 0 if it is empty. Its unused high bits hold
+   * part of the hash, so that a lookup can skip other strings without reading their spans, which
+   * would miss the cache.
    */
   #slots: Int32Array = new Int32Array(16);
   /** The table of twice the size that is being filled, and the id up to which it is. */
@@ -262,7 +269,9 @@ export class Interner {
   }
 }
 
-/** Copies at least four bytes without allocating a subarray. @returns The end offset of the copy. */
+/**
+ * Copies at least four bytes without allocating a subarray. @returns The end offset of the copy.
+ */
 export function copyBytes(
   from: DataView,
   begin: number,
@@ -278,17 +287,18 @@ export function copyBytes(
 }
 
 /**
- * The new length for an array that has become too short. It is generous, because unwritten pages use no
- * memory, and copying is most of the cost of growing.
+ * The new length for an array that has become too short. It is generous, because unwritten pages
+ * use no memory, and copying is most of the cost of growing.
  */
 export function roomFor(length: number): number {
   return length + Math.min(3 * length, 2 ** 28);
 }
 
 /**
- * Allocates at least so many bytes for an array that grows. From 32 MiB on, glibc always maps memory apart from its
- * heap, so that only the written pages count. The buffer is a shared one, although no thread shares it: V8 would
- * count all of an ordinary one as used, and collect all garbage because of it.
+ * Allocates at least so many bytes for an array that grows. From 32 MiB on, glibc always maps
+ * memory apart from its heap, so that only the written pages count. The buffer is a shared one,
+ * although no thread shares it: V8 would count all of an ordinary one as used, and collect all
+ * garbage because of it.
  */
 export function reserve(sizeBytes: number): ArrayBufferLike {
   if (sizeBytes < 2 ** 20) return new ArrayBuffer(sizeBytes);

@@ -1,8 +1,9 @@
 import { absent, Interner, withRoom } from "./interner.ts";
 
 /**
- * Groups the rows that differ only in their streams. The key of a group is the ids of its labels and its
- * tenant, and its rows form a ring. Checkpoints do not hold it, so the order of a ring differs between replicas.
+ * Groups the rows that differ only in their streams. The key of a group is the ids of its labels
+ * and its tenant, and its rows form a ring. Checkpoints do not hold it, so the order of a ring
+ * differs between replicas.
  */
 export class Namesakes {
   readonly #keys = new Interner();
@@ -17,7 +18,9 @@ export class Namesakes {
     return id === absent ? absent : (this.#rows[id] ?? absent);
   }
 
-  /** The next row of a ring: the row itself if it is alone, and {@link absent} if it has no stream. */
+  /**
+   * The next row of a ring: the row itself if it is alone, and {@link absent} if it has no stream.
+   */
   next(row: number): number {
     return (this.#links[2 * row] ?? 0) - 1;
   }

@@ -1,11 +1,14 @@
 import { absent, withRoom } from "./interner.ts";
 
-/** The most slots that a lookup reads. Senders can craft equal hashes, which then only go without a hint. */
+/**
+ * The most slots that a lookup reads. Senders can craft equal hashes, which then only go without a
+ * hint.
+ */
 const maxProbes = 8;
 
 /**
- * Suggests the row of a series by a hash of its bytes, which the request already has. A hint may be missing or
- * wrong, so the caller must compare the row's labels.
+ * Suggests the row of a series by a hash of its bytes, which the request already has. A hint may be
+ * missing or wrong, so the caller must compare the row's labels.
  */
 // Hot: test/bench/aggregator.
 export class RowHints {
@@ -13,8 +16,8 @@ export class RowHints {
   #hashes: Int32Array;
   #end: number;
   /**
-   * A hash table, made for the first lookup: senders that keep their order of series never need it. A slot
-   * holds a row plus one, with the high bits of its hash above that.
+   * A hash table, made for the first lookup: senders that keep their order of series never need it.
+   * A slot holds a row plus one, with the high bits of its hash above that.
    */
   #slots: Int32Array | undefined;
   #usedSlots = 0;

@@ -1,6 +1,6 @@
 /**
- * Maps each input series to a row number. Each label is stored once, however many series have it, and a
- * series is stored as the ids of its labels:
+ * Maps each input series to a row number. Each label is stored once, however many series have it,
+ * and a series is stored as the ids of its labels:
  *
  * ```text
  * labels    0 __name__="up"   1 job="a"   2 pod="1"   3 pod="2"
@@ -38,23 +38,34 @@ const groupKey = viewOf(new Int32Array(maxLabelBytes / 8 + 2));
 
 /** Finds the row number of an input series by its labels, and the labels by the row number. */
 export class SeriesIndex {
-  /** Counts the labels that were removed. When it changes, label ids cached elsewhere may be out of date. */
+  /**
+   * Counts the labels that were removed. When it changes, label ids cached elsewhere may be out of
+   * date.
+   */
   removedLabels = 0;
-  /** Counts the rows that needed a lookup of each label, which takes twice as long as a right guess. */
+  /**
+   * Counts the rows that needed a lookup of each label, which takes twice as long as a right guess.
+   */
   searchedRows = 0;
   readonly #labels: Interner;
   readonly #rows: Interner;
   readonly #namesakes = new Namesakes();
   /** The number of series that use each label, by label id. */
   #uses: Int32Array;
-  /** The label ids of the series that was looked up last. The next series usually shares most of them. */
+  /**
+   * The label ids of the series that was looked up last. The next series usually shares most of
+   * them.
+   */
   readonly #ids = new Int32Array(maxLabelBytes / 8 + 2);
   /** The number of valid ids in `#ids`; `absent` if one of the labels was unknown. */
   #idCount = absent;
   #labelCount = 0;
   readonly #idBytes = viewOf(this.#ids);
   #tenant = { name: "", bytes: viewOf(new Uint8Array()) };
-  /** The row found last. Senders tend to repeat their order of series, so the row after it is tried first. */
+  /**
+   * The row found last. Senders tend to repeat their order of series, so the row after it is tried
+   * first.
+   */
   #lastRow = absent;
   #guesses = false;
   readonly #read = new SeriesRef();
@@ -117,8 +128,8 @@ export class SeriesIndex {
   }
 
   /**
-   * The label ids of the series that {@link SeriesIndex.find} has just failed to find, in the order of
-   * its labels. Undefined if the series has a label that no other series has.
+   * The label ids of the series that {@link SeriesIndex.find} has just failed to find, in the order
+   * of its labels. Undefined if the series has a label that no other series has.
    */
   get missedLabels(): Int32Array | undefined {
     return this.#idCount === absent ? undefined : this.#ids;
@@ -148,8 +159,8 @@ export class SeriesIndex {
   }
 
   /**
-   * Writes the ids of selected labels of a row to `into`, followed by the id of its tenant if it has
-   * one.
+   * Writes the ids of selected labels of a row to `into`, followed by the id of its tenant if it
+   * has one.
    *
    * @param keeps - Says for each label of the series, by position, whether it is selected.
    * @returns The index after the last id written.
@@ -218,7 +229,9 @@ export class SeriesIndex {
     return count === absent ? absent : this.#rows.find(this.#idBytes, 0, 4 * count);
   }
 
-  /** Whether a row holds exactly this series. Faster than a lookup: no hash, and sequential reads. */
+  /**
+   * Whether a row holds exactly this series. Faster than a lookup: no hash, and sequential reads.
+   */
   // Hot: test/bench/aggregator.
   #isIn(row: number, series: SeriesRef): boolean {
     const { bytes, begin, end, streamBegin, streamEnd, tenant } = series;
@@ -228,7 +241,8 @@ export class SeriesIndex {
     const lastPlace = place + this.#rows.lengthOf(row);
     for (let at = begin; at < end; place += 4) {
       if (place === lastPlace) return false;
-      // An encoded label includes its length, so bytes that match are a whole label and not a prefix.
+      // An encoded label includes its length, so bytes that match are a whole label and not a
+      // prefix.
       const id = arena.getInt32(place, true);
       const next = at + labels.lengthOf(id);
       if (next > end || !labels.equals(id, bytes, at, next)) return false;
@@ -292,7 +306,10 @@ export class SeriesIndex {
     return true;
   }
 
-  /** Adds a row to its namesakes or removes it, if it has a stream. Its ids lie from `begin` to `end`. */
+  /**
+   * Adds a row to its namesakes or removes it, if it has a stream. Its ids lie from `begin` to
+   * `end`.
+   */
   #group(row: number, begin: number, end: number, change: 1 | -1): void {
     const place = end - (this.#tagAt(end - 4) === 0 ? 8 : 4);
     if (place <= begin || this.#tagAt(place) === labelTag) return;

@@ -5,18 +5,24 @@ import { viewOf } from "./interner.ts";
 export const labelTag = 0x0a;
 
 /**
- * Points to the bytes that identify a series, usually inside a request, so that they need not be copied.
- * One object is reused for all series.
+ * Points to the bytes that identify a series, usually inside a request, so that they need not be
+ * copied. One object is reused for all series.
  */
 export class SeriesRef {
   bytes: DataView = new DataView(new ArrayBuffer(0));
   /** The offsets of the labels in `bytes`. They are encoded as in a {@link SeriesKey}. */
   begin = 0;
   end = 0;
-  /** The offsets of the stream id, which tells apart series with the same labels; equal if there is none. */
+  /**
+   * The offsets of the stream id, which tells apart series with the same labels; equal if there is
+   * none.
+   */
   streamBegin = 0;
   streamEnd = 0;
-  /** Whether a row with any stream is this series. A row keeps its first stream, by which outputs know it. */
+  /**
+   * Whether a row with any stream is this series. A row keeps its first stream, by which outputs
+   * know it.
+   */
   ignoresStream = false;
   /** The series' tenant; empty if it has none. */
   tenant = "";

@@ -1,16 +1,20 @@
 import { absent, type Blocks, reserve } from "./interner.ts";
 
-/** The bits of {@link SeriesState.flags}. Checkpoints store them, so their values must not change. */
+/**
+ * The bits of {@link SeriesState.flags}. Checkpoints store them, so their values must not change.
+ */
 export const seriesFlags = {
   /** The series' last sample was a staleness marker. */
   hasEnded: 1,
-  /** The counter has had only one value since its start time, or only a 0, which may mark that time. */
+  /**
+   * The counter has had only one value since its start time, or only a 0, which may mark that time.
+   */
   mayBeNew: 2,
   /** The baseline was set to 0 because the next sample's start time shows a counter reset. */
   hasRestarted: 4,
   /**
-   * The state was migrated from checkpoint format 1, which kept neither earlier samples nor whether the
-   * series is stale.
+   * The state was migrated from checkpoint format 1, which kept neither earlier samples nor whether
+   * the series is stale.
    */
   mayHaveEnded: 8,
 } as const;
@@ -21,20 +25,20 @@ export class SeriesState {
   lastMillis: number = -Infinity;
   lastValue: number = Number.NaN;
   /**
-   * The timestamp of the last sample before the series' staleness markers. It is NaN if the series has not
-   * ended, and in the checkpoints of 0.2.0 and earlier.
+   * The timestamp of the last sample before the series' staleness markers. It is NaN if the series
+   * has not ended, and in the checkpoints of 0.2.0 and earlier.
    */
   beforeMarkerMillis: number = Number.NaN;
   /**
-   * The last finite value, from which a counter's next increase is measured; NaN if there is none. A
-   * series of OTLP deltas needs none, and keeps the `deltaId` of its last sample here.
+   * The last finite value, from which a counter's next increase is measured; NaN if there is none.
+   * A series of OTLP deltas needs none, and keeps the `deltaId` of its last sample here.
    */
   baseline: number = Number.NaN;
   /** A combination of {@link seriesFlags}. */
   flags = 0;
   /**
-   * The id of the series' binding (its list of outputs). In a copy that `History` keeps of an earlier
-   * state, it is the series' row instead.
+   * The id of the series' binding (its list of outputs). In a copy that `History` keeps of an
+   * earlier state, it is the series' row instead.
    */
   owner: number = absent;
   /** The index of the series' previous state in the ring buffer of `History`. */
@@ -51,7 +55,10 @@ export class SeriesState {
 /** The part of a series' state that says how often it is scraped. */
 export type Cadence = Pick<SeriesState, "intervalMillis" | "isRegular">;
 
-/** Records the time between a series' last two samples. It is rounded up by at most 6 %, to what can be stored. */
+/**
+ * Records the time between a series' last two samples. It is rounded up by at most 6 %, to what can
+ * be stored.
+ */
 export function noteInterval(cadence: Cadence, millis: number): void {
   cadence.isRegular = Math.abs(millis - cadence.intervalMillis) < cadence.intervalMillis / 4;
   cadence.intervalMillis = intervalOf(codeOf(millis));
@@ -76,7 +83,10 @@ function intervalOf(code: number): number {
   return code === 0 ? 0 : ((17 + ((code - 1) & 15)) << ((code - 1) >> 4)) - 1;
 }
 
-/** Whether a state is that of a staleness marker. It has no value, so `beforeMarkerMillis` is stored in its place. */
+/**
+ * Whether a state is that of a staleness marker. It has no value, so `beforeMarkerMillis` is stored
+ * in its place.
+ */
 function isMarker(flags: number): boolean {
   return (flags & (seriesFlags.hasEnded | seriesFlags.mayHaveEnded)) === seriesFlags.hasEnded;
 }
@@ -87,7 +97,10 @@ export class StateArray {
   /** Two views of the same memory. A state is three doubles followed by two 32-bit integers. */
   #numbers: Float64Array;
   #integers: Int32Array;
-  /** The states that a snapshot has yet to read, and the copies of their blocks that have changed since. */
+  /**
+   * The states that a snapshot has yet to read, and the copies of their blocks that have changed
+   * since.
+   */
   #unsavedBegin = 0;
   #unsavedEnd = 0;
   #copies: (Uint8Array | undefined)[] = [];
@@ -133,10 +146,12 @@ export class StateArray {
   }
 
   /**
-   * Finds the first state from `begin` on that is not on time at `endMillis`, or has no sample in the
-   * window before. Those older than `maxAgeMillis` do not count. @returns `end` if there is none.
+   * Finds the first state from `begin` on that is not on time at `endMillis`, or has no sample in
+   * the window before. Those older than `maxAgeMillis` do not count.
+   * @returns `end` if there is none.
    */
-  // Hot: once for each series and window, while requests wait. V8 compiles a generator's loop badly.
+  // Hot: once for each series and window, while requests wait. V8 compiles a generator's loop
+  // badly.
   findBehind(
     begin: number,
     end: number,
@@ -193,8 +208,8 @@ export class StateArray {
   }
 
   /**
-   * The bytes that the first `count` states have now. A block is copied only if it changes before it is read,
-   * so the caller must be done with one before it writes a state or asks for the next.
+   * The bytes that the first `count` states have now. A block is copied only if it changes before
+   * it is read, so the caller must be done with one before it writes a state or asks for the next.
    */
   snapshot(count: number): Blocks {
     this.#unsavedBegin = 0;

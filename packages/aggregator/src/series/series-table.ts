@@ -14,7 +14,10 @@ export interface TableImage<States = Uint8Array, Places = Int32Array> extends In
   readonly histograms: ReadonlyMap<number, NativeHistogram>;
 }
 
-/** The input series that rules aggregate, with their state, by row. Only native histograms use the heap. */
+/**
+ * The input series that rules aggregate, with their state, by row. Only native histograms use the
+ * heap.
+ */
 export class SeriesTable {
   readonly index: SeriesIndex;
   readonly states: StateArray;

@@ -3,7 +3,10 @@ import { type FileSystem, type Logger, messageOf } from "@quorate/platform";
 /** The size of the test file: as much as a few requests need. */
 const probeBytes = 1024 * 1024;
 
-/** Tracks whether the data directory is writable: from a failed write until the caller has repaired it. */
+/**
+ * Tracks whether the data directory is writable: from a failed write until the caller has repaired
+ * it.
+ */
 export class DiskWatch {
   readonly #path: string;
   readonly #files: FileSystem;

@@ -1,4 +1,7 @@
-/** The entries of a shard set's log, and their stored form. See `state-format.ts` for the rules of that form. */
+/**
+ * The entries of a shard set's log, and their stored form. See `state-format.ts` for the rules of
+ * that form.
+ */
 import type { AggregationOptions } from "../aggregate/aggregation.ts";
 import type { TypeException } from "../aggregate/matching/series-type.ts";
 import type { Flush, FlushWindow } from "../model/flush.ts";
@@ -92,7 +95,10 @@ export interface RequestEntry extends Pick<RoutedPart, "windowsMillis" | "expect
   readonly beganMillis: number;
   /** The identity of a batch of StatsD, whose samples cannot be repeated. */
   readonly lines?: (LinesId & { readonly isSingle: boolean }) | undefined;
-  /** The batch, or at least its series that have a row, compressed with Snappy; absent if it changes none. */
+  /**
+   * The batch, or at least its series that have a row, compressed with Snappy; absent if it changes
+   * none.
+   */
   readonly batch?: Uint8Array | undefined;
   /** The offsets in the batch of the new series that a budget has rejected. */
   readonly refused?: readonly number[] | undefined;
@@ -102,7 +108,10 @@ export interface RequestEntry extends Pick<RoutedPart, "windowsMillis" | "expect
   readonly originals?: Flush | undefined;
 }
 
-/** The round of pass-through requests that a receiver gets next. See `pass-through-feed.ts` for rounds. */
+/**
+ * The round of pass-through requests that a receiver gets next. See `pass-through-feed.ts` for
+ * rounds.
+ */
 export interface Sending {
   readonly receiver: string;
   /** The `endMillis` of the last flush from which the rounds are made. */
@@ -110,7 +119,10 @@ export interface Sending {
   readonly round: number;
   /** All rounds, if they were sorted. Otherwise they follow from the flushes. */
   readonly sorted?: readonly Flush[] | undefined;
-  /** Set for the first results after a move of shards, and `receiver` is then a `progressId`; see `handover.ts`. */
+  /**
+   * Set for the first results after a move of shards, and `receiver` is then a `progressId`; see
+   * `handover.ts`.
+   */
   readonly needlessZeros?: Uint8Array | undefined;
   /** The value of {@link Sent.gateMillis} once all rounds have arrived. */
   readonly gateMillis?: number | undefined;
@@ -119,7 +131,10 @@ export interface Sending {
 /** A receiver has all flushes of a window length up to `endMillis`. */
 export interface Sent extends FlushWindow {
   readonly receiver: string;
-  /** If present, it still lacks the pass-through series that have moved here at this cut-over or later. */
+  /**
+   * If present, it still lacks the pass-through series that have moved here at this cut-over or
+   * later.
+   */
   readonly gateMillis?: number | undefined;
 }
 
@@ -129,8 +144,9 @@ interface Refused {
 }
 
 /**
- * One change of a shard set's state. Closing windows and forgetting series take long, so they are done in
- * steps, with requests in between. Each step is an entry, and so has the same place on all replicas:
+ * One change of a shard set's state. Closing windows and forgetting series take long, so they are
+ * done in steps, with requests in between. Each step is an entry, and so has the same place on all
+ * replicas:
  *
  * ```text
  * request   close   step   request   step   done, with the results   request
@@ -160,7 +176,10 @@ export type Entry =
   | ({ readonly kind: "sending" } & Sending)
   | ({ readonly kind: "sent" } & Sent & Refused);
 
-/** The place of an entry in the log. Two logs with an entry at the same position are equal up to there. */
+/**
+ * The place of an entry in the log. Two logs with an entry at the same position are equal up to
+ * there.
+ */
 export interface Position {
   /** The term of the leader that made the entry; 0 before the first one. */
   readonly term: number;
@@ -308,7 +327,10 @@ export const recordCodec: Codec<LogRecord> = record<LogRecord>({
   ],
 });
 
-/** Whether an entry must be synced before it counts: pass-through samples, and totals that receivers will get. */
+/**
+ * Whether an entry must be synced before it counts: pass-through samples, and totals that receivers
+ * will get.
+ */
 export function needsSync(entry: Entry): boolean {
   return entry.kind === "done" || (entry.kind === "request" && entry.originals !== undefined);
 }

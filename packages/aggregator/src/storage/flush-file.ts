@@ -7,8 +7,8 @@
  * | "QFL1" | crc | samples | count | length and crc of each request | requests
  * ```
  *
- * Numbers are little-endian. The first checksum covers the rest of the header. Each request has its own
- * checksum, so damage to one request loses no other.
+ * Numbers are little-endian. The first checksum covers the rest of the header. Each request has its
+ * own checksum, so damage to one request loses no other.
  */
 import { dirname } from "node:path";
 import { crc32c, FixedWidthWriter, joinChunks } from "@quorate/encoding";
@@ -118,5 +118,7 @@ function headBytes(requests: number): number {
 
 /** The bytes "QFL1", with which a flush file begins. */
 const magic = 0x314c4651;
-/** A large flush is synced after every so many bytes, which lets other work run while it is written. */
+/**
+ * A large flush is synced after every so many bytes, which lets other work run while it is written.
+ */
 const syncStepBytes = 8 * 1024 * 1024;

@@ -14,11 +14,14 @@ import { type LogPlace, PassThroughLog } from "./pass-through-log.ts";
 /** Where and how much a {@link FlushQueue} keeps. */
 export interface FlushQueueOptions {
   /**
-   * A directory for this queue alone, created if it is missing. Only one process may use it at a time.
-   * Without a directory, the queue is lost when the process ends.
+   * A directory for this queue alone, created if it is missing. Only one process may use it at a
+   * time. Without a directory, the queue is lost when the process ends.
    */
   readonly directory?: string;
-  /** The most bytes kept in memory. Without a directory, the queue is full at this size. @default 256 MiB */
+  /**
+   * The most bytes kept in memory. Without a directory, the queue is full at this size.
+   * @default 256 MiB
+   */
   readonly memoryBytesMax?: number;
   /** The queue is full when its files hold this many bytes. @default 4 GiB */
   readonly diskBytesMax?: number;
@@ -33,11 +36,12 @@ export interface FlushQueueDependencies {
 /**
  * The flushes that are waiting for receivers, sorted by their end for each window length.
  *
- * The queue accepts every flush, even when it is full, because a closed window has nowhere else to go.
- * The caller must check {@link FlushQueue.isFull}, and ask senders to retry while it is true.
+ * The queue accepts every flush, even when it is full, because a closed window has nowhere else to
+ * go. The caller must check {@link FlushQueue.isFull}, and ask senders to retry while it is true.
  *
- * With a directory, a flush that is pushed is written at once: results to a file of their own, and pass-through
- * samples to a log. The oldest results and the newest pass-through samples also stay in memory.
+ * With a directory, a flush that is pushed is written at once: results to a file of their own, and
+ * pass-through samples to a log. The oldest results and the newest pass-through samples also stay
+ * in memory.
  *
  * @example
  * ```ts
@@ -66,7 +70,9 @@ export class FlushQueue {
   /** The pass-through flushes that are on disk and also cached in memory, oldest first. */
   readonly #recentPassThrough = new Set<Item>();
   #recentBytes = 0;
-  /** The total sizes of the flushes that are in memory, that are not on disk, and that are on disk. */
+  /**
+   * The total sizes of the flushes that are in memory, that are not on disk, and that are on disk.
+   */
   #memoryBytes = 0;
   #unsavedBytes = 0;
   #savedBytes = 0;
@@ -76,7 +82,9 @@ export class FlushQueue {
   #isSaveDue = false;
   /** The promise chain that runs file operations one after the other. Never rejects. */
   #changes: Promise<unknown> = Promise.resolve();
-  /** The same for reading results, so that many readers do not have a whole flush each in memory. */
+  /**
+   * The same for reading results, so that many readers do not have a whole flush each in memory.
+   */
   #reads: Promise<unknown> = Promise.resolve();
 
   private constructor(options: FlushQueueOptions, dependencies: FlushQueueDependencies) {
@@ -113,8 +121,8 @@ export class FlushQueue {
   }
 
   /**
-   * The end of the newest window of length `windowMillis`, queued or already dropped; -Infinity if there
-   * is none.
+   * The end of the newest window of length `windowMillis`, queued or already dropped; -Infinity if
+   * there is none.
    */
   lastEndMillis(windowMillis: number): number {
     const last = this.#items.get(windowMillis)?.at(-1)?.endMillis ?? -Infinity;
@@ -123,12 +131,19 @@ export class FlushQueue {
     return dropped === Infinity ? last : Math.max(last, dropped);
   }
 
-  /** The end of the oldest queued window that ends after `afterMillis`; Infinity if there is none. @internal */
+  /**
+   * The end of the oldest queued window that ends after `afterMillis`; Infinity if there is none.
+   * @internal
+   */
   nextEndMillis(windowMillis: number, afterMillis: number, tenant?: string): number {
     return this.#first(windowMillis, afterMillis, tenant)?.endMillis ?? Infinity;
   }
 
-  /** The end of the newest queued window that ends before `beforeMillis`; -Infinity if there is none. @internal */
+  /**
+   * The end of the newest queued window that ends before `beforeMillis`; -Infinity if there is
+   * none.
+   * @internal
+   */
   previousEndMillis(windowMillis: number, beforeMillis: number): number {
     const list = this.#items.get(windowMillis) ?? [];
     const at = indexAfter(list, beforeMillis) - 1;
@@ -140,7 +155,10 @@ export class FlushQueue {
     return [...(this.#tenants.get(windowMillis)?.keys() ?? [])];
   }
 
-  /** While the queue is nine tenths full, the time halfway between its oldest and its newest flush. @internal */
+  /**
+   * While the queue is nine tenths full, the time halfway between its oldest and its newest flush.
+   * @internal
+   */
   get crowdedMillis(): number | undefined {
     const share = Math.max(
       this.#unsavedBytes / this.#memoryBytesMax,
@@ -170,17 +188,21 @@ export class FlushQueue {
     return Math.max(0, this.#dependencies.clock.wallMillis() - oldest.endMillis);
   }
 
-  /** Whether the queue has reached a size limit. Senders must then be asked to retry until it shrinks. */
+  /**
+   * Whether the queue has reached a size limit. Senders must then be asked to retry until it
+   * shrinks.
+   */
   get isFull(): boolean {
     return this.#unsavedBytes >= this.#memoryBytesMax || this.#savedBytes >= this.#diskBytesMax;
   }
 
   /**
-   * Adds a flush, which {@link FlushQueue.next} can return at once. A window that is already queued or
-   * was dropped is ignored; that happens when a restart closes it again.
+   * Adds a flush, which {@link FlushQueue.next} can return at once. A window that is already queued
+   * or was dropped is ignored; that happens when a restart closes it again.
    *
-   * @returns Whether the flush survives a restart. False without a directory, or if the write failed.
-   *   The flush then stays in memory, and the write is retried with the next change of the queue.
+   * @returns Whether the flush survives a restart. False without a directory, or if the write
+   *   failed. The flush then stays in memory, and the write is retried with the next change of the
+   *   queue.
    */
   async push(flush: Flush): Promise<boolean> {
     const { windowMillis, endMillis } = flush;
@@ -191,8 +213,9 @@ export class FlushQueue {
   }
 
   /**
-   * Adds a flush that the caller can recover by itself, in place of any of the same window. Most flushes are
-   * sent soon, so it is written only once many are waiting, or by {@link FlushQueue.save}.
+   * Adds a flush that the caller can recover by itself, in place of any of the same window. Most
+   * flushes are sent soon, so it is written only once many are waiting, or by
+   * {@link FlushQueue.save}.
    *
    * @internal
    */
@@ -218,7 +241,8 @@ export class FlushQueue {
    * The flush to send next: the oldest of one window length, or of all lengths if none is given.
    *
    * @param afterMillis - Windows that end at or before this time are skipped.
-   * @param tenant - If given with a window length, flushes without a part of this tenant are skipped.
+   * @param tenant - If given with a window length, flushes without a part of this tenant are
+   *   skipped.
    * @returns The same flush until it is dropped; undefined if there is none.
    * @throws FileSystemError if its file cannot be read now.
    */
@@ -235,7 +259,9 @@ export class FlushQueue {
     }
   }
 
-  /** Yields every queued flush, except those dropped during the iteration. @throws FileSystemError */
+  /**
+   * Yields every queued flush, except those dropped during the iteration. @throws FileSystemError
+   */
   async *all(): AsyncGenerator<Flush> {
     for (const item of [...this.#items.values()].flat()) {
       const flush = await this.#load(item);
@@ -243,7 +269,10 @@ export class FlushQueue {
     }
   }
 
-  /** Removes the flushes of one window length that end by `endMillis`. Later pushes of them are ignored. */
+  /**
+   * Removes the flushes of one window length that end by `endMillis`. Later pushes of them are
+   * ignored.
+   */
   async drop(windowMillis: number, endMillis: number): Promise<void> {
     const last = Math.max(endMillis, this.#dropped.get(windowMillis) ?? -Infinity);
     this.#dropped.set(windowMillis, last);
@@ -273,9 +302,9 @@ export class FlushQueue {
     const item = this.#add(flush);
     await this.#change(async () => {
       await this.#save();
-      // A window's results have their own file, which saving has just overwritten. A pass-through flush,
-      // which has a `place`, was appended to the pass-through log, so its old record must still be
-      // freed.
+      // A window's results have their own file, which saving has just overwritten. A pass-through
+      // flush, which has a `place`, was appended to the pass-through log, so its old record must
+      // still be freed.
       if (wasSaved && item.place !== undefined) await this.#removeSaved(before);
     });
   }
@@ -353,7 +382,8 @@ export class FlushQueue {
   }
 
   /**
-   * Removes a flush from the queue, to replace it with another of its window. @returns Whether it is on disk.
+   * Removes a flush from the queue, to replace it with another of its window.
+   * @returns Whether it is on disk.
    */
   #take(item: Item): boolean {
     const list = this.#items.get(item.windowMillis) ?? [];
@@ -513,7 +543,9 @@ export class FlushQueue {
 
 const recentBytesMax = 16 * 1024 * 1024;
 
-/** The index of the first item that ends after `millis`. A binary search, as a backlog can be long. */
+/**
+ * The index of the first item that ends after `millis`. A binary search, as a backlog can be long.
+ */
 function indexAfter(list: readonly FlushWindow[], millis: number): number {
   let begin = 0;
   for (let end = list.length; begin < end;) {
@@ -533,8 +565,8 @@ interface Item extends FlushWindow {
   reading?: Promise<Flush> | undefined;
   state: "unsaved" | "saved" | "dropped";
   /**
-   * The flush's position in the pass-through log. Undefined if it has a file of its own, as results do,
-   * and as pass-through samples did in earlier releases.
+   * The flush's position in the pass-through log. Undefined if it has a file of its own, as results
+   * do, and as pass-through samples did in earlier releases.
    */
   place: LogPlace | undefined;
 }

@@ -1,6 +1,6 @@
 /**
- * Reads the outputs and series of checkpoint format 1, which earlier releases wrote, so that they can be
- * migrated. This release never writes that format.
+ * Reads the outputs and series of checkpoint format 1, which earlier releases wrote, so that they
+ * can be migrated. This release never writes that format.
  */
 import type { AggregationType, AppliedOp } from "@quorate/rules";
 import type { NativeHistogram, SeriesKey, SeriesKind } from "@quorate/samples";
@@ -37,7 +37,10 @@ export interface OldOutputs {
   readonly outputs: readonly OldOutput[];
 }
 
-/** An output in the older checkpoint format 1, where a single output computed all aggregations of a rule. */
+/**
+ * An output in the older checkpoint format 1, where a single output computed all aggregations of a
+ * rule.
+ */
 export interface OldOutput {
   readonly plan: {
     readonly key: SeriesKey;
@@ -53,7 +56,10 @@ export interface OldOutput {
     readonly steps: readonly AppliedOp[];
   };
   readonly windows: readonly OldWindow[];
-  /** The state of the steps. Each aggregation has one entry per step, then one for the running total. */
+  /**
+   * The state of the steps. Each aggregation has one entry per step, then one for the running
+   * total.
+   */
   readonly memories: StepMemory[];
   readonly histogramTotal: NativeHistogram | undefined;
 }
@@ -67,8 +73,8 @@ export interface OldWindow {
 }
 
 /**
- * Where a series' last value went: the output's index in the state, the window, and the index in its
- * values.
+ * Where a series' last value went: the output's index in the state, the window, and the index in
+ * its values.
  */
 export type OldShare = readonly [output: number, endMillis: number, slot: number];
 

@@ -1,15 +1,17 @@
 /**
- * The files from which an instance recovers after a crash: a checkpoint, and the entries of the log since then.
+ * The files from which an instance recovers after a crash: a checkpoint, and the entries of the log
+ * since then.
  *
  * ```text
  * state-3      the whole state, from just after journal-3 was begun
  * journal-3    entries, in order
  * ```
  *
- * When the journal has grown large, the next pair is begun and the old pair removed. A new state counts
- * only once it is complete; until then, recovery uses the previous state and both journals.
+ * When the journal has grown large, the next pair is begun and the old pair removed. A new state
+ * counts only once it is complete; until then, recovery uses the previous state and both journals.
  *
- * An entry survives a crash of the process once it is appended, and one of the machine after a sync.
+ * An entry survives a crash of the process once it is appended, and one of the machine after a
+ * sync.
  */
 import type { FileLock, FileSystem, Logger, Timers } from "@quorate/platform";
 import { inTurns } from "../model/in-turns.ts";
@@ -28,7 +30,10 @@ export class Journal {
   /** The numbers of the last complete checkpoint, and of the newest journal file. */
   #saved: number;
   #newest: number;
-  /** The journal files that this process has begun since the last checkpoint. The last one is being written. */
+  /**
+   * The journal files that this process has begun since the last checkpoint. The last one is being
+   * written.
+   */
   #writers: readonly RecordWriter[] = [];
   #isDirectorySynced = false;
   /** The sync that is under way; a file must not be closed meanwhile. Never rejects. */
@@ -49,7 +54,10 @@ export class Journal {
     this.#newest = Math.max(this.#saved, ...numbersOf(names, "journal"));
   }
 
-  /** Locks the directory and removes unfinished checkpoints. @throws Error if another process uses it. */
+  /**
+   * Locks the directory and removes unfinished checkpoints.
+   * @throws Error if another process uses it.
+   */
   static async open(files: FileSystem, directory: string, logger: Logger): Promise<Journal> {
     await files.makeDirectory(directory);
     const lock = await files.lock(`${directory}/lock`);
@@ -66,11 +74,15 @@ export class Journal {
     return new Journal(files, directory, lock, logger, names);
   }
 
-  /** Yields the encoded parts of the last checkpoint; nothing in a new directory. @throws {@link StateFormatError} */
+  /**
+   * Yields the encoded parts of the last checkpoint; nothing in a new directory.
+   * @throws {@link StateFormatError}
+   */
   async *checkpointRecords(): AsyncGenerator<Uint8Array> {
     const path = this.#path("state", this.#saved);
     if ((await this.#files.stat(path)) === undefined) return;
-    // A checkpoint is synced before it is renamed, so an incomplete record is damage and not a crash.
+    // A checkpoint is synced before it is renamed, so an incomplete record is damage and not a
+    // crash.
     yield* readRecords(this.#files, path, (rest) => damaged(path, rest));
   }
 
@@ -84,7 +96,10 @@ export class Journal {
     for await (const record of readRecords(this.#files, path, onRest)) yield decodeState(record);
   }
 
-  /** Yields the encoded entries of all journal files that the last checkpoint needs. @throws {@link StateFormatError} */
+  /**
+   * Yields the encoded entries of all journal files that the last checkpoint needs.
+   * @throws {@link StateFormatError}
+   */
   async *records(): AsyncGenerator<Uint8Array> {
     const numbers = numbersOf(await this.#files.list(this.#directory), "journal");
     for (const number of numbers.filter((each) => each >= this.#saved).sort((a, b) => a - b)) {
@@ -106,7 +121,10 @@ export class Journal {
     this.#writers.at(-1)?.append([record]);
   }
 
-  /** Makes all that was appended so far survive a power cut. Calls must not overlap. @throws FileSystemError */
+  /**
+   * Makes all that was appended so far survive a power cut. Calls must not overlap.
+   * @throws FileSystemError
+   */
   async sync(): Promise<void> {
     const synced = this.#sync(this.#writers, !this.#isDirectorySynced);
     this.#isDirectorySynced = true;
@@ -124,7 +142,8 @@ export class Journal {
   /**
    * Writes a checkpoint, and removes the files that it replaces.
    *
-   * @param parts - A state from after the last {@link Journal.rotate}. Entries may be appended while it is read.
+   * @param parts - A state from after the last {@link Journal.rotate}. Entries may be appended
+   *   while it is read.
    * @throws FileSystemError
    */
   async save(parts: AsyncIterable<TransferredState>, timers: Timers): Promise<void> {

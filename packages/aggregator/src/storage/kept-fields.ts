@@ -1,7 +1,10 @@
 import { type FileSystem, FileSystemError, parseFields } from "@quorate/platform";
 import { readText, replaceFile } from "@quorate/platform/internal";
 
-/** A small JSON file in the data directory, with something that a restart needs while the store is away. */
+/**
+ * A small JSON file in the data directory, with something that a restart needs while the store is
+ * away.
+ */
 export class KeptFields {
   readonly #files: FileSystem;
   readonly #directory: string;

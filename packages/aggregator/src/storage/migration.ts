@@ -1,6 +1,6 @@
 /**
- * Converts a checkpoint in format 1, which earlier releases wrote, to the current state, so that open
- * windows and running totals continue after an upgrade.
+ * Converts a checkpoint in format 1, which earlier releases wrote, to the current state, so that
+ * open windows and running totals continue after an upgrade.
  */
 import { addStep, nameOfKey, type Plan, planOf } from "@quorate/planner";
 import type { AggregationType } from "@quorate/rules";
@@ -18,8 +18,8 @@ import type { OldOutput, OldPart, OldSeries } from "./format-1.ts";
 import { statisticsCodec } from "../aggregate/value-codecs.ts";
 
 /**
- * An output from the older checkpoint format 1 that awaits conversion. `rows` maps a window's end and a
- * slot in its values to the row of the series whose last value is in that slot.
+ * An output from the older checkpoint format 1 that awaits conversion. `rows` maps a window's end
+ * and a slot in its values to the row of the series whose last value is in that slot.
  */
 interface Pending {
   readonly old: OldOutput;
@@ -30,8 +30,8 @@ interface Pending {
 }
 
 /**
- * Collects the records of a checkpoint in the older format 1, and builds an {@link Aggregation} from
- * them.
+ * Collects the records of a checkpoint in the older format 1, and builds an {@link Aggregation}
+ * from them.
  */
 export class Migration {
   readonly #aggregation: Aggregation;
@@ -78,8 +78,8 @@ export class Migration {
     state.lastValue = histogram?.count ?? part.lastValues[at] ?? Number.NaN;
     if (Number.isFinite(state.lastValue)) state.baseline = state.lastValue;
     const shares = part.shares[at] ?? [];
-    // Checkpoint format 1 has no flag for staleness. The last sample was a staleness marker if it is
-    // NaN, or if it is newer than a window that has the series' last value.
+    // Checkpoint format 1 has no flag for staleness. The last sample was a staleness marker if it
+    // is NaN, or if it is newer than a window that has the series' last value.
     const hasEnded =
       Number.isNaN(state.lastValue) || shares.some(([, end]) => end <= state.lastMillis);
     state.flags = seriesFlags.mayHaveEnded | (hasEnded ? seriesFlags.hasEnded : 0);
@@ -140,7 +140,8 @@ export class Migration {
       for (const [key, histogram] of histograms) window.accumulator.addHistogram?.(histogram, key);
       for (const [slot, value] of values.entries()) {
         const row = rows.get(`${endMillis} ${slot}`);
-        // Skip a series' last value: closing the window adds it, unless a newer sample arrives first.
+        // Skip a series' last value: closing the window adds it, unless a newer sample arrives
+        // first.
         if (output.consumes === "latest" && row !== undefined) continue;
         if (output.consumes === "latest") window.liveSeries += 1;
         window.accumulator.add(value, 1, row ?? -1 - slot, endMillis);

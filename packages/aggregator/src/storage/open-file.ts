@@ -15,7 +15,10 @@ export async function withFile<Result>(
   }
 }
 
-/** Fills `target` from `position` on. @returns The number of bytes, which is less only where the file ends. */
+/**
+ * Fills `target` from `position` on.
+ * @returns The number of bytes, which is less only where the file ends.
+ */
 export async function readInto(
   handle: FileHandle,
   target: Uint8Array,

@@ -1,14 +1,14 @@
 /**
- * Stores the flushes of pass-through samples. There is one for each request, so they are appended to
- * shared files (`originals-1`, `originals-2`, …), each as one record of `record-file.ts`:
+ * Stores the flushes of pass-through samples. There is one for each request, so they are appended
+ * to shared files (`originals-1`, `originals-2`, …), each as one record of `record-file.ts`:
  *
  * ```text
  * 0          4          8           16        24
  * | "QOR1" | requests | endMillis | samples | length of each request | requests
  * ```
  *
- * Numbers are little-endian; `endMillis` and `samples` are doubles. If two records have the same end,
- * the later one counts. A file is removed when none of its flushes is needed any more.
+ * Numbers are little-endian; `endMillis` and `samples` are doubles. If two records have the same
+ * end, the later one counts. A file is removed when none of its flushes is needed any more.
  */
 import type { FileSystem, Logger } from "@quorate/platform";
 import { withFile } from "./open-file.ts";
@@ -28,14 +28,19 @@ interface LogFile {
   uses: number;
 }
 
-/** The next `append` begins a new file after this size or this time. That limits the loss if a file is damaged. */
+/**
+ * The next `append` begins a new file after this size or this time. That limits the loss if a file
+ * is damaged.
+ */
 const fileBytesMax = 8 * 1024 * 1024;
 const fileMillisMax = 10_000;
 /** The bytes "QOR1", with which each record begins. */
 const magic = 0x31524f51;
 const headBytes = 24;
 
-/** The append-only log of pass-through flushes. Except for `read`, calls must not run concurrently. */
+/**
+ * The append-only log of pass-through flushes. Except for `read`, calls must not run concurrently.
+ */
 export class PassThroughLog {
   readonly #files: FileSystem;
   readonly #directory: string;
@@ -58,7 +63,10 @@ export class PassThroughLog {
   ): AsyncGenerator<readonly [Flush, LogPlace]> {
     const numbers = names.flatMap((name) => /^originals-(\d{1,15})$/.exec(name)?.[1] ?? []);
     const sorted = numbers.map(Number).sort((a, b) => a - b);
-    /** The arrival time of the last intact flush, which an error reports to show where the gap begins. */
+    /**
+     * The arrival time of the last intact flush, which an error reports to show where the gap
+     * begins.
+     */
     let after = "the start";
     for (const number of sorted) {
       this.#number = number;
@@ -89,7 +97,9 @@ export class PassThroughLog {
     }
   }
 
-  /** Appends flushes. Once the promise resolves, they survive a power cut. @throws FileSystemError */
+  /**
+   * Appends flushes. Once the promise resolves, they survive a power cut. @throws FileSystemError
+   */
   async append(flushes: readonly Flush[]): Promise<readonly LogPlace[]> {
     const endMillis = flushes[0]?.endMillis ?? 0;
     const isOver =
@@ -126,7 +136,10 @@ export class PassThroughLog {
     return record && decode(record);
   }
 
-  /** Releases a flush, and removes its file if it was the last one needed there. @throws FileSystemError */
+  /**
+   * Releases a flush, and removes its file if it was the last one needed there.
+   * @throws FileSystemError
+   */
   async release({ file }: Pick<LogPlace, "file">): Promise<void> {
     if (--file.uses > 0) return;
     if (this.#open?.file === file) await this.close();
@@ -171,7 +184,9 @@ function encodeHead({ endMillis, samples, requests }: Flush): Uint8Array {
   return head;
 }
 
-/** Decodes a record whose checksum has been verified; undefined if it has another format version. */
+/**
+ * Decodes a record whose checksum has been verified; undefined if it has another format version.
+ */
 function decode(record: Uint8Array): Flush | undefined {
   const head = Buffer.from(record.buffer, record.byteOffset, record.length);
   if (head.length < headBytes || head.readUInt32LE(0) !== magic) return undefined;

@@ -1,4 +1,6 @@
-/** How a plan is stored in a checkpoint. The strings in this file are the stored format: keep them. */
+/**
+ * How a plan is stored in a checkpoint. The strings in this file are the stored format: keep them.
+ */
 import {
   type Feed,
   type Hold,

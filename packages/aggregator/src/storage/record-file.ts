@@ -15,7 +15,9 @@ const headBytes = 8;
 const readBytes = 4 * 1024 * 1024;
 const stepBytes = 4 * 1024 * 1024;
 
-/** Appends records to a file. They survive a crash of the process, and after `datasync` a power cut. */
+/**
+ * Appends records to a file. They survive a crash of the process, and after `datasync` a power cut.
+ */
 export class RecordWriter {
   readonly #handle: FileHandle;
   #position = 0;
@@ -90,7 +92,10 @@ export interface Rest {
   readonly kind: "zeros" | "cut" | "damaged";
 }
 
-/** Yields the records of a file up to the first that is not intact. `onRest` is told of any bytes left. */
+/**
+ * Yields the records of a file up to the first that is not intact. `onRest` is told of any bytes
+ * left.
+ */
 export async function* readRecords(
   files: FileSystem,
   path: string,
@@ -143,7 +148,9 @@ export async function readRecord(
   return recordAt(bytes.subarray(0, count), 0);
 }
 
-/** The content of the record at offset `at`; undefined if it is incomplete or its checksum is wrong. */
+/**
+ * The content of the record at offset `at`; undefined if it is incomplete or its checksum is wrong.
+ */
 function recordAt(bytes: Buffer, at: number): Buffer | undefined {
   const length = at + headBytes > bytes.length ? 0 : bytes.readUInt32LE(at);
   // A length of 0 is invalid. Otherwise a run of zeros would pass as empty records with checksum 0.
@@ -156,8 +163,8 @@ function kindOf(rest: Buffer): Rest["kind"] {
   if (rest.every((byte) => byte === 0)) return "zeros";
   if (rest.length < headBytes) return "cut";
   if (headBytes + rest.readUInt32LE(0) <= rest.length) return "damaged";
-  // A corrupt length looks like an interrupted write, so search for an intact record further on. All
-  // journal entries begin with the same two bytes, which shows where to look.
+  // A corrupt length looks like an interrupted write, so search for an intact record further on.
+  // All journal entries begin with the same two bytes, which shows where to look.
   const mark = rest.subarray(headBytes, headBytes + 2);
   let at = mark.length < 2 ? -1 : rest.indexOf(mark, 2 * headBytes);
   for (let tries = 0; at >= 0 && tries < 100; tries++, at = rest.indexOf(mark, at + 1))

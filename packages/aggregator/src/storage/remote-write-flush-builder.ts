@@ -14,8 +14,9 @@ import {
 /**
  * Encodes the results of a window as they come.
  *
- * Each series is in the flush once for each destination, with its samples in the order of their times. It is fastest if
- * samples of one series are added one after the other. Times are not negative.
+ * Each series is in the flush once for each destination, with its samples in the order of their
+ * times. It is fastest if samples of one series are added one after the other. Times are not
+ * negative.
  *
  * @example
  * ```ts

@@ -13,7 +13,10 @@ import { StateFormatError } from "./state-format.ts";
 
 type Part<Name> = Extract<SavedState, { readonly part: Name }>;
 
-/** Rebuilds an aggregation from the parts of a saved state, without matching any series against rules. */
+/**
+ * Rebuilds an aggregation from the parts of a saved state, without matching any series against
+ * rules.
+ */
 export class Restorer {
   readonly #options: AggregationOptions;
   readonly #outputSet = new OutputSet();
@@ -38,7 +41,9 @@ export class Restorer {
     checked(() => this.#add(part));
   }
 
-  /** Returns the aggregation, which is empty if no part was added. @throws {@link StateFormatError} */
+  /**
+   * Returns the aggregation, which is empty if no part was added. @throws {@link StateFormatError}
+   */
   finish(): Aggregation {
     const aggregation = checked(() => this.#migration?.finish() ?? this.#finish());
     aggregation.tracker.beganMillis = this.#head?.beganMillis ?? Infinity;

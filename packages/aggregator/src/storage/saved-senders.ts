@@ -13,7 +13,10 @@ import {
 } from "../model/record-codec.ts";
 import type { Watermark } from "../model/routed-part.ts";
 
-/** A time on the leader's wall clock, and on the log's clock, which each leader continues and which has no steps. */
+/**
+ * A time on the leader's wall clock, and on the log's clock, which each leader continues and which
+ * has no steps.
+ */
 export interface Moment {
   readonly wallMillis: number;
   readonly logMillis: number;
@@ -32,10 +35,16 @@ export interface SavedDeliveries {
   slowMillis: number;
   /** The newest timestamp of the samples that had used up half the lateness. */
   slowReachedMillis?: number | undefined;
-  /** When a sender that reorders its requests was last seen, and StatsD lines that other replicas may have got too. */
+  /**
+   * When a sender that reorders its requests was last seen, and StatsD lines that other replicas
+   * may have got too.
+   */
   disorderMillis: number;
   linesMillis: number;
-  /** The longest pause between two requests, and the longest time that an aggregated sample took to arrive. */
+  /**
+   * The longest pause between two requests, and the longest time that an aggregated sample took to
+   * arrive.
+   */
   pauses: RecentMax;
   delays: RecentMax;
   /** The late senders by their addresses, in the order of their last late requests. */
@@ -55,13 +64,17 @@ export interface Late {
   readonly gainedMillis: number;
   readonly gainedLagMillis: number;
   readonly newestMillis: number;
-  /** The oldest timestamps in the sender's recent requests, negated. They track its slowest queue. */
+  /**
+   * The oldest timestamps in the sender's recent requests, negated. They track its slowest queue.
+   */
   readonly trail: RecentMax;
   /** Whether an on-time request has come from the same address since the last late one. */
   readonly isOvertaken: boolean;
 }
 
-/** The maximum over the current period and the previous one, and the time of the very first value. */
+/**
+ * The maximum over the current period and the previous one, and the time of the very first value.
+ */
 export type RecentMax = readonly [
   max: number,
   firstMillis: number,
@@ -69,7 +82,10 @@ export type RecentMax = readonly [
   sinceMillis: number,
 ];
 
-/** The state of `watermarks.ts`, which also travels as JSON. Its times are on the leader's monotonic clock. */
+/**
+ * The state of `watermarks.ts`, which also travels as JSON. Its times are on the leader's monotonic
+ * clock.
+ */
 export interface SavedWatermarks {
   readonly nowMillis: number;
   readonly entrances: readonly Heard[];
@@ -84,7 +100,10 @@ export interface Heard extends Watermark {
   readonly heardMillis: number;
 }
 
-/** The watermark when an outage began, and the times by which known and unknown kinds of senders will have retried. */
+/**
+ * The watermark when an outage began, and the times by which known and unknown kinds of senders
+ * will have retried.
+ */
 export interface Outage {
   readonly fromMillis: number;
   readonly soonMillis: number;

@@ -9,8 +9,8 @@ import type { OldPart } from "./format-1.ts";
 import type { SavedDeliveries } from "./saved-senders.ts";
 
 /**
- * One part of a saved aggregation, as plain data. Outputs come before the bindings (`routes`) that use
- * them.
+ * One part of a saved aggregation, as plain data. Outputs come before the bindings (`routes`) that
+ * use them.
  */
 export type SavedState =
   | {
@@ -39,10 +39,15 @@ export type SavedState =
       readonly part: "tail";
       readonly historyNext: number;
       readonly typeExceptions: readonly TypeException[];
-      /** The hash of each row's series, which speeds up the journal's replay; absent in earlier releases. */
+      /**
+       * The hash of each row's series, which speeds up the journal's replay; absent in earlier
+       * releases.
+       */
       readonly hints?: Uint8Array | undefined;
     }
-  /** A record of the older checkpoint format 1. Such a checkpoint has only a head and these records. */
+  /**
+   * A record of the older checkpoint format 1. Such a checkpoint has only a head and these records.
+   */
   | { readonly part: "format-1"; readonly old: OldPart };
 
 /** What a checkpoint holds beside the aggregation. Its position is that of the last entry in it. */
@@ -51,27 +56,37 @@ export interface SavedLog extends Position {
   readonly replica: string;
   readonly config: Config | undefined;
   readonly isDivided: boolean;
-  /** Results up to this time were computed for another shard set, and may have series that this one does not own. */
+  /**
+   * Results up to this time were computed for another shard set, and may have series that this one
+   * does not own.
+   */
   readonly inheritedMillis: number;
   /** The end of the last flush that each receiver has, by `progressId`. */
   readonly sent: ReadonlyMap<string, number>;
   /** The progress beyond `sent` that leaves out series which have moved; see `gated-queue.ts`. */
   readonly ahead: readonly Sent[];
   readonly sending: readonly Sending[];
-  /** The last batch of StatsD lines from each replica, and the replica whose copies of lines count. */
+  /**
+   * The last batch of StatsD lines from each replica, and the replica whose copies of lines count.
+   */
   readonly serials: ReadonlyMap<string, number>;
   readonly entrance: string | undefined;
   /** What the requests have shown of their senders; absent in earlier releases. */
   readonly deliveries: SavedDeliveries | undefined;
 }
 
-/** One part of a checkpoint, or of a state transfer to a replica, which adds the flushes that are still queued. */
+/**
+ * One part of a checkpoint, or of a state transfer to a replica, which adds the flushes that are
+ * still queued.
+ */
 export type TransferredState =
   | SavedState
   | SavedPlaces
   | { readonly part: "types"; readonly types: readonly TypeException[] }
   | SavedOrder
-  /** One request of a queued flush. `hasMore` says that further requests of the same flush follow. */
+  /**
+   * One request of a queued flush. `hasMore` says that further requests of the same flush follow.
+   */
   | { readonly part: "results"; readonly results: Flush; readonly hasMore: boolean }
   /** A keep-alive, sent while the state is not ready, so that the replica does not time out. */
   | { readonly part: "waiting" };
@@ -93,8 +108,8 @@ export interface SavedBinding {
 }
 
 /**
- * The arrays of the series table, in saved order. Those that a snapshot copies come first, to free them
- * early.
+ * The arrays of the series table, in saved order. Those that a snapshot copies come first, to free
+ * them early.
  */
 export const blockNames = [
   "states",

@@ -13,8 +13,8 @@ const partLength = 500;
  * Takes a consistent snapshot of an aggregation while ingestion goes on. A block of series' states
  * or an output is copied when it is read, or just before it changes.
  *
- * Until all parts have been read, the caller must not close windows or forget series. It must encode
- * each part before it asks for the next.
+ * Until all parts have been read, the caller must not close windows or forget series. It must
+ * encode each part before it asks for the next.
  */
 export function snapshotOf(
   aggregation: Aggregation,

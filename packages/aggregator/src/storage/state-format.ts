@@ -1,10 +1,10 @@
 /**
  * The format of checkpoints and journal entries, on disk and in transfers between replicas.
  *
- * The strings in this file are the stored format: a field may be renamed in the code, but its stored
- * name may not. Readers ignore unknown fields, so an optional field can be added. Any other change needs
- * a new version. Version 4 is that of the log. Versions 1 to 3 are still read; records of version 1 have no
- * `version`.
+ * The strings in this file are the stored format: a field may be renamed in the code, but its
+ * stored name may not. Readers ignore unknown fields, so an optional field can be added. Any other
+ * change needs a new version. Version 4 is that of the log. Versions 1 to 3 are still read; records
+ * of version 1 have no `version`.
  *
  * Records hold only objects, arrays, maps, numbers, strings, booleans and bytes, in the encoding of
  * `node:v8`, which all supported versions of Node share. The parts of a state are in the format of
@@ -105,9 +105,9 @@ export function encodeState(state: TransferredState): Uint8Array {
 }
 
 /**
- * Encodes one part of a checkpoint as chunks, which joined are read like the output of {@link encodeState}.
- * An array of the series table is a chunk of its own, within one literal of Snappy: compressing and
- * serializing the arrays would take half the time of a checkpoint.
+ * Encodes one part of a checkpoint as chunks, which joined are read like the output of
+ * {@link encodeState}. An array of the series table is a chunk of its own, within one literal of
+ * Snappy: compressing and serializing the arrays would take half the time of a checkpoint.
  */
 export function encodeStateChunks(state: TransferredState): readonly Uint8Array[] {
   const content =
@@ -128,7 +128,10 @@ class FrameSerializer extends DefaultSerializer {
   override writeRawBytes(): void {}
 }
 
-/** The start of Snappy data that is one literal: the length as a varint, then the literal's tag and length. */
+/**
+ * The start of Snappy data that is one literal: the length as a varint, then the literal's tag and
+ * length.
+ */
 function literalHead(length: number): Uint8Array {
   const head = Buffer.alloc(10);
   const at = writeVarint(head, 0, length);
@@ -153,7 +156,10 @@ export function encodeRecord(logged: LogRecord): Uint8Array {
   return encode(recordCodec, logged);
 }
 
-/** Decodes a record of a journal. Its bytes share the memory of `encoded`. @throws {@link StateFormatError} */
+/**
+ * Decodes a record of a journal. Its bytes share the memory of `encoded`.
+ * @throws {@link StateFormatError}
+ */
 export function decodeRecord(encoded: Uint8Array): LogRecord | OldEntry {
   return decode(
     () => encoded,

@@ -20,9 +20,15 @@ import { decodeState, encodeState } from "./state-format.ts";
 export const statePath = "/api/v1/state";
 /** The path at which release 0.2.0 serves its totals. It is deprecated, and has none. */
 export const totalsPath = "/api/v1/state/totals";
-/** The path at which an instance serves the series that budgets have admitted, for `?places=all` or `direct`. */
+/**
+ * The path at which an instance serves the series that budgets have admitted, for `?places=all` or
+ * `direct`.
+ */
 export const placesPath = "/api/v1/state/budgets";
-/** The path at which an instance serves its last results before a move of shards, for `?window=MILLIS&after=MILLIS`. */
+/**
+ * The path at which an instance serves its last results before a move of shards, for
+ * `?window=MILLIS&after=MILLIS`.
+ */
 export const lastFlushPath = "/api/v1/state/last-results";
 
 /** Reads the query of {@link lastFlushPath}. @throws {@link HttpError} 400 if it is malformed. */
@@ -80,8 +86,8 @@ export async function* decodeTransfer(
 }
 
 /**
- * Cuts a stream into frames, each of which follows its length, and yields those that arrive together.
- * An incomplete last one is left out.
+ * Cuts a stream into frames, each of which follows its length, and yields those that arrive
+ * together. An incomplete last one is left out.
  */
 export async function* readFrames(
   chunks: AsyncIterable<Buffer> | Iterable<Buffer>,
@@ -133,7 +139,10 @@ export interface RequestOptions {
   readonly isOpenEnded?: boolean;
 }
 
-/** Makes a request to another instance, and waits for the head of its response. @throws Error; StatusError */
+/**
+ * Makes a request to another instance, and waits for the head of its response.
+ * @throws Error; StatusError
+ */
 export async function openRequest(
   url: URL,
   options: RequestOptions,

@@ -4,8 +4,8 @@ import type { ExposedMetric } from "@quorate/telemetry";
 export const workerVariable = "QUORATE_WORKER";
 
 /**
- * A message between a worker and its supervisor. For a scrape, the worker that got it sends `collect`, the
- * supervisor passes that on to all workers, and each one's `metrics` back.
+ * A message between a worker and its supervisor. For a scrape, the worker that got it sends
+ * `collect`, the supervisor passes that on to all workers, and each one's `metrics` back.
  */
 export type Message =
   | { readonly kind: "serving" }

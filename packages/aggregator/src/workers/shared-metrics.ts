@@ -7,7 +7,10 @@ type Collector = Pick<MetricRegistry, "collect">;
 /** How long a scrape waits for a worker. Prometheus gives up after ten seconds. */
 const waitMillis = 5_000;
 
-/** The metrics of all workers, each with the label `worker`. Any worker may get a scrape of their shared port. */
+/**
+ * The metrics of all workers, each with the label `worker`. Any worker may get a scrape of their
+ * shared port.
+ */
 export class SharedMetrics implements Collector {
   readonly #number: number;
   readonly #count: number;

@@ -7,7 +7,10 @@ import { type Message, workerVariable } from "./messages.ts";
 /** The pause before a worker that has died is started again. */
 const restartMillis = 1_000;
 
-/** The first process of an aggregator with `--workers`. It starts the workers, and restarts those that die. */
+/**
+ * The first process of an aggregator with `--workers`. It starts the workers, and restarts those
+ * that die.
+ */
 export class Supervisor implements Service {
   readonly waitsFor = "the rules in the store, and the state of its replicas";
   readonly #count: number;

@@ -30,8 +30,8 @@ suite("sums of counters", () => {
       [countA, 20, 110],
       [countB, 21, 1_001],
     ]);
-    // The total begins with a 0, because Prometheus counts an increase only from a series' first sample
-    // on.
+    // The total begins with a 0, because Prometheus counts an increase only from a series' first
+    // sample on.
     assert.deepEqual(it.close(60), at({ 0.001: 0, 60: 11 }));
     it.add([
       [countA, 65, 4],
@@ -43,7 +43,8 @@ suite("sums of counters", () => {
       [countB, 70, "stale"],
       [countB, 100, 1_003],
     ]);
-    // The second series was away for longer than a window, so some of its increase counts in the next.
+    // The second series was away for longer than a window, so some of its increase counts in the
+    // next.
     assert.equal(Object.values(it.close(180)).at(-1), 19);
   });
 
@@ -74,7 +75,8 @@ suite("sums of counters", () => {
     const since = (seconds: number) => ({ kind: "counter", startMillis: seconds * 1_000 }) as const;
     assert.equal(increaseOf([countA, 500, 900, since(470)]), 900);
     assert.equal(increaseOf([countA, 500, 30, since(1)], [countA, 515, 55, since(1)]), 25);
-    // A restarted collector gives a running counter a new start time. A job that exports once has one each time.
+    // A restarted collector gives a running counter a new start time. A job that exports once has
+    // one each time.
     assert.equal(increaseOf([countA, 500, 5, since(1)], [countA, 515, 8, since(510)]), 3);
     assert.equal(increaseOf([countA, 500, 5, since(490)], [countA, 515, 8, since(510)]), 13);
   });

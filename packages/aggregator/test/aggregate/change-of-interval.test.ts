@@ -1,4 +1,7 @@
-/** The bounds that the manual and `rules apply` state for `rate()` after a change of a rule's interval. */
+/**
+ * The bounds that the manual and `rules apply` state for `rate()` after a change of a rule's
+ * interval.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Harness } from "./harness.ts";
@@ -20,7 +23,9 @@ function totalOf(before: number, after: number): readonly Point[] {
   return results.map(([key, value]) => [Number(/[\d.]+$/.exec(key)?.[0]) - cutover, Number(value)]);
 }
 
-/** PromQL's `rate()`, which extrapolates to an end of the range only across 1.1 average intervals. */
+/**
+ * PromQL's `rate()`, which extrapolates to an end of the range only across 1.1 average intervals.
+ */
 function rateOf(total: readonly Point[], begin: number, end: number): number {
   const points = total.filter(([seconds]) => seconds > begin && seconds <= end);
   const increase = points.reduce(

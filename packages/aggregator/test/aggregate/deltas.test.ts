@@ -7,10 +7,16 @@ import { encode } from "../../../samples/test/messages.ts";
 import { Ingester } from "../../src/aggregate/ingester.ts";
 import { Harness, rollup } from "./harness.ts";
 
-/** A delta: its start and end in nanoseconds after second 70, and its value. Without an end it has no times. */
+/**
+ * A delta: its start and end in nanoseconds after second 70, and its value. Without an end it has
+ * no times.
+ */
 type Delta = readonly [start: number, end: number | undefined, value: number];
 
-/** Ingests one request, from the bytes that the journal would hold. @returns The causes of rejections. */
+/**
+ * Ingests one request, from the bytes that the journal would hold.
+ * @returns The causes of rejections.
+ */
 function add({ aggregation }: Harness, deltas: readonly Delta[]): readonly string[] {
   const dataPoints = deltas.map(([start, end, asDouble]) => ({
     attributes: [{ key: "route", value: { stringValue: "a" } }],

@@ -16,7 +16,9 @@ function scrapes(pod: string, from: number, to: number, name = "x_total"): Given
 const totals = (values: Record<number, unknown>) =>
   Object.fromEntries(Object.entries(values).map(([at, value]) => [`x_total @${at}`, value]));
 
-/** An aggregation whose pods were scraped from 5 s to 35 s, and whose windows are closed up to 40 s. */
+/**
+ * An aggregation whose pods were scraped from 5 s to 35 s, and whose windows are closed up to 40 s.
+ */
 function begun(...pods: string[]): Harness {
   const it = new Harness(rules);
   for (const pod of pods) it.add(scrapes(pod, 5, 35));

@@ -24,7 +24,10 @@ export type Value = number | NativeHistogram | "stale";
 /** An input sample: `[series, seconds, value, notes]`. */
 export type Given = readonly [string, number, Value, (SeriesNotes | undefined)?];
 
-/** The YAML of a rule that rolls `requests` up by route, with optional steps before and after the rollup. */
+/**
+ * The YAML of a rule that rolls `requests` up by route, with optional steps before and after the
+ * rollup.
+ */
 export function rollup({ before = "", aggregation = "[Sum]", after = "", more = "" } = {}): string {
   return `
 rollupRules:
@@ -79,8 +82,8 @@ export class Harness {
       ...options,
     });
     this.ingester = new Ingester(this.aggregation);
-    // Pretend that ingestion began at time 0. Otherwise the window of the first sample would have no
-    // results.
+    // Pretend that ingestion began at time 0. Otherwise the window of the first sample would have
+    // no results.
     this.aggregation.tracker.beganMillis = 0;
   }
 
@@ -135,7 +138,10 @@ export class Harness {
     return results;
   }
 
-  /** Saves and restores the state. `meanwhile` runs after the snapshot is taken and before it is read. */
+  /**
+   * Saves and restores the state. `meanwhile` runs after the snapshot is taken and before it is
+   * read.
+   */
   restart(meanwhile = (): void => undefined): void {
     const parts = snapshotOf(this.aggregation, {});
     meanwhile();

@@ -1,4 +1,6 @@
-/** Which OTLP points are one series, also while the log's version and the routers' release change. */
+/**
+ * Which OTLP points are one series, also while the log's version and the routers' release change.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readBatch } from "@quorate/samples";

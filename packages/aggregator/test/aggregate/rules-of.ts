@@ -6,7 +6,9 @@ import {
   planChanges,
 } from "@quorate/rules";
 
-/** Compiles rules that have always been in force, or that replace `before` at the time `seconds`. */
+/**
+ * Compiles rules that have always been in force, or that replace `before` at the time `seconds`.
+ */
 export function rulesOf(text: string, before?: CompiledRules, seconds = 0): CompiledRules {
   const nanos = BigInt(seconds) * 1_000_000_000n || 1n;
   const newId = () => crypto.randomUUID();

@@ -8,7 +8,10 @@ import { Harness, rollup } from "./harness.ts";
 
 test("a total has the time of its 0 as start time, across checkpoints and until it begins anew", () => {
   const harness = new Harness(rollup(), { seriesTtlMillis: 600_000 });
-  /** Adds a delta and closes its window. @returns The samples in remote write 2.0, with their start times. */
+  /**
+   * Adds a delta and closes its window.
+   * @returns The samples in remote write 2.0, with their start times.
+   */
   const step = (seconds: number): readonly string[] => {
     harness.close(seconds - 10);
     harness.add([['requests{route="a"}', seconds, 5, { kind: "delta" }]]);

@@ -11,12 +11,17 @@ interface Given {
   readonly outage?: readonly [age: number, isRecent: boolean];
   /** The age of the newest timestamp, and the time since it arrived. */
   readonly senders?: readonly [age: number, since: number, pace?: SendersView["pace"]];
-  /** The least age of a recent request's newest sample on arrival. @default that of the last request */
+  /**
+   * The least age of a recent request's newest sample on arrival. @default that of the last request
+   */
   readonly bestLag?: number;
   readonly backlog?: number;
 }
 
-/** What is given; how far behind any window may close, and a complete one if samples need 2 s; the reason. */
+/**
+ * What is given; how far behind any window may close, and a complete one if samples need 2 s; the
+ * reason.
+ */
 // prettier-ignore
 const table: readonly (readonly [string, Given, number, number, RegExp?])[] = [
   ["all is well", {}, 15, 2],

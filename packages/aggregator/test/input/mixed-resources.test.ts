@@ -6,8 +6,8 @@ import { MixedResources } from "../../src/input/mixed-resources.ts";
 import { exportOf } from "./otlp-export.ts";
 
 /**
- * The warnings after the pods send in this order, a minute apart. `x:a` is pod `a` of tenant `x`, and `a2` is
- * pod `a` through collector 2.
+ * The warnings after the pods send in this order, a minute apart. `x:a` is pod `a` of tenant `x`,
+ * and `a2` is pod `a` through collector 2.
  */
 function warningsOf(
   pods: string,

@@ -1,6 +1,9 @@
 import type { Input } from "@quorate/samples";
 
-/** An export of the service `shop`: the gauge `connections` at 50, and the counter `requests` at `value`. */
+/**
+ * An export of the service `shop`: the gauge `connections` at 50, and the counter `requests` at
+ * `value`.
+ */
 export function exportOf(
   resource: Readonly<Record<string, string>>,
   { seconds = 0, value = 0, startSeconds = 1, version = "" },

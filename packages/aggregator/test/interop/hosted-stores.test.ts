@@ -1,4 +1,6 @@
-/** Reaches a real Prometheus through tinyproxy, and through a gate made of botocore and oauthlib. */
+/**
+ * Reaches a real Prometheus through tinyproxy, and through a gate made of botocore and oauthlib.
+ */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,6 +1,6 @@
 /**
- * A real Prometheus sends native histograms and receives their sum. Queries on the sum must agree with
- * the same queries on the input series.
+ * A real Prometheus sends native histograms and receives their sum. Queries on the sum must agree
+ * with the same queries on the input series.
  */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";

@@ -1,6 +1,6 @@
 /**
- * Compares the aggregator with Prometheus. The same samples go directly into one Prometheus, and through
- * the aggregator into another. `promql-judge.ts` lists the queries that must agree.
+ * Compares the aggregator with Prometheus. The same samples go directly into one Prometheus, and
+ * through the aggregator into another. `promql-judge.ts` lists the queries that must agree.
  *
  * The senders deliver a backlog of twenty minutes as fast as it is accepted. Windows close by the
  * samples' timestamps, so the results do not depend on that speed.
@@ -32,7 +32,8 @@ test(`PromQL gives the same values on results as on input series, QUORATE_FUZZ_S
     flags: [`--remote-write-url=${results.url}/api/v1/write`, "--originals=send", "--lateness=5s"],
   });
 
-  // Every scrape interval divides 21 minutes, so a seed gives the same samples whenever the test runs.
+  // Every scrape interval divides 21 minutes, so a seed gives the same samples whenever the test
+  // runs.
   const beginMillis = (Math.floor(Date.now() / (21 * minute)) - 3) * 21 * minute;
   const endMillis = beginMillis + 20 * minute;
   const common = {

@@ -18,7 +18,9 @@ interface Answer {
   };
 }
 
-/** Starts the API on an empty simulated store. @returns A function that calls it without a socket. */
+/**
+ * Starts the API on an empty simulated store. @returns A function that calls it without a socket.
+ */
 export function start(maxBodyBytes = 100_000) {
   const world = new SimulatedStore();
   const handle = placementApi(new PlacementStore(world.connect()), { maxBodyBytes });

@@ -6,7 +6,10 @@ import { instances, start } from "./api.ts";
 
 const init = { instances: instances("a", "b"), num_shards: 2, replication_factor: 1 };
 
-/** Posts a body to an API that has a placement, and asserts that there is no 5xx and no huge error text. */
+/**
+ * Posts a body to an API that has a placement, and asserts that there is no 5xx and no huge error
+ * text.
+ */
 async function send(path: string, body: (placement: unknown) => unknown): Promise<void> {
   const ask = start(8 * 2 ** 20);
   const { placement } = (await ask("POST /init", init)).body;

@@ -196,8 +196,8 @@ describe("FlushQueue", () => {
         const found = await drain(await open(files, { directory }, logger));
         const ends = found.map(({ endMillis }) => endMillis / step);
         const context = `operation ${at}: found ${ends.join()}, saved ${[...saved].join()}`;
-        // Every recovered flush must be whole. Extra ones are allowed, such as those that were being
-        // dropped.
+        // Every recovered flush must be whole. Extra ones are allowed, such as those that were
+        // being dropped.
         assert.deepEqual(
           found,
           ends.map((end) => flush(end * step, window)),

@@ -3,7 +3,9 @@ import protobuf from "protobufjs";
 
 type Labels = readonly { readonly name: string; readonly value: string }[];
 
-/** A `TimeSeries`. A sample's value is given as its 64 bits in decimal, which preserves every NaN. */
+/**
+ * A `TimeSeries`. A sample's value is given as its 64 bits in decimal, which preserves every NaN.
+ */
 export interface Series {
   readonly labels: Labels;
   readonly samples?: readonly { readonly bits?: string; readonly timestamp?: number }[];

@@ -58,7 +58,9 @@ const sample = (name: string, timestamp: number): Series => ({
   samples: [{ timestamp }],
 });
 
-/** A series with a float, a histogram and exemplar, or a staleness marker, in turn. Times are around 0. */
+/**
+ * A series with a float, a histogram and exemplar, or a staleness marker, in turn. Times are around 0.
+ */
 function seriesOf(name: string, at: number): Series {
   const { labels } = sample(name, 0);
   const timestamp = at - 3;
@@ -178,7 +180,8 @@ test("pass-through samples are held for the lateness only for a while after a la
   add([sample("a", 2)]);
   await pass(1_000);
   assert.deepEqual(times(), [2]);
-  // The sample of `a` is out of order. It must be sent apart, or the receiver would reject `b` with it.
+  // The sample of `a` is out of order. It must be sent apart, or the receiver would reject `b` with
+  // it.
   add([sample("a", 1)]);
   add([sample("b", 4)]);
   await pass(4_000);

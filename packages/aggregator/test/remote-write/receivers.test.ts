@@ -8,9 +8,15 @@ import { type RefusalCause, RemoteWriteFlushBuilder, RemoteWriter } from "../../
 import { dependencies, key, minute, rowsOf, rowsOfVersion2 } from "./harness.ts";
 
 interface Product {
-  /** The version of remote write from which on it stores the valid samples of a request that it rejects. */
+  /**
+   * The version of remote write from which on it stores the valid samples of a request that it
+   * rejects.
+   */
   readonly keepsRestFrom?: number;
-  /** What its `-Written` header says beside an error. Without this, it reads 2.0 as an empty request. */
+  /**
+   * What its `-Written` header says beside an error. Without this, it reads 2.0 as an empty
+   * request.
+   */
   readonly written?: "stored" | "received" | "zero" | "absent";
 }
 
@@ -29,7 +35,10 @@ const products = {
   "a receiver with false headers": { written: "received" },
 } satisfies Record<string, Product>;
 
-/** A cause concerns the bad series. The others concern the first request, a large one, or every request. */
+/**
+ * A cause concerns the bad series. The others concern the first request, a large one, or every
+ * request.
+ */
 type Fault = RefusalCause | "once" | "size" | "copy" | "exemplar";
 type Case = readonly [keyof typeof products, status: number, text: string, Fault];
 
@@ -63,7 +72,10 @@ const cases: readonly Case[] = [
   ["a receiver with false headers", 400, "no", "other"],
 ];
 
-/** Sends results of which every tenth is bad. Totals have start times, and so are first tried as 2.0. */
+/**
+ * Sends results of which every tenth is bad. Totals have start times, and so are first tried as
+ * 2.0.
+ */
 async function send(t: TestContext, given: Case, mode: string, count: number) {
   const [name, status, text, fault] = given;
   const { keepsRestFrom = Infinity, written }: Product = products[name];

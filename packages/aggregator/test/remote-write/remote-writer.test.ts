@@ -31,7 +31,8 @@ describe("RemoteWriter", () => {
       for (const step of [0, 1, 2]) builder.add(key(name), end + step, value);
     const flush = builder.finish();
     const writer = new RemoteWriter({ url }, dependencies());
-    // A receiver without remote write 2.0 is asked for it once. The second repeat does without that request.
+    // A receiver without remote write 2.0 is asked for it once. The second repeat does without that
+    // request.
     for (const [requests, accepted] of [
       [1, 900],
       [4, 300],

@@ -53,7 +53,8 @@ test("an idle router holds a window back for at most half a second", async () =>
   );
   await world.settle(router.start());
   await world.wait(3);
-  // Its shard sets close no window beyond its last message, and results are due a second after the lateness.
+  // Its shard sets close no window beyond its last message, and results are due a second after the
+  // lateness.
   const pauses = times.slice(1).map((millis, at) => millis - (times[at] ?? 0));
   assert.equal(Math.max(...pauses), 500);
 });

@@ -74,7 +74,10 @@ const endpointFaultTexts: ReadonlySet<string> = new Set([
   text("not-primary-lessor"),
 ]);
 
-/** Texts of errors that certainly had no effect, although their gRPC code alone would leave that open. */
+/**
+ * Texts of errors that certainly had no effect, although their gRPC code alone would leave that
+ * open.
+ */
 const definiteTexts: ReadonlySet<string> = new Set([
   oldAuthRevisionText,
   ...refusedTexts,

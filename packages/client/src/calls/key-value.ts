@@ -52,8 +52,8 @@ export class KeyValue {
   }
 
   /**
-   * The pair for `JSON.stringify`, with key, value and lease as texts. Bytes that are not UTF-8 are in
-   * `keyBase64` or `valueBase64` instead.
+   * The pair for `JSON.stringify`, with key, value and lease as texts. Bytes that are not UTF-8 are
+   * in `keyBase64` or `valueBase64` instead.
    */
   toJSON?(): Readonly<Record<string, string | number>> {
     const { key, value, createRevision, modRevision, version, lease } = this;

@@ -6,7 +6,10 @@ import type { Channel, ChannelCall } from "../endpoints/channel.ts";
 export interface OpenAttempt<Outcome> {
   readonly channel: Channel;
   readonly call: ChannelCall;
-  /** Resolves to undefined if the attempt failed in a way that says nothing about the other attempts. */
+  /**
+   * Resolves to undefined if the attempt failed in a way that says nothing about the other
+   * attempts.
+   */
   readonly outcome: Promise<Outcome | undefined>;
 }
 

@@ -67,7 +67,8 @@ export async function* readPages(
   };
   const call = { ...options, requireLeader: options.serializable !== true };
   const first = await transport.unary(services.kv.range, request, call).catch((error: unknown) => {
-    // A page of large values may not fit into the member's memory. The stream of the rest is cut by bytes.
+    // A page of large values may not fit into the member's memory. The stream of the rest is cut by
+    // bytes.
     if (!(error instanceof TransportError) || error.code !== "resource-exhausted") throw error;
     return transport.unary(services.kv.range, { ...request, limit: 1 }, call);
   });

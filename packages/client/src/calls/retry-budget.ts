@@ -1,15 +1,15 @@
 /**
  * Limits the extra load that a client puts on a struggling store, as gRPC's retry throttling does.
  *
- * A client's retries, reopened streams and spare connections all draw on one budget, which successes refill.
- * When the budget is empty they wait in one queue, heartbeats first, and one is released after each pause.
- * The pause is half as long as the trouble has lasted, and at most about two seconds. So a short election
- * delays calls only a little, and a thousand calls of one client put no more load on an overloaded store than
- * one call.
+ * A client's retries, reopened streams and spare connections all draw on one budget, which
+ * successes refill. When the budget is empty they wait in one queue, heartbeats first, and one is
+ * released after each pause. The pause is half as long as the trouble has lasted, and at most about
+ * two seconds. So a short election delays calls only a little, and a thousand calls of one client
+ * put no more load on an overloaded store than one call.
  *
- * A client that constantly probes the store can tell a dead connection from a slow store: if only one
- * connection is dead, another responds in time. While none responds, the client keeps its connections, so
- * that a fleet needs no handshakes to recover.
+ * A client that constantly probes the store can tell a dead connection from a slow store: if only
+ * one connection is dead, another responds in time. While none responds, the client keeps its
+ * connections, so that a fleet needs no handshakes to recover.
  */
 import { deferred, type Timer, within } from "@quorate/platform";
 import type { Runtime } from "../runtime.ts";
@@ -19,21 +19,24 @@ const pauseBounds = { leastMillis: 50, mostMillis: 2_000 } as const;
 /** A handshake costs a member as much as a hundred calls. */
 const connectionCost = 3;
 /**
- * The tokens that a success refills. A successful retry pays for two more, so that a long queue drains within
- * a few round trips. A stream refills less than it costs; otherwise a stream that is accepted and closed at
- * once would be reopened without a pause.
+ * The tokens that a success refills. A successful retry pays for two more, so that a long queue
+ * drains within a few round trips. A stream refills less than it costs; otherwise a stream that is
+ * accepted and closed at once would be reopened without a pause.
  */
 const refills = { call: 0.25, retry: 2, stream: 0.75 } as const;
 
 /**
- * While the store is slow, a new connection is tried only at this interval, in case all existing ones are
- * dead.
+ * While the store is slow, a new connection is tried only at this interval, in case all existing
+ * ones are dead.
  */
 const slowDialMillis = 15_000;
 
 /** The budget of one client. @internal */
 export class RetryBudget {
-  /** The longest pause that the held leases allow. Renewals, and the login that they need, wait no longer. */
+  /**
+   * The longest pause that the held leases allow. Renewals, and the login that they need, wait no
+   * longer.
+   */
   maxPauseMillis: () => number = () => Infinity;
   /** The number of streams that probe the store and try other members when their own is silent. */
   probers = 0;
@@ -77,7 +80,10 @@ export class RetryBudget {
     if (this.#tokens < capacity) this.#add(refills[kind]);
   }
 
-  /** Charges the budget for a connection that no call depends on. @returns False if the budget is too low. */
+  /**
+   * Charges the budget for a connection that no call depends on.
+   * @returns False if the budget is too low.
+   */
   spendOnConnection(): boolean {
     const nowMillis = this.#runtime.clock.monotonicMillis();
     if (this.isLow || (this.isStoreSlow && nowMillis < this.#dialedMillis + slowDialMillis))
@@ -88,7 +94,8 @@ export class RetryBudget {
   }
 
   /**
-   * Charges the budget for a retry as soon as it can pay. @returns False on a timeout or an aborted signal.
+   * Charges the budget for a retry as soon as it can pay.
+   * @returns False on a timeout or an aborted signal.
    */
   async spendOnRetry(
     waitMillis: number,
@@ -111,7 +118,8 @@ export class RetryBudget {
   }
 
   /**
-   * Adds one token per longest pause of elapsed time. While callers wait, the timer adds the tokens instead.
+   * Adds one token per longest pause of elapsed time. While callers wait, the timer adds the tokens
+   * instead.
    */
   #refill(): void {
     const nowMillis = this.#runtime.clock.monotonicMillis();

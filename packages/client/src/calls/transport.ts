@@ -64,8 +64,8 @@ export interface Outgoing<Result> {
   readonly path: string;
   readonly safety: MethodSafety;
   /**
-   * Whether a lease depends on the call. Its retries then go first, and wait only a share of the lease's
-   * time.
+   * Whether a lease depends on the call. Its retries then go first, and wait only a share of the
+   * lease's time.
    */
   readonly isUrgent?: boolean;
   /** Sends it once. `onOutcome` runs once, never before this has returned. */
@@ -250,9 +250,11 @@ export class Transport {
   /**
    * Chooses an endpoint for a stream and connects to it, in a single attempt.
    *
-   * @param options - `waitMillis` is how long connecting may take; `connectMillis` by default. `isBlind`
-   *   says that the responses do not name their cluster. `oldToken` is used without waiting for a new one.
-   * @throws {@link TransportError} if the endpoint cannot be reached. Charge the retry budget, then retry.
+   * @param options - `waitMillis` is how long connecting may take; `connectMillis` by default.
+   *   `isBlind` says that the responses do not name their cluster. `oldToken` is used without
+   *   waiting for a new one.
+   * @throws {@link TransportError} if the endpoint cannot be reached. Charge the retry budget, then
+   *   retry.
    */
   async prepareStream(
     path: string,
@@ -409,8 +411,8 @@ export class Transport {
       const { error, retry, isEndpointAtFault } = errorClass;
       if (isEndpointAtFault) this.endpoints.fail(endpoint);
       if (retry === "no") throw error;
-      // etcd refuses a certificate user's request that races with a change to any user. The request had no
-      // effect.
+      // etcd refuses a certificate user's request that races with a change to any user. The request
+      // had no effect.
       const isOvertaken = !this.hasUser && error.code === "auth-revision-old";
       if (outcome.kind === "failed" && retry === "refresh-token" && !isOvertaken) {
         refreshes += 1;
@@ -451,7 +453,10 @@ export class Transport {
     return isPaid || (leasesMillis < leftMillis && !signal.aborted);
   }
 
-  /** Waits for the decision between two clusters. @returns Undefined if the response is of the one chosen. */
+  /**
+   * Waits for the decision between two clusters.
+   * @returns Undefined if the response is of the one chosen.
+   */
   async #meetOther(
     { outgoing: { path, safety }, options, untilMillis }: Call<unknown>,
     endpoint: Endpoint,
@@ -486,8 +491,8 @@ export class Transport {
   }
 
   /**
-   * If no endpoint was ever reached, a wrong address is more likely than an outage. One that has not
-   * refused may be far away, and gets the time for all its handshakes.
+   * If no endpoint was ever reached, a wrong address is more likely than an outage. One that has
+   * not refused may be far away, and gets the time for all its handshakes.
    */
   #hopelessMillis({ options, beginMillis }: Call<unknown>): number {
     if (this.#hasConnected) return Infinity;
@@ -535,8 +540,8 @@ export class Transport {
   }
 
   /**
-   * Waits for the token. A deadline that the program has chosen includes this wait. The built-in one
-   * begins anew after it, since a login at a distant store takes as long as a call.
+   * Waits for the token. A deadline that the program has chosen includes this wait. The built-in
+   * one begins anew after it, since a login at a distant store takes as long as a call.
    */
   async #logIn(
     call: Call<unknown>,
@@ -566,8 +571,8 @@ export class Transport {
   }
 
   /**
-   * Connects to the endpoint that the call names, or else to any. A refused connection costs the server
-   * nothing, so the next endpoint is tried immediately, as part of the same attempt.
+   * Connects to the endpoint that the call names, or else to any. A refused connection costs the
+   * server nothing, so the next endpoint is tried immediately, as part of the same attempt.
    */
   async #connect(
     { endpoint: name }: Pick<TransportCallOptions, "endpoint">,

@@ -2,7 +2,10 @@ import { toError } from "../calls/classify-error.ts";
 import type { EtcdError } from "../errors.ts";
 import { statusCode } from "../calls/status-code.ts";
 
-/** After a failure to connect, callers get its reason for this long, without another attempt. @internal */
+/**
+ * After a failure to connect, callers get its reason for this long, without another attempt.
+ * @internal
+ */
 export const restMillis = 100;
 
 /** The TLS alerts by which a server refuses the client, and how we report them. */
@@ -28,7 +31,10 @@ const reasons: readonly (readonly [RegExp, string, TlsFailure?])[] = [
   ],
 ];
 
-/** Why TLS has failed: the server refuses the client's certificate or wants one, its own is not accepted, or it has no TLS. */
+/**
+ * Why TLS has failed: the server refuses the client's certificate or wants one, its own is not
+ * accepted, or it has no TLS.
+ */
 type TlsFailure = "client-certificate" | "server-certificate" | "no-tls";
 
 const tlsFailures = new WeakMap<Error, TlsFailure>();

@@ -74,7 +74,8 @@ export class EndpointSet {
 
   /**
    * Waits for a connection to the picked endpoint, or to one that was too slow before and has gone
-   * on connecting. Otherwise a client of distant members would move on before each of them is ready.
+   * on connecting. Otherwise a client of distant members would move on before each of them is
+   * ready.
    *
    * @param connect - Waits for one endpoint.
    * @returns Undefined if none is connected by the time that the picked one fails.

@@ -30,10 +30,11 @@ export const maxDialMillis = 20_000;
 /**
  * One server address with its own HTTP/2 connection.
  *
- * It tracks two kinds of trouble. After a failed call the endpoint is penalised: other endpoints are
- * preferred until the penalty ends or a call succeeds. And a connection may be silent: it is not established,
- * or a request gets no response while the server sends nothing else either. It may be dead or just slow. So a
- * spare connection is opened if the retry budget allows, and the first of the two to respond is kept.
+ * It tracks two kinds of trouble. After a failed call the endpoint is penalised: other endpoints
+ * are preferred until the penalty ends or a call succeeds. And a connection may be silent: it is
+ * not established, or a request gets no response while the server sends nothing else either. It may
+ * be dead or just slow. So a spare connection is opened if the retry budget allows, and the first
+ * of the two to respond is kept.
  * @internal
  */
 export class Endpoint {
@@ -58,7 +59,9 @@ export class Endpoint {
   #penaltyUntilMillis = 0;
   #failures = 0;
   #isClosed = false;
-  /** The connection whose cluster was last found to be the right one, and the epoch of that finding. */
+  /**
+   * The connection whose cluster was last found to be the right one, and the epoch of that finding.
+   */
   #checked:
     | {
         readonly channel: Channel;
@@ -110,7 +113,9 @@ export class Endpoint {
     return this.#penaltyUntilMillis;
   }
 
-  /** Whether the present connection is known to lead to the client's cluster; see `ClusterChoice`. */
+  /**
+   * Whether the present connection is known to lead to the client's cluster; see `ClusterChoice`.
+   */
   isCheckedIn(epoch: number): boolean {
     const checked = this.#checked;
     const channel = this.#channel;
@@ -206,7 +211,10 @@ export class Endpoint {
     return isUp;
   }
 
-  /** Connects for a write, which cannot be repeated: unlike `connect`, tests an idle connection first. */
+  /**
+   * Connects for a write, which cannot be repeated: unlike `connect`, tests an idle connection
+   * first.
+   */
   async connectTested(waitMillis: number, signal: AbortSignal | undefined): Promise<boolean> {
     const untilMillis = this.#now() + waitMillis;
     if (!(await this.connect(waitMillis, signal))) return false;
@@ -261,12 +269,12 @@ export class Endpoint {
   }
 
   /**
-   * Starts a new connection attempt and keeps the oldest one. The oldest attempt is the first to reach a
-   * distant server. The new one is the first to succeed after an outage, since TCP backs off between
-   * handshake retries. The attempt is charged to the retry budget, unless the last one is overdue or is known to have
-   * reached no server, or a lease is about to expire. A server that has accepted a connection is up but busy,
-   * and more handshakes would slow it further. A sole endpoint still gets one spare, since it may be a load
-   * balancer with a frozen member behind it.
+   * Starts a new connection attempt and keeps the oldest one. The oldest attempt is the first to
+   * reach a distant server. The new one is the first to succeed after an outage, since TCP backs
+   * off between handshake retries. The attempt is charged to the retry budget, unless the last one
+   * is overdue or is known to have reached no server, or a lease is about to expire. A server that
+   * has accepted a connection is up but busy, and more handshakes would slow it further. A sole
+   * endpoint still gets one spare, since it may be a load balancer with a frozen member behind it.
    */
   #redial(): void {
     const newest = this.#spare?.channel ?? (this.#options.endpoints.length > 1 && this.#channel);
@@ -307,7 +315,10 @@ export class Endpoint {
     this.#runtime.logger?.debug("Connection given up", { endpoint: this.name });
   }
 
-  /** Any response will do, also a late one. A server that does not know the health check is alive, too. */
+  /**
+   * Any response will do, also a late one. A server that does not know the health check is alive,
+   * too.
+   */
   async #testConnection(): Promise<void> {
     const { path, encodeRequest } = services.health.check;
     const settings = { headers: new Map<string, string>(), deadlineMillis: maxDialMillis };

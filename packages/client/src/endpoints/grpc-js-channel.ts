@@ -167,7 +167,10 @@ class GrpcJsChannel implements Channel {
     this.#ended.abort();
   }
 
-  /** grpc-js cannot ping once it is closed, and would then drop the open calls. So closing waits for them. */
+  /**
+   * grpc-js cannot ping once it is closed, and would then drop the open calls. So closing waits for
+   * them.
+   */
   #track(call: Pick<EventEmitter, "once">): void {
     this.#openCalls += 1;
     call.once("status", () => {
@@ -177,8 +180,8 @@ class GrpcJsChannel implements Channel {
   }
 
   /**
-   * After a refusal, grpc-js pauses before it connects again, whatever deadline a caller has. Only a
-   * new client has no such pause, so the caller's own back-off alone decides.
+   * After a refusal, grpc-js pauses before it connects again, whatever deadline a caller has. Only
+   * a new client has no such pause, so the caller's own back-off alone decides.
    */
   #endBackoff(): void {
     if (this.#refusedMillis === undefined || this.#isClosed) return;
@@ -291,7 +294,8 @@ function stateChange(
 /**
  * grpc-js keeps one connector for all reconnections, which would outlive a renewed certificate.
  *
- * @param ended - Ends the handshakes that are under way. grpc-js would leave them to a silent server, and they keep the process alive.
+ * @param ended - Ends the handshakes that are under way. grpc-js would leave them to a silent
+ *   server, and they keep the process alive.
  */
 function tlsCredentials(options: ResolvedOptions, ended: AbortSignal): grpc.ChannelCredentials {
   const current = followingTls(options.tls, fixedCredentials);

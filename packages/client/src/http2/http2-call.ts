@@ -1,4 +1,6 @@
-/** One gRPC call on a stream of HTTP/2: its messages, deadline and status (gRPC's PROTOCOL-HTTP2). */
+/**
+ * One gRPC call on a stream of HTTP/2: its messages, deadline and status (gRPC's PROTOCOL-HTTP2).
+ */
 import { constants, type ClientHttp2Stream, type IncomingHttpHeaders } from "node:http2";
 import { unescape } from "node:querystring";
 import type { Timer, Timers } from "@quorate/platform";
@@ -26,7 +28,10 @@ const codesOfHttp: ReadonlyMap<number, number> = new Map([
   ...[429, 502, 503, 504].map((status) => [status, statusCode.unavailable] as const),
 ]);
 
-/** One gRPC call on a stream of HTTP/2. The texts of its errors are those that `classifyError` knows. */
+/**
+ * One gRPC call on a stream of HTTP/2. The texts of its errors are those that `classifyError`
+ * knows.
+ */
 export class Http2Call {
   /** The call's stream; undefined once the call has ended. */
   #stream: ClientHttp2Stream | undefined;

@@ -1,8 +1,8 @@
 /**
  * {@link Channel} on `node:http2` alone, for programs that make very many small calls.
  *
- * grpc-js makes a system call for each message of a stream, and passes each call through five layers
- * for balancing and retries, which this client does itself. Hot: test/bench/discovery.
+ * grpc-js makes a system call for each message of a stream, and passes each call through five
+ * layers for balancing and retries, which this client does itself. Hot: test/bench/discovery.
  */
 import { isIP, connect as connectTcp, type Socket } from "node:net";
 import { connect as connectTls, createSecureContext, type SecureContext } from "node:tls";

@@ -109,8 +109,8 @@ export class Http2Connection {
   }
 
   /**
-   * Pings a silent server, and closes the connection if the ping gets no response, unless the whole store is
-   * slow.
+   * Pings a silent server, and closes the connection if the ping gets no response, unless the whole
+   * store is slow.
    */
   #watch(isPinged = false): void {
     const { keepaliveTimeMillis, keepaliveTimeoutMillis } = this.#options;

@@ -42,8 +42,8 @@ export interface StoreJudge {
 }
 
 /**
- * Connections tried per endpoint when looking for the client's cluster. The endpoint may be a load balancer,
- * or its cluster may be in an election.
+ * Connections tried per endpoint when looking for the client's cluster. The endpoint may be a load
+ * balancer, or its cluster may be in an election.
  */
 const searchAttempts = 5;
 const electionMillis = 1_000;
@@ -67,12 +67,13 @@ export class ClusterChoice {
     { refusal: Promise<string | undefined>; untilMillis: number }
   >();
   /**
-   * The clusters that the client has left for a recovered cluster, each with the generation of that recovery.
+   * The clusters that the client has left for a recovered cluster, each with the generation of that
+   * recovery.
    */
   readonly #superseded = new Map<bigint, number>();
   /**
-   * The highest generation that the client's cluster has reported. It is queried only if another cluster
-   * appears.
+   * The highest generation that the client's cluster has reported. It is queried only if another
+   * cluster appears.
    */
   #generation = 0;
   readonly #calls = new Set<ChannelCall>();
@@ -86,7 +87,10 @@ export class ClusterChoice {
     });
   }
 
-  /** @param listener - Must close its streams. With `isReplaced`, its state belongs to another cluster. */
+  /**
+   * @param listener - Must close its streams. With `isReplaced`, its state belongs to another
+   *   cluster.
+   */
   listen(listener: (isReplaced: boolean) => void, closed: AbortSignal): void {
     this.#listeners.add(listener);
     onAbort(closed, () => this.#listeners.delete(listener));
@@ -104,8 +108,8 @@ export class ClusterChoice {
   }
 
   /**
-   * Whether a response comes from the client's cluster. If not, this starts choosing between the two
-   * clusters.
+   * Whether a response comes from the client's cluster. If not, this starts choosing between the
+   * two clusters.
    */
   accepts(header: StoreState | undefined, endpoint: Endpoint): boolean {
     if (header === undefined) return true;
@@ -159,10 +163,12 @@ export class ClusterChoice {
   }
 
   /**
-   * Looks at all endpoints: for a second cluster, and for a recovery while the former cluster still serves.
+   * Looks at all endpoints: for a second cluster, and for a recovery while the former cluster still
+   * serves.
    *
-   * @param isAnew - Whether to ask on new connections, which a load balancer may lead elsewhere. Otherwise the
-   *   client's own are opened and asked, and a member is spared the handshake from then on.
+   * @param isAnew - Whether to ask on new connections, which a load balancer may lead elsewhere.
+   *   Otherwise the client's own are opened and asked, and a member is spared the handshake from
+   *   then on.
    */
   async survey(isAnew: boolean = true): Promise<void> {
     const ids = new Set<bigint>();
@@ -205,8 +211,8 @@ export class ClusterChoice {
       if (isClosed && judge !== undefined) return this.#object(this.#closedProblem(error));
     }
     const known = this.known.state;
-    // A server that does not reveal its cluster will refuse the call too, or name its cluster in the
-    // response.
+    // A server that does not reveal its cluster will refuse the call too, or name its cluster in
+    // the response.
     found ??= known;
     const isOther = isOtherCluster(found, known);
     this.#hasMetOther ||= isOther;
@@ -264,8 +270,8 @@ export class ClusterChoice {
   }
 
   /**
-   * Asks the members of the client's cluster for its generation, with or without a leader. Slow ones are
-   * skipped.
+   * Asks the members of the client's cluster for its generation, with or without a leader. Slow
+   * ones are skipped.
    */
   async #askGeneration({ clusterId }: StoreState): Promise<void> {
     const { endpoints, options, runtime, closedSignal } = this.#owner;
@@ -301,7 +307,10 @@ export class ClusterChoice {
     return isServed;
   }
 
-  /** Asks an endpoint for its cluster on the given connection, or else on a new one. @throws If it does not say. */
+  /**
+   * Asks an endpoint for its cluster on the given connection, or else on a new one.
+   * @throws If it does not say.
+   */
   async #visit(
     name: string,
     use: (probe: Probe, found: StoreState) => Promise<void> | void,

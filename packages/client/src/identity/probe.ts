@@ -11,7 +11,10 @@ import type { CallableMethod } from "../calls/method-safety.ts";
 import { statusCode } from "../calls/status-code.ts";
 
 const { auth, kv } = services;
-/** etcd holds a call until its log has reached the index in the token, which a new store may never do. */
+/**
+ * etcd holds a call until its log has reached the index in the token, which a new store may never
+ * do.
+ */
 const formerTokenMillis = 1_000;
 
 /** How a {@link Probe} reaches a server, and signs in. @internal */
@@ -28,7 +31,8 @@ export interface ProbeOptions {
 }
 
 /**
- * Queries the server behind one connection, which may belong to any cluster. It never fails over. @internal
+ * Queries the server behind one connection, which may belong to any cluster. It never fails over.
+ * @internal
  */
 export class Probe {
   readonly #options: ProbeOptions;
@@ -40,8 +44,8 @@ export class Probe {
   }
 
   /**
-   * The server's cluster and revision. Every user may run an empty transaction, and Quorate tells anybody
-   * whether it has users. Only etcd requires an unknown client to sign in.
+   * The server's cluster and revision. Every user may run an empty transaction, and Quorate tells
+   * anybody whether it has users. Only etcd requires an unknown client to sign in.
    */
   async identify(): Promise<StoreState | undefined> {
     const orElse =
@@ -60,7 +64,10 @@ export class Probe {
     return header;
   }
 
-  /** The server's report of its history, if any. @param isConfirmed - Whether a quorum must confirm it. */
+  /**
+   * The server's report of its history, if any.
+   * @param isConfirmed - Whether a quorum must confirm it.
+   */
   history(isConfirmed: boolean = false): Promise<HistoryResponse | undefined> {
     return ifStated(this.#send(services.history.get, { isConfirmed }, undefined));
   }
@@ -119,7 +126,9 @@ export class Probe {
 }
 
 /**
- * The result of a method of Quorate's own; undefined if the server lacks it, like etcd and older members. @internal
+ * The result of a method of Quorate's own; undefined if the server lacks it, like etcd and older
+ * members.
+ * @internal
  */
 export function ifStated<Response>(call: Promise<Response>): Promise<Response | undefined> {
   return call.catch((error: unknown) => {

@@ -23,7 +23,9 @@ export class RefusalAnnouncer {
     this.#own = own;
   }
 
-  /** Announces an error if it is a refusal. Members forget that after 30 s, so call it more often. */
+  /**
+   * Announces an error if it is a refusal. Members forget that after 30 s, so call it more often.
+   */
   async failed(error: unknown, signal: AbortSignal): Promise<void> {
     const reason = error instanceof EtcdError ? reasons.get(error.code) : undefined;
     if (reason !== undefined) await this.announce(reason, signal);

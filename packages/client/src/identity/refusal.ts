@@ -1,5 +1,6 @@
 /**
- * Explains errors that a retry cannot fix, by naming the missing permission and the command that grants it.
+ * Explains errors that a retry cannot fix, by naming the missing permission and the command that
+ * grants it.
  */
 import { X509Certificate } from "node:crypto";
 import { deferred, messageOf } from "@quorate/platform";
@@ -22,14 +23,20 @@ export interface Need {
   readonly doing: string;
   readonly access: "read" | "write";
   readonly prefixes: readonly string[];
-  /** The arguments of `quoratectl app add` that grant exactly these prefixes, if there is such a flag. */
+  /**
+   * The arguments of `quoratectl app add` that grant exactly these prefixes, if there is such a
+   * flag.
+   */
   readonly flag?: readonly string[] | undefined;
 }
 
 /** A first read that keeps failing is reported after this time, even without a logger. */
 const silenceMillis = 10_000;
 
-/** Whether the store refuses the client's user, or TLS fails because of the client's settings. @internal */
+/**
+ * Whether the store refuses the client's user, or TLS fails because of the client's settings.
+ * @internal
+ */
 export function isRefusal(error: unknown): boolean {
   const codes = ["permission-denied", "user-empty", "authentication-failed", "no-password-user"];
   return error instanceof ServerError
@@ -38,8 +45,9 @@ export function isRefusal(error: unknown): boolean {
 }
 
 /**
- * Gives an authentication or permission error a helpful message, and keeps its code. Other errors are
- * returned unchanged. @internal
+ * Gives an authentication or permission error a helpful message, and keeps its code. Other errors
+ * are returned unchanged.
+ * @internal
  */
 export function explainRefusal(error: unknown, client: Client, need: Need): unknown {
   if (!(error instanceof ServerError) || !isRefusal(error)) return error;
@@ -62,7 +70,10 @@ export function explainRefusal(error: unknown, client: Client, need: Need): unkn
   return Object.assign(new ServerError(error.code, message, error), { cause: error });
 }
 
-/** The permission that a request needs: the keys of its operations, each up to its last slash. @internal */
+/**
+ * The permission that a request needs: the keys of its operations, each up to its last slash.
+ * @internal
+ */
 export function needOf(request: unknown, isWrite: boolean, namespaceLength: number): Need {
   const keysOf = (value: unknown): readonly string[] =>
     Object.entries(Object(value)).flatMap(([name, each]) => {

@@ -17,7 +17,10 @@ import { readHistory } from "./store-history.ts";
 export interface StoreGuardOptions {
   /** Where the store is remembered. @default only in memory */
   readonly kept?: { readonly files: FileSystem; readonly directory: string } | undefined;
-  /** The name under which the doctor shows that the program refuses the store. @default it is not shown */
+  /**
+   * The name under which the doctor shows that the program refuses the store.
+   * @default it is not shown
+   */
   readonly own?: Omit<RefusedProgram, "reason">;
 }
 
@@ -27,24 +30,27 @@ const acceptAdvice = 'To accept the store as it is, run "quoratectl recover --ac
 const pollMillis = 5_000;
 const pollsPerSurvey = 6;
 /**
- * Only one survey in this many opens new connections, since handshakes are a large fleet's main cost to
- * members.
+ * Only one survey in this many opens new connections, since handshakes are a large fleet's main
+ * cost to members.
  */
 const surveysPerHandshake = 20;
-/** The saved revision may lag this far, since it only has to distinguish a wiped store from the known one. */
+/**
+ * The saved revision may lag this far, since it only has to distinguish a wiped store from the
+ * known one.
+ */
 const maxUnsavedRevisions = 1_000_000;
 
 /**
- * Once a program has seen users in its store, keeps it from using a store that has lost them, or whose
- * history was reset or rolled back without an operator's approval. All calls of the client and of its derived
- * clients then fail as in an outage, so the program keeps its state and admits nobody new. etcd reports no
- * history, so only its users are checked.
+ * Once a program has seen users in its store, keeps it from using a store that has lost them, or
+ * whose history was reset or rolled back without an operator's approval. All calls of the client
+ * and of its derived clients then fail as in an outage, so the program keeps its state and admits
+ * nobody new. etcd reports no history, so only its users are checked.
  */
 export class StoreGuard implements StoreJudge {
   readonly recalled: Promise<void>;
   /**
-   * The revision at which the program last saw its parts of the catalog change. After a restart, it takes no
-   * older rows from a member without a quorum.
+   * The revision at which the program last saw its parts of the catalog change. After a restart, it
+   * takes no older rows from a member without a quorum.
    */
   catalogRevision = 0;
   readonly #client: Client;
@@ -145,7 +151,8 @@ export class StoreGuard implements StoreJudge {
   }
 
   /**
-   * Reads when an operator last accepted a store that has enabled users since its connections were checked.
+   * Reads when an operator last accepted a store that has enabled users since its connections were
+   * checked.
    */
   async noteHistory(signal: AbortSignal | undefined): Promise<void> {
     const { clusterId } = this.#choice.known.state;
@@ -215,7 +222,10 @@ export class StoreGuard implements StoreJudge {
     }
   }
 
-  /** @param catalogRevision - Given only at each poll and at the end, since it may change all the time. */
+  /**
+   * @param catalogRevision - Given only at each poll and at the end, since it may change all the
+   *   time.
+   */
   #save(catalogRevision = this.#saved.catalogRevision): void {
     const { kept } = this.#options;
     const path = this.#path;
@@ -288,7 +298,8 @@ async function usersOf(calls: {
     if (!["unimplemented", "permission-denied", "user-empty"].includes(String(codeOf(error))))
       throw error;
   }
-  // etcd 3.4 has no status, and 3.5 tells it only to root. An attempt to sign in shows whether there are users.
+  // etcd 3.4 has no status, and 3.5 tells it only to root. An attempt to sign in shows whether
+  // there are users.
   const code = await calls.signIn({ name: "", password: "" }).catch(codeOf);
   if (code === "auth-not-enabled") return undefined;
   if (code === "authentication-failed") return "some";

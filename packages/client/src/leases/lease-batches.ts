@@ -3,7 +3,10 @@ import { maxGrantedLeases } from "@quorate/api/internal";
 import type { Client } from "../client.ts";
 import { ifStated } from "../identity/probe.ts";
 
-/** Grants leases with one call of `Catalog.Grant` if they are asked for at the same moment. None waits for others. */
+/**
+ * Grants leases with one call of `Catalog.Grant` if they are asked for at the same moment. None
+ * waits for others.
+ */
 export class LeaseBatches {
   readonly #client: Client;
   #ttls: number[] = [];

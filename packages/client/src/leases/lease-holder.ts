@@ -50,7 +50,10 @@ export interface Lease extends AsyncDisposable {
    * @throws The store's error. The client then retries in the background until it is closed.
    */
   revoke(options?: CallOptions): Promise<void>;
-  /** Makes the client revoke the lease in the background if no renewal is confirmed in time. @internal */
+  /**
+   * Makes the client revoke the lease in the background if no renewal is confirmed in time.
+   * @internal
+   */
   revokeWhenLost?(): void;
 }
 
@@ -256,8 +259,8 @@ export class LeaseHolder implements Lease, KeptLease {
     this.#ignoreClosing();
     this.#trial?.resolve();
     if (reason === "deadline" && this.#revokesWhenLost) {
-      // The holder may need the safety margin to stop its work, so do not revoke before the promised TTL is
-      // over.
+      // The holder may need the safety margin to stop its work, so do not revoke before the
+      // promised TTL is over.
       const endMillis = this.#sentMillis + this.#ttlSeconds * 1_000;
       const leftMillis = endMillis - this.#dependencies.runtime.clock.monotonicMillis();
       this.#dependencies.revoker.add(this.id, Math.max(0, leftMillis));

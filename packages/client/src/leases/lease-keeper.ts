@@ -2,9 +2,9 @@
  * Renews all held leases of a client, usually over one LeaseKeepAlive stream.
  *
  * Each lease is renewed a third of its TTL after its last renewal was sent. If the response takes
- * longer than a sixth of the TTL, the lease is renewed again, on the same stream and on a new one to
- * another endpoint. Every response counts, and the stream that responds first is kept. With a TTL of
- * 12 s:
+ * longer than a sixth of the TTL, the lease is renewed again, on the same stream and on a new one
+ * to another endpoint. Every response counts, and the stream that responds first is kept. With a
+ * TTL of 12 s:
  *
  *           a member that is silent               a member whose responses take 3 s
  *   0 s     renewed                               renewed
@@ -180,8 +180,8 @@ export class LeaseKeeper {
       endpoint: endpoint.name,
     });
     const isRefused = errorClass.retry === "refresh-token";
-    // A restarted member refuses the token of a new stream, but other members still accept it. The next
-    // stream uses one of them during the login, which takes more round trips than a renewal.
+    // A restarted member refuses the token of a new stream, but other members still accept it. The
+    // next stream uses one of them during the login, which takes more round trips than a renewal.
     const isLatest = token !== undefined && token === this.#transport.token;
     const isForgotten = isRefused && isLatest && stream.heardMillis === -Infinity;
     if (isForgotten) this.#oldToken = token;
@@ -258,7 +258,10 @@ export class LeaseKeeper {
   }
 }
 
-/** How long a stream may be silent before another one is opened. Longer if responses are usually slow. */
+/**
+ * How long a stream may be silent before another one is opened. Longer if responses are usually
+ * slow.
+ */
 function patienceMillis({ lease, usualMillis }: Entry, sinceMillis: number): number {
   const ttlMillis = lease.ttlSeconds * 1_000;
   return Math.max(

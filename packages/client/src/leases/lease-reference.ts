@@ -1,8 +1,8 @@
 import { InvalidArgumentError } from "../errors.ts";
 
 /**
- * Names a lease: its id, also as the decimal text that JSON has, or anything that has one, such as a
- * held lease, a grant, a session or a registration.
+ * Names a lease: its id, also as the decimal text that JSON has, or anything that has one, such as
+ * a held lease, a grant, a session or a registration.
  */
 export type LeaseReference =
   | bigint

@@ -8,8 +8,8 @@ import type { Transport } from "../calls/transport.ts";
 const pauseMillis = 100;
 
 /**
- * Revokes leases as soon as the store is available. After an outage the store resets every lease to its full
- * TTL, so the keys of an abandoned lease would block locks and elections for that long.
+ * Revokes leases as soon as the store is available. After an outage the store resets every lease to
+ * its full TTL, so the keys of an abandoned lease would block locks and elections for that long.
  * @internal
  */
 export class LeaseRevoker {
@@ -22,7 +22,10 @@ export class LeaseRevoker {
     this.#revoke = revoke;
   }
 
-  /** Revokes after the delay, and retries until the call succeeds or is refused, or the client is closed. */
+  /**
+   * Revokes after the delay, and retries until the call succeeds or is refused, or the client is
+   * closed.
+   */
   add(id: bigint, delayMillis: number): void {
     if (this.#pending.has(id)) return;
     const own = new AbortController();

@@ -1,13 +1,13 @@
 /**
  * Follows parts of a catalog over `quoratepb.Catalog`, as a `Mirror` follows a range.
  *
- * A new stream sends the digest of each part's rows, so the member resends only the parts that have changed.
- * Those are applied together once all are complete, so the rows are always at one revision. They also wait
- * for a quorum to confirm them, unless no quorum can be found. No member sends rows older than the client
- * already has, or had before a restart.
+ * A new stream sends the digest of each part's rows, so the member resends only the parts that have
+ * changed. Those are applied together once all are complete, so the rows are always at one
+ * revision. They also wait for a quorum to confirm them, unless no quorum can be found. No member
+ * sends rows older than the client already has, or had before a restart.
  *
- * A *probe* requests that confirmation and also renews leases, so an idle agent sends one message every two
- * seconds.
+ * A *probe* requests that confirmation and also renews leases, so an idle agent sends one message
+ * every two seconds.
  */
 import {
   decodeKeyValue,
@@ -43,7 +43,8 @@ export interface CarriedLeases {
   /** The leases to renew with the next probe. */
   take(): readonly bigint[];
   /**
-   * @param ttlSeconds - 0 if the lease is gone; undefined if the probe failed, so the renewal is due again.
+   * @param ttlSeconds - 0 if the lease is gone; undefined if the probe failed, so the renewal is
+   *   due again.
    */
   onRenewed(lease: bigint, ttlSeconds: number | undefined): void;
 }
@@ -58,7 +59,10 @@ interface Part {
 
 /** A response, with the parts that its changes were meant for. */
 type Received = Pick<FollowResponse, "header" | "probe"> & {
-  /** When the response's probe was sent, on the monotonic clock; undefined if it responds to no probe. */
+  /**
+   * When the response's probe was sent, on the monotonic clock; undefined if it responds to no
+   * probe.
+   */
   readonly askedMillis: number | undefined;
   readonly changes: readonly (readonly [Part, PartChange])[];
 };
@@ -67,7 +71,10 @@ type Received = Pick<FollowResponse, "header" | "probe"> & {
 const verifyMillis = 2_000;
 /** How long a wait for a revision expects a change, before it asks for the stream's progress. */
 const progressMillis = 50;
-/** While this many probes are in flight, the next one waits. It then replaces all probes that became due. */
+/**
+ * While this many probes are in flight, the next one waits. It then replaces all probes that became
+ * due.
+ */
 const maxOpenProbes = 2;
 /** A new stream lists its parts in requests of about this size. */
 const requestBytes = 64 * 1024;
@@ -86,12 +93,15 @@ export class PartFollower {
   readonly #closed: LinkedSignal;
   readonly #parts = new Map<string, Part>();
   /**
-   * For each part, the add requests that await their first response. Until then, changes belong to an earlier
-   * add.
+   * For each part, the add requests that await their first response. Until then, changes belong to
+   * an earlier add.
    */
   readonly #adding = new Map<string, number>();
   readonly #waiters = new Set<() => void>();
-  /** The parts that a new stream has yet to complete, and its responses so far; undefined once it has caught up. */
+  /**
+   * The parts that a new stream has yet to complete, and its responses so far; undefined once it
+   * has caught up.
+   */
   #resuming:
     | { readonly awaited: Set<string>; readonly responses: Received[]; isTrusted: boolean }
     | undefined;
@@ -105,8 +115,8 @@ export class PartFollower {
   #soon: Timer | undefined;
   #routine: Timer | undefined;
   /**
-   * The shortest TTL that a probe has renewed. Short leases need more frequent probes and an earlier
-   * failover.
+   * The shortest TTL that a probe has renewed. Short leases need more frequent probes and an
+   * earlier failover.
    */
   #ttlMillis = Infinity;
 
@@ -176,7 +186,10 @@ export class PartFollower {
     for (const table of this.#tables) table.commit(this.revision, false);
   }
 
-  /** Waits until the rows hold all changes up to a revision. @returns False if the signal aborted first. */
+  /**
+   * Waits until the rows hold all changes up to a revision.
+   * @returns False if the signal aborted first.
+   */
   async waitFor(revision: number, signal?: AbortSignal): Promise<boolean> {
     if (this.revision >= revision) return true;
     const timer = this.#client.runtime.timers.setTimer(progressMillis, () => this.probe("urgent"));
@@ -185,7 +198,10 @@ export class PartFollower {
     return isThere;
   }
 
-  /** Waits until the rows hold all changes that were made before this call. @returns As {@link waitFor}. */
+  /**
+   * Waits until the rows hold all changes that were made before this call.
+   * @returns As {@link waitFor}.
+   */
   sync({ signal }: { readonly signal?: AbortSignal | undefined }): Promise<boolean> {
     const earlier = this.#lastProbe;
     this.probe("urgent");
@@ -295,8 +311,8 @@ export class PartFollower {
   }
 
   /**
-   * Applies a new stream's responses once they are complete, and a quorum has confirmed them or cannot be
-   * found.
+   * Applies a new stream's responses once they are complete, and a quorum has confirmed them or
+   * cannot be found.
    */
   #catchUp(isTrusted: boolean): void {
     if (this.#resuming === undefined) return;

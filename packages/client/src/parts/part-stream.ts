@@ -1,9 +1,10 @@
 /**
  * Keeps one stream of `Catalog.Follow` open, at any member.
  *
- * If a stream's probes are not confirmed, its member may be frozen or partitioned. But the whole store may
- * also be slow or leaderless, and then a new stream would only add load. So the stream stays open while one
- * read looks for a quorum through the other members, and moves only when that read succeeds.
+ * If a stream's probes are not confirmed, its member may be frozen or partitioned. But the whole
+ * store may also be slow or leaderless, and then a new stream would only add load. So the stream
+ * stays open while one read looks for a quorum through the other members, and moves only when that
+ * read succeeds.
  */
 import { type FollowRequestInit, type FollowResponse, services } from "@quorate/api";
 import { deferred, LinkedSignal, type Timer } from "@quorate/platform";
@@ -33,8 +34,8 @@ interface OpenPartStream {
   readonly endpoint: Endpoint;
   readonly giveUp: (why: string) => void;
   /**
-   * Whether the stream's last probe was confirmed. Only then does a change prove that the member has a
-   * quorum.
+   * Whether the stream's last probe was confirmed. Only then does a change prove that the member
+   * has a quorum.
    */
   isConfirmed: boolean;
   /** Whether it was given up because its member is silent. */
@@ -42,7 +43,9 @@ interface OpenPartStream {
 }
 
 const { follow } = services.catalog;
-/** How often the wait for a response is doubled: a member may first have to read a large catalog. */
+/**
+ * How often the wait for a response is doubled: a member may first have to read a large catalog.
+ */
 const maxDoublings = 3;
 /** How long the other members have to confirm a read before stale rows are used. */
 const staleMillis = 1_000;
@@ -81,8 +84,8 @@ export class PartStream {
   }
 
   /**
-   * Sends a request if a stream is open. Otherwise it is dropped: a new stream requests all wanted parts
-   * anyway.
+   * Sends a request if a stream is open. Otherwise it is dropped: a new stream requests all wanted
+   * parts anyway.
    */
   write(request: FollowRequestInit): void {
     this.#open?.call.write(follow.encodeRequest(request));
@@ -206,7 +209,8 @@ export class PartStream {
       this.isStale = true;
       this.#listener.onStale();
     });
-    // With several endpoints, a whole fleet must not open new connections because of one slow member.
+    // With several endpoints, a whole fleet must not open new connections because of one slow
+    // member.
     if (transport.endpoints.size === 1) open.endpoint.noteSilence(this.#waitingMillis);
     transport.endpoints.fail(open.endpoint);
     const request = { key: this.#key, countOnly: true };

@@ -5,11 +5,18 @@ import type { MirrorChange, MirrorUpdate } from "../watches/mirror.ts";
 /** A key that parts have. */
 interface Entry {
   holders: number;
-  /** The checksum of the encoded pair. A revision would not do: a restored store may give it to another write. */
+  /**
+   * The checksum of the encoded pair. A revision would not do: a restored store may give it to
+   * another write.
+   */
   checksum: number;
 }
 
-/** The rows below one prefix that any followed part has. Parts overlap, and a row stays while one has it. @internal */
+/**
+ * The rows below one prefix that any followed part has. Parts overlap, and a row stays while one
+ * has it.
+ * @internal
+ */
 export class PartTable<Row> {
   readonly prefix: string;
   readonly rows: Map<string, Row> = new Map();

@@ -311,7 +311,9 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
     }
   }
 
-  /** Asks until the store responds. Reading all rows again would add to the load of a busy store. */
+  /**
+   * Asks until the store responds. Reading all rows again would add to the load of a busy store.
+   */
   async #isSameHistory(breaks: number): Promise<boolean> {
     const { signal } = this.#closed;
     const { timers, random } = this.#client.runtime;
@@ -410,7 +412,10 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
   }
 }
 
-/** Keys that are not UTF-8 could have the same text, so their bytes are appended in hexadecimal. @internal */
+/**
+ * Keys that are not UTF-8 could have the same text, so their bytes are appended in hexadecimal.
+ * @internal
+ */
 export function keyOf(kv: KeyValue): string {
   const text = kv.keyText();
   const isText = !text.includes("\uFFFD") || isUtf8(kv.key);

@@ -50,7 +50,8 @@ export function outlineAfter(before: RangeOutline, events: readonly WatchEvent[]
 }
 
 /**
- * Compares an outline with the store. The store scans the range once, and sends at most three pairs.
+ * Compares an outline with the store. The store scans the range once, and sends at most three
+ * pairs.
  *
  * @param options - `revision` is that of the comparison; by default the present one.
  * @returns The revision at which they agree; undefined if they differ, or if the store does not

@@ -68,7 +68,9 @@ export class WatchAge {
     return this.#revision;
   }
 
-  /** Whether the watch has had a break, or was given up, since the store agreed with the picture. */
+  /**
+   * Whether the watch has had a break, or was given up, since the store agreed with the picture.
+   */
   get isInDoubt(): boolean {
     return this.#watcher?.breaks !== this.#checkedBreaks;
   }
@@ -119,7 +121,9 @@ export class WatchAge {
     return agreed !== undefined;
   }
 
-  /** Asks at an interval until the signal aborts. A slow response does not hold up the next request. */
+  /**
+   * Asks at an interval until the signal aborts. A slow response does not hold up the next request.
+   */
   async keepAsking(signal: AbortSignal, intervalMillis: number = 2_000): Promise<void> {
     const { runtime, closed } = this.#client;
     const ask = (): Promise<boolean> =>

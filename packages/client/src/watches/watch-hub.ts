@@ -149,9 +149,9 @@ export class WatchHub {
   }
 
   /**
-   * Another member has confirmed changes that the stream lacks. If it stays silent, the watchers move
-   * on without waiting for keepalive. Each further stream gets longer, so that a large response on a
-   * slow link arrives in the end.
+   * Another member has confirmed changes that the stream lacks. If it stays silent, the watchers
+   * move on without waiting for keepalive. Each further stream gets longer, so that a large
+   * response on a slow link arrives in the end.
    */
   noteBehind(): void {
     const { responseTimes, endpoints, runtime } = this.#transport;
@@ -181,8 +181,8 @@ export class WatchHub {
       // If we closed the stream ourselves, nothing failed: watchers added since need not wait.
       isFirstTry = this.#stream?.isClosing === true;
       this.#dropStream();
-      // Once a watch has been accepted, a store that has lost its users counts as unavailable until they are
-      // back.
+      // Once a watch has been accepted, a store that has lost its users counts as unavailable until
+      // they are back.
       if (error !== undefined && !(this.#hasWatched && isAwaitingUsers(error))) this.#endAll(error);
     }
     this.#isRunning = false;

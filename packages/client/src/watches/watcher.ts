@@ -26,8 +26,9 @@ export interface WatchOptions {
   /** Ends the watch: iteration then throws. @default none */
   readonly signal?: AbortSignal;
   /**
-   * Whether to report with a batch that the watch has resumed after a break. The store may have been
-   * restored meanwhile, so a follower must check what it knows. @default false
+   * Whether to report with a batch that the watch has resumed after a break. The store may have
+   * been restored meanwhile, so a follower must check what it knows.
+   * @default false
    * @internal
    */
   readonly resumptions?: boolean;

@@ -8,7 +8,10 @@ export interface AccessButtonProps<Change> extends Omit<DialogButtonProps, "onCo
   changeOf(field: (name: string) => string): Change;
 }
 
-/** A button with a dialog that posts a change. It asks for the user's password if the change ends the session. */
+/**
+ * A button with a dialog that posts a change. It asks for the user's password if the change ends
+ * the session.
+ */
 export function AccessButton<Result>(
   props: AccessButtonProps<object> & { path: string; onDone(result: Result): void },
 ): VNode {

@@ -32,8 +32,8 @@ interface ReviewProps {
 }
 
 /**
- * Shows a dry run of proposed rules, and applies them. Suggestions are checked together, and an alert can
- * need two of them, so the dry run judges exactly those that were chosen.
+ * Shows a dry run of proposed rules, and applies them. Suggestions are checked together, and an
+ * alert can need two of them, so the dry run judges exactly those that were chosen.
  */
 export function AdviceReview({ proposal, readers, onDone, onClose }: ReviewProps): VNode {
   const review = useAction<ReviewedRules>();

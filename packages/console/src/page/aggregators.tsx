@@ -1,4 +1,7 @@
-/** The page "Aggregators": the way of the samples from senders to receivers, and the programs along it. */
+/**
+ * The page "Aggregators": the way of the samples from senders to receivers, and the programs along
+ * it.
+ */
 import type { VNode } from "preact";
 import type { AggregatorView, RouterView } from "../api.ts";
 import { numberText } from "./format.ts";

@@ -116,7 +116,8 @@ function Members(): VNode {
         const hasLeader = members.some(({ state }) => state === "leader" || state === "follower");
         const { metrics } = leader ?? members.find((each) => each.metrics) ?? {};
         const isUnknown = metrics === undefined || hasLeader;
-        // A browser that came through `quoratectl console` or a proxy may lack a certificate or a route.
+        // A browser that came through `quoratectl console` or a proxy may lack a certificate or a
+        // route.
         const isDirect = members.some(({ clientUrls }) =>
           clientUrls.some((url) => URL.parse(url)?.origin === location.origin),
         );

@@ -11,8 +11,8 @@ addEventListener("beforeunload", (event) => {
 export type DraftState<Draft> = readonly [Draft | undefined, (draft: Draft | undefined) => void];
 
 /**
- * Creates the hook for one kind of draft. Drafts are stored under the name of the key or namespace that
- * they edit.
+ * Creates the hook for one kind of draft. Drafts are stored under the name of the key or namespace
+ * that they edit.
  */
 export function draftHook<Draft>(): (name: string) => DraftState<Draft> {
   const drafts = new Map<string, Draft>();
@@ -28,7 +28,9 @@ export function draftHook<Draft>(): (name: string) => DraftState<Draft> {
   };
 }
 
-/** Discards all drafts and reloads the page, so that the next user sees nothing of the previous one. */
+/**
+ * Discards all drafts and reloads the page, so that the next user sees nothing of the previous one.
+ */
 export function reloadWithoutDrafts(): void {
   for (const drafts of kinds) drafts.clear();
   location.reload();

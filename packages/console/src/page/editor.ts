@@ -1,9 +1,9 @@
 /**
- * The text editor for rules, on CodeMirror. It is a file of its own in the site, which only the page "Rules"
- * loads.
+ * The text editor for rules, on CodeMirror. It is a file of its own in the site, which only the
+ * page "Rules" loads.
  *
- * It lives in a shadow root. There CodeMirror adopts style sheets, where it would otherwise add a `<style>`
- * element, which the content security policy forbids.
+ * It lives in a shadow root. There CodeMirror adopts style sheets, where it would otherwise add a
+ * `<style>` element, which the content security policy forbids.
  */
 import { acceptCompletion, autocompletion } from "@codemirror/autocomplete";
 import { defaultKeymap, history, historyKeymap } from "@codemirror/commands";
@@ -83,8 +83,8 @@ const theme = EditorView.theme({
 });
 
 /**
- * Replaces a selection with typed text. If Chromium did that, it would try to keep the colours with an inline
- * style, and report a breach of the content security policy.
+ * Replaces a selection with typed text. If Chromium did that, it would try to keep the colours with
+ * an inline style, and report a breach of the content security policy.
  */
 const typingOver = EditorView.domEventHandlers({
   beforeinput({ inputType, data: insert }, view) {
@@ -97,7 +97,10 @@ const typingOver = EditorView.domEventHandlers({
   },
 });
 
-/** The editor learns of a new selection a moment after the browser, which has only the visible lines. */
+/**
+ * The editor learns of a new selection a moment after the browser, which has only the visible
+ * lines.
+ */
 function selectedIn(view: EditorView): { readonly from: number; readonly to: number } {
   const { main } = view.state.selection;
   const root: Node & { getSelection?: () => Selection | null } = view.root;

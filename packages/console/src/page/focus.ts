@@ -1,6 +1,7 @@
 /**
- * Keeps the keyboard's place when the focused element is removed, as a dialog is after its change. The
- * focus goes to what had it last outside a dialog; if that is gone too, to the nearest element around it.
+ * Keeps the keyboard's place when the focused element is removed, as a dialog is after its change.
+ * The focus goes to what had it last outside a dialog; if that is gone too, to the nearest element
+ * around it.
  */
 export function keepFocus(): void {
   let last: HTMLElement | undefined;

@@ -58,10 +58,15 @@ export function timeText(millis: number): string {
   return dateText(millis).replace(/.* (.*):.*/, "$1Z");
 }
 
-/** The longest usual time between two scrapes or windows. A shorter look can miss a burst, or see nothing else. */
+/**
+ * The longest usual time between two scrapes or windows. A shorter look can miss a burst, or see
+ * nothing else.
+ */
 const burstGapMillis = 60_000;
 
-/** Formats the increase per second of a counter's readings; a dash until they are enough to tell it. */
+/**
+ * Formats the increase per second of a counter's readings; a dash until they are enough to tell it.
+ */
 export function rateText(all: readonly (readonly [millis: number, value: number])[]): string {
   // Between the first and the last increase lie whole bursts, so the rate does not swing with them.
   const rises = all.filter(([, value], at) => value > (all[at - 1]?.[1] ?? Infinity));

@@ -189,8 +189,8 @@ export function sumOf(counts: HealthCounts): number {
 }
 
 /**
- * Shortens a check's output. That of an HTTP check begins with its URL, which would leave no room for
- * the reason.
+ * Shortens a check's output. That of an HTTP check begins with its URL, which would leave no room
+ * for the reason.
  */
 export function briefOf(output: string): string {
   return output.replace(/^HTTP [A-Z]+ \S+: (.*?) Output: ?/, "$1: ").replace(/: $/, "");

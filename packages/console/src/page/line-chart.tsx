@@ -2,7 +2,10 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { numberText, timeText } from "./format.ts";
 
-/** One line of a chart. It has a value for each of the chart's times, and a gap where that is undefined. */
+/**
+ * One line of a chart. It has a value for each of the chart's times, and a gap where that is
+ * undefined.
+ */
 export interface Line {
   readonly name: string;
   readonly values: readonly (number | undefined)[];

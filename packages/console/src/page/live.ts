@@ -19,19 +19,25 @@ export interface Live<Data> {
 export interface PollOptions {
   /** The pause between two requests. @default 1500 */
   readonly pauseMillis?: number;
-  /** Whether a request scans the store. The pause then grows with the response time, to limit the load. */
+  /**
+   * Whether a request scans the store. The pause then grows with the response time, to limit the
+   * load.
+   */
   readonly isScan?: boolean;
 }
 
 const scanFactor = 6;
 const scanPauseMillisMax = 30_000;
 const lateMillis = 5_000;
-/** Time limit for a response. A page needs up to 25 round trips to the store, which may be a second each. */
+/**
+ * Time limit for a response. A page needs up to 25 round trips to the store, which may be a second
+ * each.
+ */
 const responseMillis = 60_000;
 
 /**
- * Polls a URL while the tab is visible. If only the URL's parameters change, the old data stay until the
- * new have arrived.
+ * Polls a URL while the tab is visible. If only the URL's parameters change, the old data stay
+ * until the new have arrived.
  */
 export function useLive<Data>(
   url: string,

@@ -46,7 +46,8 @@ export function OverviewPage(): VNode {
   const counts = fresh(series);
   const failing =
     catalog?.items.filter(({ counts: { critical, warning } }) => critical + warning > 0) ?? [];
-  // The doctor's findings are older than the figures, and leave out services that still get traffic.
+  // The doctor's findings are older than the figures, and leave out services that still get
+  // traffic.
   const isTroubled =
     failing.length > 0 ||
     (hosts !== undefined && hosts.counts.critical + hosts.counts.warning > 0) ||

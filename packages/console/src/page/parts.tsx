@@ -23,7 +23,9 @@ function useTitle(part: keyof typeof titleParts, text: string): void {
   }, [text]);
 }
 
-/** Names the cluster, also in the window's title. Its id tells apart clusters with equal members. */
+/**
+ * Names the cluster, also in the window's title. Its id tells apart clusters with equal members.
+ */
 export function ClusterName(): VNode {
   const { data } = useLive<ClusterIdentity>("identity", { pauseMillis: 15_000 });
   const names = data?.memberNames.join(", ");
@@ -148,8 +150,8 @@ export function Empty({
 }
 
 /**
- * A table. A heading that begins with `>` is right-aligned. On a narrow screen the table scrolls sideways,
- * unless it `stacks`: then each row is a block, and its cells carry their headings.
+ * A table. A heading that begins with `>` is right-aligned. On a narrow screen the table scrolls
+ * sideways, unless it `stacks`: then each row is a block, and its cells carry their headings.
  */
 export function Table({
   label,
@@ -400,8 +402,8 @@ export function Tags({ tags }: { tags: readonly string[] }): VNode {
 }
 
 /**
- * A form that is handled in the page instead of being submitted. The handler can get each field's text
- * by its name.
+ * A form that is handled in the page instead of being submitted. The handler can get each field's
+ * text by its name.
  */
 export function Form({
   onSubmit,

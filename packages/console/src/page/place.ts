@@ -1,6 +1,6 @@
 /**
- * The current page and its parameters. They are kept in the URL's fragment, so that every view has a
- * link that works behind any proxy.
+ * The current page and its parameters. They are kept in the URL's fragment, so that every view has
+ * a link that works behind any proxy.
  */
 import { useEffect, useState } from "preact/hooks";
 import { type Parameters, withQuery } from "./requests.ts";

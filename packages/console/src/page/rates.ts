@@ -6,7 +6,10 @@ import type { Live } from "./live.ts";
 /** A counter's name and value. */
 export type Counter = readonly [name: string, value: number | undefined];
 
-/** Samples come in bursts, one for each scrape or window. A rate covers this long, once the page has been open for it. */
+/**
+ * Samples come in bursts, one for each scrape or window. A rate covers this long, once the page has
+ * been open for it.
+ */
 const rangeMillis = 120_000;
 
 /** Returns a function that formats a counter's increase per second. */

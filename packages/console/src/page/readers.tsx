@@ -1,4 +1,7 @@
-/** The dashboards and alerts that read the metrics, their conflicts with rules, and the settings of advice. */
+/**
+ * The dashboards and alerts that read the metrics, their conflicts with rules, and the settings of
+ * advice.
+ */
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import type { Costs, ReadersView } from "../api.ts";

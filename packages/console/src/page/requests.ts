@@ -53,7 +53,8 @@ export async function postAccessChange<Result>(
   try {
     return await post(path, { ...body, ownPassword });
   } finally {
-    // If this fails, as for a user who has changed its own password, the next request shows the form.
+    // If this fails, as for a user who has changed its own password, the next request shows the
+    // form.
     await signIn(user, ownPassword).catch(() => undefined);
     isRenewing = false;
   }
@@ -88,7 +89,8 @@ export function post<Result>(
 }
 
 /**
- * Saves a file of the API, once all of it has arrived. A plain link could not carry the user's token.
+ * Saves a file of the API, once all of it has arrived. A plain link could not carry the user's
+ * token.
  *
  * @param onProgress - Called with the number of bytes so far.
  * @returns The file's name.

@@ -1,6 +1,7 @@
 /**
- * Completes the keys and values of a rule file from its JSON schema, and the names of metrics and labels
- * from the series that have arrived. It goes by indentation, because half-typed YAML has no useful tree.
+ * Completes the keys and values of a rule file from its JSON schema, and the names of metrics and
+ * labels from the series that have arrived. It goes by indentation, because half-typed YAML has no
+ * useful tree.
  */
 import type { Completion, CompletionContext, CompletionResult } from "@codemirror/autocomplete";
 import type { MetricLabels } from "../api.ts";

@@ -1,4 +1,7 @@
-/** The page "Savings": what the rules save of the series that arrive, and which rules would save more. */
+/**
+ * The page "Savings": what the rules save of the series that arrive, and which rules would save
+ * more.
+ */
 import type { SeriesCounts } from "@quorate/placement/internal";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
@@ -159,8 +162,8 @@ export function SavingsFigure(props: {
 }
 
 /**
- * The series that arrive, by the aggregators' live count if the user may read it, and those that remain. Only
- * the series of the sample are known to be saved.
+ * The series that arrive, by the aggregators' live count if the user may read it, and those that
+ * remain. Only the series of the sample are known to be saved.
  */
 function totalsOf(costs: Costs, active: number | undefined): Pick<Costs, "series" | "stored"> {
   const series = active || costs.series;

@@ -51,7 +51,10 @@ export function SeriesHistory({ onReview }: Reviewing): VNode | null {
   );
 }
 
-/** The lines of the metrics or groups with the highest peaks, so that a past explosion stays visible. */
+/**
+ * The lines of the metrics or groups with the highest peaks, so that a past explosion stays
+ * visible.
+ */
 function linesOf({ history }: SeriesCounts, view: View): readonly Line[] {
   if (view === "total")
     return [{ name: "all series", values: history.map(({ series }) => series) }];

@@ -1,4 +1,7 @@
-/** The tab "History" of a service: a timeline for each check that has changed, and the changes as a list. */
+/**
+ * The tab "History" of a service: a timeline for each check that has changed, and the changes as a
+ * list.
+ */
 import type { VNode } from "preact";
 import type { ChangeView, ServicePage } from "../api.ts";
 import { dateText, durationText } from "./format.ts";
@@ -121,8 +124,8 @@ function Timeline({ history }: { history: readonly ChangeView[] }): VNode | null
 }
 
 /**
- * The periods of the checks that changed last, sorted by node and instance. A period lasts until the check's next change, or
- * the removal of its instance.
+ * The periods of the checks that changed last, sorted by node and instance. A period lasts until
+ * the check's next change, or the removal of its instance.
  *
  * @param history - The changes, the newest first.
  */

@@ -9,8 +9,8 @@ export type ValueForm = "text" | "json" | "hex";
 export interface Value {
   readonly bytes: Uint8Array;
   /**
-   * The decoded value; undefined unless it is UTF-8 without control characters other than tabs and line
-   * ends.
+   * The decoded value; undefined unless it is UTF-8 without control characters other than tabs and
+   * line ends.
    */
   readonly text: string | undefined;
 }
@@ -102,7 +102,10 @@ function isJson(text: string): boolean {
   }
 }
 
-/** Indents JSON by changing only white space. Parsing would round large numbers and drop duplicate names. */
+/**
+ * Indents JSON by changing only white space. Parsing would round large numbers and drop duplicate
+ * names.
+ */
 function indented(json: string): string {
   let depth = 0;
   const lineEnd = (change: number): string => `\n${"  ".repeat(Math.min((depth += change), 40))}`;

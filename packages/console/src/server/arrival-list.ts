@@ -4,7 +4,9 @@ const maxSeries = 200_000;
 const maxBytes = 160 * 1024 * 1024;
 const maxLineLength = 1024 * 1024;
 
-/** Merges the responses to `/arrivals` of several processes into one list that has each series once. */
+/**
+ * Merges the responses to `/arrivals` of several processes into one list that has each series once.
+ */
 export class ArrivalList {
   /** The text of the list. Chunks are only ever appended, and each ends with a line. */
   readonly chunks: Uint8Array[] = [];

@@ -20,7 +20,10 @@ export type SamplingState = Pick<
 /** The series that have arrived so far. */
 export interface ArrivalSample {
   readonly state: SamplingState;
-  /** A list of the series that no longer changes, with an id for caches; undefined before the first series. */
+  /**
+   * A list of the series that no longer changes, with an id for caches; undefined before the first
+   * series.
+   */
   readonly series: (TextSource & { readonly id: number }) | undefined;
   /** The label names of each metric. */
   readonly labels: ReadonlyMap<string, ReadonlySet<string>>;
@@ -36,7 +39,10 @@ export interface SamplerOptions {
 
 /** A router or a shard set, with the key prefix under which a ticket for it is written. */
 interface Entrance {
-  /** The router's URL, or those of the replicas with the leader's first. Any of them can give the list. */
+  /**
+   * The router's URL, or those of the replicas with the leader's first. Any of them can give the
+   * list.
+   */
   readonly urls: readonly string[];
   readonly keys: string;
   /** The shard set's number; undefined for a router. */
@@ -45,12 +51,18 @@ interface Entrance {
 
 /** Prometheus scrapes at least once a minute by default, and sends its metadata as often. */
 const listenMillis = 70_000;
-/** While sampling runs, the list is first published after this long, and then each time the elapsed time doubles. */
+/**
+ * While sampling runs, the list is first published after this long, and then each time the elapsed
+ * time doubles.
+ */
 const firstStepMillis = 1_000;
 /** How long the request that starts sampling waits for the routers and instances to respond. */
 const openMillis = 20_000;
 
-/** Lists the series that arrive at the routers and aggregators, in memory. All visitors share one sample. */
+/**
+ * Lists the series that arrive at the routers and aggregators, in memory. All visitors share one
+ * sample.
+ */
 export class ArrivalSampler {
   readonly #options: SamplerOptions;
   #sample: ArrivalSample | undefined;
@@ -67,8 +79,8 @@ export class ArrivalSampler {
   }
 
   /**
-   * Returns the sample so far, and starts sampling on first use. The aggregators are looked up with the
-   * visitor's client, so only visitors who may read their keys see the sample. If senders need
+   * Returns the sample so far, and starts sampling on first use. The aggregators are looked up with
+   * the visitor's client, so only visitors who may read their keys see the sample. If senders need
    * credentials, a visitor must also be allowed to write those keys.
    *
    * @param options - `restarts` takes a new sample, unless sampling is still running.
@@ -80,7 +92,8 @@ export class ArrivalSampler {
   ): Promise<ArrivalSample | undefined> {
     const entrances = await entrancesOf(client);
     if (entrances.length === 0) return undefined;
-    // A sample that failed is taken again once the processes have changed, as after the death of one.
+    // A sample that failed is taken again once the processes have changed, as after the death of
+    // one.
     const isOutdated = ![undefined, JSON.stringify(entrances)].includes(this.#failedEntrances);
     if (this.#sample === undefined || ((restarts || isOutdated) && !this.#sample.state.isListening))
       void this.#listen(client, entrances);
@@ -151,7 +164,10 @@ export class ArrivalSampler {
     this.#sample = { ...this.#sample, state: ended };
   }
 
-  /** Opens the list of the first replica that responds. A dead leader keeps its key until its lease ends. */
+  /**
+   * Opens the list of the first replica that responds. A dead leader keeps its key until its lease
+   * ends.
+   */
   async #openAny(client: Client, { urls, keys }: Entrance): Promise<AsyncIterable<string>> {
     const errors: unknown[] = [];
     for (const url of urls) {

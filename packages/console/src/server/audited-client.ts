@@ -2,8 +2,9 @@ import type { IncomingMessage } from "node:http";
 import { type Client, connect, createHttp2Channel } from "@quorate/client";
 
 /**
- * The time limits of the console's clients at its member. The defaults are short so that a client tries
- * another endpoint soon. Here there is no other, and on a busy host the console is the last to run.
+ * The time limits of the console's clients at its member. The defaults are short so that a client
+ * tries another endpoint soon. Here there is no other, and on a busy host the console is the last
+ * to run.
  */
 export const memberTimeLimits = {
   connectMillis: 20_000,
@@ -12,8 +13,9 @@ export const memberTimeLimits = {
 } as const;
 
 /**
- * A client for one request that a member has forwarded. Its calls carry the browser's address, which the
- * member put into the request, so that the audit log names the browser and not the console.
+ * A client for one request that a member has forwarded. Its calls carry the browser's address,
+ * which the member put into the request, so that the audit log names the browser and not the
+ * console.
  */
 export function connectForBrowser(request: IncomingMessage, endpoints: readonly string[]): Client {
   const name = "quorate-browser";

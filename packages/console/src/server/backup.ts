@@ -3,8 +3,9 @@ import { type Access, type Route, route } from "@quorate/http";
 import type { Visitor } from "./visitor.ts";
 
 /**
- * The route that streams the file of `quoratectl snapshot save`. The store sends it only to root. If the
- * stream breaks or its checksum is wrong, the response is cut off, so that the browser saves nothing.
+ * The route that streams the file of `quoratectl snapshot save`. The store sends it only to root.
+ * If the stream breaks or its checksum is wrong, the response is cut off, so that the browser saves
+ * nothing.
  */
 export function backupRoute(access: Access<Visitor>, now: () => number): Route {
   return route({
@@ -24,7 +25,8 @@ export function backupRoute(access: Access<Visitor>, now: () => number): Route {
         "Cache-Control": "no-store",
       });
       if (first.done !== true) response.write(first.value);
-      // The pipeline destroys the response on any failure, which is all that the browser can still be told.
+      // The pipeline destroys the response on any failure, which is all that the browser can still
+      // be told.
       await pipeline({ [Symbol.asyncIterator]: () => chunks }, response).catch(() => undefined);
     },
   });

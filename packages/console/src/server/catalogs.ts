@@ -5,8 +5,8 @@ import { Catalog, defaultCatalogRoot, foreignFormats } from "@quorate/registry";
 import { mayRead, type Visitor } from "./visitor.ts";
 
 /**
- * The key prefixes of a user's catalog. A prefix that the user may not read is replaced by one without
- * keys.
+ * The key prefixes of a user's catalog. A prefix that the user may not read is replaced by one
+ * without keys.
  */
 interface Roots {
   readonly root: string;
@@ -27,7 +27,9 @@ interface CachedCatalog {
 const idleMillis = 600_000;
 const readMillis = 20_000;
 const maxCached = 8;
-/** With this many instances or more, the first page is served without waiting for the whole catalog. */
+/**
+ * With this many instances or more, the first page is served without waiting for the whole catalog.
+ */
 export const largeInstances = 2_000;
 
 /** An in-memory catalog for each signed-in user, kept current by a watch with that user's token. */
@@ -41,8 +43,8 @@ export class Catalogs implements Disposable {
   }
 
   /**
-   * The visitor's catalog. @throws {@link HttpError} 403 unless the user may read the catalog or the
-   * registry now.
+   * The visitor's catalog.
+   * @throws {@link HttpError} 403 unless the user may read the catalog or the registry now.
    */
   async of(visitor: Visitor): Promise<Catalog> {
     const { catalog, started } = this.#getOrStart(await viewOf(visitor));
@@ -53,8 +55,8 @@ export class Catalogs implements Disposable {
   }
 
   /**
-   * Serves a first page of a large catalog quickly: calls `read` for that part, then starts loading the
-   * whole.
+   * Serves a first page of a large catalog quickly: calls `read` for that part, then starts loading
+   * the whole.
    *
    * @returns Undefined if the catalog is small, already in memory, or being loaded.
    */

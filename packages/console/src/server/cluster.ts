@@ -6,7 +6,10 @@ import type { ClusterIdentity, ClusterView, Diagnosis, MemberView } from "../api
 import type { Endpoints } from "./endpoint.ts";
 import { LateMetrics, type Observed } from "./late-metrics.ts";
 
-/** How long the page waits for a member. Metrics over TLS take three round trips, which may be a second each. */
+/**
+ * How long the page waits for a member. Metrics over TLS take three round trips, which may be a
+ * second each.
+ */
 const timeoutMillis = 4_000;
 /** The time limit of calls whose failure would be reported as a fault of the cluster. */
 const patientMillis = 12_000;
@@ -18,7 +21,10 @@ interface ClusterDependencies {
   readonly signal: AbortSignal;
 }
 
-/** The routes for members and findings. The members' metrics are public, and are read with the console's certificate. */
+/**
+ * The routes for members and findings. The members' metrics are public, and are read with the
+ * console's certificate.
+ */
 export function clusterRoutes(
   { get }: Endpoints,
   { tls, now, signal }: ClusterDependencies,
@@ -31,7 +37,8 @@ export function clusterRoutes(
       // The member lists its cluster without a quorum, so it fails to only if its host is busy.
       if (facts.listError !== undefined)
         facts = await readMemberFacts(client, { ...options, timeoutMillis: patientMillis });
-      // A member counts as down only if the metrics of another were read, and show no connection to it.
+      // A member counts as down only if the metrics of another were read, and show no connection to
+      // it.
       const hasWitness = facts.members.some(({ isReachable }) => isReachable);
       const members = late.complete(facts.members, hasWitness, options);
       const isKnown = members.every(({ isAwaited }) => !isAwaited);
@@ -53,7 +60,8 @@ export function clusterRoutes(
       const beganMillis = now();
       let lateCount = 0;
       const diagnosis = await diagnose(client, { ...options, onLate: () => (lateCount += 1) });
-      // One late response may be this host's fault. It is reported if it happens again, time permitting.
+      // One late response may be this host's fault. It is reported if it happens again, time
+      // permitting.
       const isDoubtful =
         lateCount > 0 && diagnosis.findings.length + diagnosis.unchecked.length > 0;
       return isDoubtful && now() - beganMillis < 2 * patientMillis

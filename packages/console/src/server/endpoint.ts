@@ -64,7 +64,10 @@ export function pageOf<Item>(items: readonly Item[], query: Query): Page<Item> {
   };
 }
 
-/** A predicate for the parameter `search`: whether any of its arguments contains that text, ignoring case. */
+/**
+ * A predicate for the parameter `search`: whether any of its arguments contains that text, ignoring
+ * case.
+ */
 export function searchOf(query: Query): (...texts: readonly string[]) => boolean {
   const wanted = query("search").trim().toLowerCase();
   return (...texts) => wanted === "" || texts.some((text) => text.toLowerCase().includes(wanted));

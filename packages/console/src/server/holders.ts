@@ -1,4 +1,7 @@
-/** Names the client behind a place in a queue. The key of a lock often has no value, but its lease may have other keys. */
+/**
+ * Names the client behind a place in a queue. The key of a lock often has no value, but its lease
+ * may have other keys.
+ */
 import { isUtf8 } from "node:buffer";
 import { type Client, op, toText } from "@quorate/client";
 import { codeOf, parseFields } from "@quorate/platform";
@@ -6,7 +9,10 @@ import { keyText } from "@quorate/platform/internal";
 
 const inspectedKeys = 8;
 
-/** The name in an election's value: the value itself, or a field if it is JSON, as that of an aggregator is. */
+/**
+ * The name in an election's value: the value itself, or a field if it is JSON, as that of an
+ * aggregator is.
+ */
 export function nameIn(value: string): string {
   const { id, name, holder, holderIdentity, replica, hostname } = parseFields(value);
   return (
@@ -16,15 +22,19 @@ export function nameIn(value: string): string {
   );
 }
 
-/** When the lock with this value was asked for, by its holder's clock; undefined unless it is from `withLock`. */
+/**
+ * When the lock with this value was asked for, by its holder's clock; undefined unless it is from
+ * `withLock`.
+ */
 export function askedMillisIn(value: string): number | undefined {
   const { askedAt } = parseFields(value);
   return (typeof askedAt === "string" && Date.parse(askedAt)) || undefined;
 }
 
 /**
- * Names the owner of a lease by its other keys: by what it campaigns as, or else by a key, such as that of a
- * registered instance. Returns undefined if it has only locks, or the user may not read its keys.
+ * Names the owner of a lease by its other keys: by what it campaigns as, or else by a key, such as
+ * that of a registered instance. Returns undefined if it has only locks, or the user may not read
+ * its keys.
  */
 export async function ownerOf(client: Client, lease: bigint): Promise<string | undefined> {
   const suffix = `/${lease.toString(16)}`;

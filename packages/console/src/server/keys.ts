@@ -20,13 +20,20 @@ import {
 
 const maxEntries = 100;
 const maxVersions = 50;
-/** Time budget for a listing. After it, the entries so far are returned with a cursor for the rest. */
+/**
+ * Time budget for a listing. After it, the entries so far are returned with a cursor for the rest.
+ */
 const listMillis = 700;
-/** A folder shows this many entries however slow the store is, so that a small one is always whole. */
+/**
+ * A folder shows this many entries however slow the store is, so that a small one is always whole.
+ */
 const minEntries = 10;
 const slash = 0x2f;
 
-/** The body of a write. `modRevision` is that of the version that the user has seen; 0 for a new key. */
+/**
+ * The body of a write. `modRevision` is that of the version that the user has seen; 0 for a new
+ * key.
+ */
 const change = z.object({
   key: z.string().min(1),
   modRevision: z.int().min(0),
@@ -59,7 +66,8 @@ async function list(visitor: Visitor, query: Query): Promise<KeyList> {
   const beginMillis = performance.now();
   let untilMillis: number | undefined;
   for await (const { key, entry } of found) {
-    // The time to the first key measures the latency to the store. A distant store gets a longer budget.
+    // The time to the first key measures the latency to the store. A distant store gets a longer
+    // budget.
     untilMillis ??= beginMillis + Math.max(listMillis, 3 * (performance.now() - beginMillis));
     const isLate = performance.now() > untilMillis && keyText(key) !== query("from");
     const hasEnough = !isFolder || entries.length >= minEntries;
@@ -77,8 +85,8 @@ interface Found {
 }
 
 /**
- * Yields the keys and folders directly below a prefix. The keys inside a folder are counted and then
- * skipped.
+ * Yields the keys and folders directly below a prefix. The keys inside a folder are counted and
+ * then skipped.
  */
 async function* children(
   client: Client,

@@ -1,4 +1,6 @@
-/** The API for the charts of the page "Overview": it joins what each member has recorded of itself. */
+/**
+ * The API for the charts of the page "Overview": it joins what each member has recorded of itself.
+ */
 import type { ConnectionOptions } from "node:tls";
 import type { Route } from "@quorate/http";
 import { failureReason, type RequestOptions, requestPath } from "@quorate/operations/io";

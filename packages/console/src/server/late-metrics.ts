@@ -1,7 +1,7 @@
 /**
- * Tells a slow member from one that cannot be reached. The page waits only a few seconds for a member's
- * metrics. If they are late, a second request goes on in the background with a long time limit, and later
- * responses show its outcome.
+ * Tells a slow member from one that cannot be reached. The page waits only a few seconds for a
+ * member's metrics. If they are late, a second request goes on in the background with a long time
+ * limit, and later responses show its outcome.
  */
 import type { RequestOptions } from "@quorate/operations/io";
 import { type MemberFacts, type MemberMetrics, readMetrics } from "@quorate/operations/members";
@@ -34,7 +34,10 @@ export class LateMetrics {
     this.#now = now;
   }
 
-  /** Adds earlier metrics to the members whose own were late, unless a witness shows that they are down. */
+  /**
+   * Adds earlier metrics to the members whose own were late, unless a witness shows that they are
+   * down.
+   */
   complete(
     members: readonly MemberFacts[],
     hasWitness: boolean,

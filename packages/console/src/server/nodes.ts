@@ -68,7 +68,9 @@ function summaryOf(catalog: Catalog, node: Node): NodeSummary {
   };
 }
 
-/** The rank of a node's worst instance, so that a healthy node with a failing service comes early. */
+/**
+ * The rank of a node's worst instance, so that a healthy node with a failing service comes early.
+ */
 function rankOfInstances(catalog: Catalog, { name }: Node): number {
   const [worst] = worstFirstOf([...catalog.instancesOf(name).values()]);
   return rankOf(worst === undefined ? "passing" : healthOf(worst));

@@ -1,7 +1,7 @@
 /**
- * The API of the page "Leaders and locks". The locks and elections of etcd's recipes and ours are found
- * by the form of their keys, `<name>/<lease in hex>`, which end with their own lease. Consul's locks are
- * found through their sessions.
+ * The API of the page "Leaders and locks". The locks and elections of etcd's recipes and ours are
+ * found by the form of their keys, `<name>/<lease in hex>`, which end with their own lease.
+ * Consul's locks are found through their sessions.
  */
 import { isUtf8 } from "node:buffer";
 import { type Client, compare, type KeyValue, op, toText } from "@quorate/client";
@@ -39,8 +39,8 @@ export function queueRoutes({ get }: Endpoints): readonly Route[] {
 }
 
 /**
- * A lease with its remaining TTL. Some versions of etcd deny that to ordinary users; then only the ID is
- * returned.
+ * A lease with its remaining TTL. Some versions of etcd deny that to ordinary users; then only the
+ * ID is returned.
  */
 export async function leaseView(client: Client, lease: bigint): Promise<LeaseView> {
   const id = hexOf(lease);
@@ -114,8 +114,8 @@ async function leasesOf(client: Client): Promise<ReadonlySet<string> | undefined
 }
 
 /**
- * Keeps the keys whose hexadecimal suffix is really their lease, and not a hash. The store compares, so
- * no value is read.
+ * Keeps the keys whose hexadecimal suffix is really their lease, and not a hash. The store
+ * compares, so no value is read.
  */
 async function underOwnLease(client: Client, kvs: readonly KeyValue[]): Promise<KeyValue[]> {
   const found: KeyValue[] = [];
@@ -155,8 +155,8 @@ async function describe(client: Client, name: string, all: readonly KeyValue[]):
     .txn()
     .then(...first.map(({ key }) => op.get(key)))
     .commit();
-  // A key that was deleted and created again since the scan is now at the end of the queue, and is left
-  // out.
+  // A key that was deleted and created again since the scan is now at the end of the queue, and is
+  // left out.
   const kvs = results
     .flatMap((result) => result.kvs)
     .filter((kv) => lastHexOf(kv) === hexOf(kv.lease))

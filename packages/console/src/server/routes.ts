@@ -44,14 +44,18 @@ export interface WebConsole extends AsyncDisposable {
 
 /** Options of {@link createConsole}. */
 export interface ConsoleOptions {
-  /** A client of the store. Only its endpoints and TLS are used: each request acts as its own user. */
+  /**
+   * A client of the store. Only its endpoints and TLS are used: each request acts as its own user.
+   */
   readonly client: Client;
   /** Creates a client that replaces `client` for one request. */
   readonly connectFor?: (request: IncomingMessage) => Client;
   /** The file URL of the folder with the built page. */
   readonly siteFolder: string;
   readonly guard: GuardOptions;
-  /** Reads the CAs and the console's client certificate, for the members' metrics and the doctor. */
+  /**
+   * Reads the CAs and the console's client certificate, for the members' metrics and the doctor.
+   */
   readonly tls: () => Promise<ConnectionOptions | undefined>;
   /** Reads the CAs alone, for the requests to aggregators that a user causes. */
   readonly anonymousTls: () => Promise<ConnectionOptions | undefined>;
@@ -90,7 +94,8 @@ export async function createConsole(options: ConsoleOptions): Promise<WebConsole
     ],
     describe,
     respondWithError: (response, { status, message }) => {
-      // The page has its own sign-in form. With this header, a browser would show its password dialog.
+      // The page has its own sign-in form. With this header, a browser would show its password
+      // dialog.
       response.removeHeader("WWW-Authenticate");
       respondWithJson(response, status, { error: message });
     },

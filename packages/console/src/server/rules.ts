@@ -57,7 +57,10 @@ import { userOf, type Visitor } from "./visitor.ts";
 
 /** Options of {@link RuleRoutes}. */
 export interface RuleRouteOptions {
-  /** The CAs for requests to aggregators. A visitor must not get to use the console's own certificate. */
+  /**
+   * The CAs for requests to aggregators. A visitor must not get to use the console's own
+   * certificate.
+   */
   readonly tls: () => Promise<ConnectionOptions | undefined>;
   /** The current Unix time in milliseconds. */
   readonly now: () => number;
@@ -263,7 +266,10 @@ export class RuleRoutes {
     return series;
   }
 
-  /** Without readers, only counters and histograms get a rule, and they lose only labels such as `instance`. */
+  /**
+   * Without readers, only counters and histograms get a rule, and they lose only labels such as
+   * `instance`.
+   */
   async #suggest(visitor: Visitor, body: z.infer<typeof suggested>): Promise<AdviceView> {
     const series = await this.#series(visitor);
     const { findReaders, suggest } = await loadAdvice();
@@ -304,7 +310,10 @@ export class RuleRoutes {
     return { text, preview, dryRun };
   }
 
-  /** A dry run of the editor's rules, on the typed series or else on those that arrive at an aggregator. */
+  /**
+   * A dry run of the editor's rules, on the typed series or else on those that arrive at an
+   * aggregator.
+   */
   async #try(visitor: Visitor, body: z.infer<typeof tried>): Promise<DryRunResult> {
     const files = [parseNamespaceRules(body.namespace, body.text)];
     const isTyped = body.series.trim() !== "";

@@ -1,4 +1,6 @@
-/** Turns the result of `suggest` into what the page "Savings" shows, and adds rules to stored ones. */
+/**
+ * Turns the result of `suggest` into what the page "Savings" shows, and adds rules to stored ones.
+ */
 import type { suggest } from "@quorate/operations/advice";
 import { parseNamespaceRules, ruleText } from "@quorate/operations/rules";
 import type { StoredRuleSet } from "@quorate/rule-store";
@@ -51,7 +53,8 @@ export function adviceViewOf(advice: Awaited<ReturnType<typeof suggest>>): Advic
 }
 
 /**
- * Returns the text of a namespace with the aggregation rules of some files added, and its comments kept.
+ * Returns the text of a namespace with the aggregation rules of some files added, and its comments
+ * kept.
  *
  * @throws {@link InvalidRulesError}
  */

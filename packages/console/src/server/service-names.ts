@@ -5,7 +5,9 @@ import { pageOf, type Query, searchOf } from "./endpoint.ts";
 
 const prefix = `${defaultCatalogRoot}services/`;
 
-/** Lists the services with their numbers of instances from the keys alone, without reading values. */
+/**
+ * Lists the services with their numbers of instances from the keys alone, without reading values.
+ */
 export async function readServiceNames(client: Client, query: Query): Promise<ServiceNames> {
   let count = 0;
   const counts = new Map<string, number>();

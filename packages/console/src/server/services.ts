@@ -70,8 +70,8 @@ export function serviceRoutes({ get, post }: Endpoints, catalogs: Catalogs): rea
         return { service: catalog.service(name), ...stateOf(catalog) };
       };
       const { service, ...state } = alone ?? (await whole());
-      // The history gets a time limit, so that the instances, which come from memory, show even while
-      // the store is down.
+      // The history gets a time limit, so that the instances, which come from memory, show even
+      // while the store is down.
       const reading = historyOf(visitor, service, query).catch(() => undefined);
       const history = await within(visitor.client.runtime.timers, historyMillis, reading);
       return {
@@ -158,8 +158,8 @@ async function historyOf(
   const history = await readHistory(client, name, {
     instances: service.instances,
     limit: shownChanges,
-    // A deregistered instance can be matched only by service, id and node: it has no health, address or
-    // tags.
+    // A deregistered instance can be matched only by service, id and node: it has no health,
+    // address or tags.
     isWanted: ({ node, id }) =>
       found.has(`${node}/${id}`) || (query("health") === "" && isFound(name, id, node)),
   });

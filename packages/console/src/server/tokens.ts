@@ -57,7 +57,8 @@ export function tokenRoutes({ get, post }: Endpoints): readonly Route[] {
     get("/tokens", list),
     post("/tokens", change, async (visitor, { ownPassword: password, ...body }) => {
       const user = await userOf(visitor);
-      // Only root may list users. Another user who may write the rows could not give a token its user.
+      // Only root may list users. Another user who may write the rows could not give a token its
+      // user.
       await visitor.client.auth.userList({});
       await using renewing =
         user && password !== undefined

@@ -1,6 +1,6 @@
 /**
- * Identifies the console's user, and the keys that the user may read. The store enforces permissions;
- * this only avoids requests that it would deny.
+ * Identifies the console's user, and the keys that the user may read. The store enforces
+ * permissions; this only avoids requests that it would deny.
  */
 import type { IncomingMessage } from "node:http";
 import { PermissionType } from "@quorate/api";
@@ -22,8 +22,8 @@ export interface Span {
 }
 
 /**
- * The access rule that admits the store's users. It needs no quorum, so that a broken cluster can be
- * inspected.
+ * The access rule that admits the store's users. It needs no quorum, so that a broken cluster can
+ * be inspected.
  */
 export function visitors(
   own: Client,
@@ -66,9 +66,9 @@ async function rejectsAnonymous(client: Client): Promise<boolean> {
 }
 
 /**
- * The user of a request; undefined while authentication is disabled. A token does not reveal its user,
- * so the page sends the name in a header. The store verifies it: UserGet succeeds only for that user and
- * for root.
+ * The user of a request; undefined while authentication is disabled. A token does not reveal its
+ * user, so the page sends the name in a header. The store verifies it: UserGet succeeds only for
+ * that user and for root.
  */
 export async function userOf({
   client,
@@ -83,7 +83,10 @@ export async function userOf({
   return { name, roles: (await client.auth.userGet({ name })).roles };
 }
 
-/** The key ranges that the user may read, or write, sorted and merged; undefined if that is everything. */
+/**
+ * The key ranges that the user may read, or write, sorted and merged; undefined if that is
+ * everything.
+ */
 export async function readableSpans(
   visitor: Visitor,
   wanted: PermissionType = PermissionType.READ,
@@ -139,8 +142,8 @@ export function keyAfter(key: Uint8Array): Buffer {
 }
 
 /**
- * Whether the user may read all keys with a prefix. Reads nothing: the store also checks a branch that
- * it does not run.
+ * Whether the user may read all keys with a prefix. Reads nothing: the store also checks a branch
+ * that it does not run.
  */
 export async function mayRead(client: Client, prefix: string): Promise<boolean> {
   try {

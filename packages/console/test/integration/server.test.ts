@@ -1,4 +1,7 @@
-/** What the console's API does beyond the paths that `test/interop/console.test.ts` takes in a browser. */
+/**
+ * What the console's API does beyond the paths that `test/interop/console.test.ts` takes in a
+ * browser.
+ */
 import assert from "node:assert/strict";
 import { mkdtemp, rm } from "node:fs/promises";
 import { get } from "node:https";

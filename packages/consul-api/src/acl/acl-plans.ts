@@ -26,15 +26,17 @@ export function planRole(rows: AclRows, id: string, body: RoleBody): Change {
 }
 
 /**
- * Refuses a chosen secret that equals an accessor id. Fetching only that row would reveal the secret to the
- * store.
+ * Refuses a chosen secret that equals an accessor id. Fetching only that row would reveal the
+ * secret to the store.
  */
 export function checkChosenSecret(rows: AclRows, secret: string): void {
   if (secret !== "" && rows.all("tokens").has(secret))
     throw new HttpError(400, "Invalid Token: SecretID is already in use");
 }
 
-/** A new token. @param body - With its id and its secret: random, or see {@link checkChosenSecret}. */
+/**
+ * A new token. @param body - With its id and its secret: random, or see {@link checkChosenSecret}.
+ */
 export function planNewToken(rows: AclRows, body: TokenBody): Change {
   const { id, secret, ttlMillis, description, isLocal } = body;
   for (const [field, value] of Object.entries({ AccessorID: id, SecretID: secret })) {

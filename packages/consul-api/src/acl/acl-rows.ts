@@ -41,8 +41,8 @@ export const defaultAclRoot: string = aclRootOf(defaultAgentPrefix);
 export const indexedVersion = "indexed";
 
 /**
- * A copy of the rows that follows the store. Look-ups are O(1). In a partial copy they throw `NotHeld`
- * for what has not been fetched, so they belong in {@link AclRows.read}.
+ * A copy of the rows that follows the store. Look-ups are O(1). In a partial copy they throw
+ * `NotHeld` for what has not been fetched, so they belong in {@link AclRows.read}.
  */
 export class AclRows {
   readonly client: Client;

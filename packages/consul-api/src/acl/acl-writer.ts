@@ -1,9 +1,9 @@
 /**
  * Changes tokens, policies and roles, with the rights of whoever asks for it.
  *
- * The rows are the source of truth, and agents decide by them alone. The tokens' users in the store cannot
- * change in the same transaction, so a change leaves a `pending` row until those users are updated. If a
- * writer stops halfway, the next change by anybody finishes its work.
+ * The rows are the source of truth, and agents decide by them alone. The tokens' users in the store
+ * cannot change in the same transaction, so a change leaves a `pending` row until those users are
+ * updated. If a writer stops halfway, the next change by anybody finishes its work.
  *
  * ```text
  * pending/grants/<id>                  the roles of the grants with that policy or role
@@ -54,7 +54,10 @@ export type Change = { readonly id: string } & (
   | { readonly kind: "tokens"; readonly record?: TokenDraft; readonly secret?: string | undefined }
 );
 
-/** Who makes a change: a client that is root if the store has users, and the accessor id of its token. */
+/**
+ * Who makes a change: a client that is root if the store has users, and the accessor id of its
+ * token.
+ */
 export interface Actor {
   readonly store: Client;
   readonly user: string;
@@ -83,7 +86,8 @@ export class AclWriter {
   /**
    * Makes a change, and resolves when the rows in memory and the users of the store have it.
    *
-   * @param plan - Called with current rows, and again if one was missing or another writer came between.
+   * @param plan - Called with current rows, and again if one was missing or another writer came
+   *   between.
    * @throws HttpError 400 for a change that is not allowed; errors of the store.
    */
   async change(actor: Actor, plan: () => Change): Promise<void> {
@@ -96,7 +100,8 @@ export class AclWriter {
   }
 
   /**
-   * Deletes a token and its user. It waits for no other change, and no other writer can make it try again.
+   * Deletes a token and its user. It waits for no other change, and no other writer can make it try
+   * again.
    *
    * @throws HttpError 400 for the anonymous token; errors of the store.
    */
@@ -126,7 +131,10 @@ export class AclWriter {
     await this.#settle(actor, [`tokens/${id}`]);
   }
 
-  /** Makes the index, and all roles and users of the store, follow rows that were written directly. O(tokens). */
+  /**
+   * Makes the index, and all roles and users of the store, follow rows that were written directly.
+   * O(tokens).
+   */
   async alignAll(actor: Actor): Promise<void> {
     const rows = this.#rows;
     await this.#commit(actor.store, () => []);
@@ -267,7 +275,8 @@ export class AclWriter {
   }
 
   /**
-   * The `pending` marks for a change. The users of a policy's or role's tokens change only if their roles do.
+   * The `pending` marks for a change. The users of a policy's or role's tokens change only if their
+   * roles do.
    */
   #marksOf(change: Change): readonly string[] {
     const rows = this.#rows;

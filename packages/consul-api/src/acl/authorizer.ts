@@ -1,6 +1,6 @@
 /**
- * What a set of rules permits, as in Consul's `acl/policy_authorizer.go`: the rule for the exact name
- * counts, else that of the longest prefix, else the default.
+ * What a set of rules permits, as in Consul's `acl/policy_authorizer.go`: the rule for the exact
+ * name counts, else that of the longest prefix, else the default.
  */
 import { unescape } from "@quorate/registry/internal";
 import type { Action, Caller } from "./caller.ts";
@@ -88,7 +88,10 @@ export class Authorizer {
   }
 }
 
-/** The checks of a caller with these rules. @param hasListPolicy - Whether listing keys needs `list`. */
+/**
+ * The checks of a caller with these rules.
+ * @param hasListPolicy - Whether listing keys needs `list`.
+ */
 export function checksOfRules(
   authorizer: Authorizer,
   { catalog, root }: Layout,

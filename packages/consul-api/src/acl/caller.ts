@@ -12,7 +12,9 @@ export type Action = "read" | "list" | "write";
 
 /** Who makes a request. */
 export interface Caller {
-  /** `open`: nothing is enforced. `user`: a user of the store, or nobody. `token`: a Consul token. */
+  /**
+   * `open`: nothing is enforced. `user`: a user of the store, or nobody. `token`: a Consul token.
+   */
   readonly kind: "open" | "user" | "token";
   /** The name of a user or the accessor id of a token. Empty if the caller is anonymous. */
   readonly user: string;
@@ -21,8 +23,8 @@ export interface Caller {
   readonly token: string;
   /**
    * Acts with the caller's own rights in the store; the agent's client if the store has no users.
-   * It is made on first use and shared by all requests with the token. Do not close it: that is done
-   * when nobody has asked for it for 15 minutes.
+   * It is made on first use and shared by all requests with the token. Do not close it: that is
+   * done when nobody has asked for it for 15 minutes.
    */
   readonly store: Client;
   can(action: Action, resource: Resource, name?: string): boolean;
@@ -58,7 +60,9 @@ export function requireWrite(
   else requireAccess(caller, "write", "service", instance.definition.service);
 }
 
-/** Whether the caller finds instances on a node. Only a Consul token needs the node's permission. */
+/**
+ * Whether the caller finds instances on a node. Only a Consul token needs the node's permission.
+ */
 export function findsOn(caller: Caller, node: string): boolean {
   return caller.kind !== "token" || caller.can("read", "node", node);
 }

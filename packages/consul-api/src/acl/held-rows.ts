@@ -1,10 +1,10 @@
 /**
  * A copy of those rows below a prefix that have been asked for.
  *
- * The copy is always of one revision, or it could show a policy's new rules together with a token that had
- * lost the policy before. A few rows have a watch each. Those watches keep no order among them, so an event
- * only triggers a reload of all rows. Folders or many rows share one watch of the whole prefix, whose events
- * apply in order.
+ * The copy is always of one revision, or it could show a policy's new rules together with a token
+ * that had lost the policy before. A few rows have a watch each. Those watches keep no order among
+ * them, so an event only triggers a reload of all rows. Folders or many rows share one watch of the
+ * whole prefix, whose events apply in order.
  *
  * Rows have names without the prefix. A name that ends at its first slash stands for all rows of
  * that folder, and the empty name for all rows. Every change writes the row `version`, which shows
@@ -30,7 +30,9 @@ interface Listener {
   readonly onError: () => void;
 }
 
-/** Thrown for a row that is not held, which must never be mistaken for a row that does not exist. */
+/**
+ * Thrown for a row that is not held, which must never be mistaken for a row that does not exist.
+ */
 export class NotHeld extends Error {
   readonly row: string;
 
@@ -42,7 +44,10 @@ export class NotHeld extends Error {
 
 /** The maximum number of rows that get a watch each. */
 const fewRows = 500;
-/** The most rows below `secrets/`, besides those being fetched. Anybody can ask for one, with any secret. */
+/**
+ * The most rows below `secrets/`, besides those being fetched. Anybody can ask for one, with any
+ * secret.
+ */
 const maxSecrets = 32;
 
 /** A local copy of the ACL rows that have been requested, always at one revision. */
@@ -105,7 +110,10 @@ export class HeldRows implements Disposable {
     this.#used.add(name);
   }
 
-  /** Evaluates, and again after fetching each row that was missing. @throws As {@link HeldRows.sync}. */
+  /**
+   * Evaluates, and again after fetching each row that was missing.
+   * @throws As {@link HeldRows.sync}.
+   */
   async read<Result>(evaluate: () => Result): Promise<Result> {
     for (;;) {
       try {
@@ -176,7 +184,10 @@ export class HeldRows implements Disposable {
     throw new HttpError(503, "The copy of the tokens does not follow the store");
   }
 
-  /** Waits until the rows have been read once, with or without a quorum. @throws As {@link HeldRows.sync}. */
+  /**
+   * Waits until the rows have been read once, with or without a quorum.
+   * @throws As {@link HeldRows.sync}.
+   */
   async loadOnce(): Promise<void> {
     if (this.#reloads > 0) return;
     // This throws if the rows may not be read.
@@ -236,7 +247,9 @@ export class HeldRows implements Disposable {
     if (!(await this.#until(isRead, deadline.signal))) throw noQuorum();
   }
 
-  /** Reads what is held at one revision, and watches from the next. Ends if that must be done again. */
+  /**
+   * Reads what is held at one revision, and watches from the next. Ends if that must be done again.
+   */
   async #follow(signal: AbortSignal): Promise<void> {
     const client = this.#client;
     const outdated = (this.#outdated = deferred());
@@ -284,8 +297,8 @@ export class HeldRows implements Disposable {
       if (batch.kind !== "events") continue;
       const events = batch.events.map(({ kv }) => kv);
       const changes = events.map((kv) => this.#changeOf(kv));
-      // A restored store can pass its former revision unnoticed, but this row's version then does not follow
-      // ours.
+      // A restored store can pass its former revision unnoticed, but this row's version then does
+      // not follow ours.
       const next = changes.find(({ name }) => name === "version")?.row;
       if (next !== undefined && next.version !== (this.#rows.get("version")?.version ?? 0) + 1)
         return;

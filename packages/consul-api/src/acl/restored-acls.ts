@@ -38,7 +38,9 @@ export class RestoredAcls implements Disposable {
     await this.#rows.sync();
   }
 
-  /** The name of a past or present policy that applies only in some datacenters, if there is one. */
+  /**
+   * The name of a past or present policy that applies only in some datacenters, if there is one.
+   */
   findLocalPolicy(past: PastRows): string | undefined {
     const restored = [...past].flatMap(([key, row]) =>
       key.startsWith(`${this.root}policies/`) ? fieldsOf(row) : [],
@@ -68,7 +70,9 @@ export class RestoredAcls implements Disposable {
     return other === own || isPruned(`${this.root}${kind}/${other}`) ? "restore" : "name-taken";
   }
 
-  /** With these writes, the next change of ACLs by anybody finishes a restore that was interrupted. */
+  /**
+   * With these writes, the next change of ACLs by anybody finishes a restore that was interrupted.
+   */
   marksOf(
     changes: readonly { readonly key: string; readonly isDeletion: boolean }[],
   ): readonly Operation<unknown>[] {

@@ -4,8 +4,9 @@ import type { Caller } from "./caller.ts";
 const withHiddenChecks = new WeakMap<Instance, Instance>();
 
 /**
- * An instance as a caller may see it. A user of the store finds instances without the permission for
- * their node. Of the node's own checks it gets only the worst status, from which clients tell health.
+ * An instance as a caller may see it. A user of the store finds instances without the permission
+ * for their node. Of the node's own checks it gets only the worst status, from which clients tell
+ * health.
  */
 export function shownTo(caller: Caller, instance: Instance): Instance {
   if (caller.kind !== "user") return instance;

@@ -6,7 +6,8 @@
  * the salt, and an agent lacks the secret, so neither can sign in alone.
  *
  * Roles of the store only add up, whereas a rule of one policy can narrow a rule of another. So a
- * role stands for a whole set of policies and roles, a grant, and all tokens with that set share it.
+ * role stands for a whole set of policies and roles, a grant, and all tokens with that set share
+ * it.
  */
 import { createHash, createHmac } from "node:crypto";
 import { aclNameOf, grantHashLength } from "@quorate/api/internal";
@@ -45,8 +46,8 @@ export async function addUser(store: Client, { user: name, password }: AuthOptio
 }
 
 /**
- * Whether these are the rules of one host, and give nothing in the store. Grants leave such a policy
- * out, or a fleet would have a role for each host.
+ * Whether these are the rules of one host, and give nothing in the store. Grants leave such a
+ * policy out, or a fleet would have a role for each host.
  */
 export function isOfHost(rules: readonly Rule[]): boolean {
   return (
@@ -71,7 +72,10 @@ export function hashOfGrant({ policies, roles }: Grant): string {
   return createHash("sha256").update(text).digest("hex").slice(0, grantHashLength);
 }
 
-/** What rules permit in the store. @throws HttpError 409 if that depends on a datacenter that is not known. */
+/**
+ * What rules permit in the store.
+ * @throws HttpError 409 if that depends on a datacenter that is not known.
+ */
 export function authorizerOf(rows: AclRows, grant: Grant): Authorizer {
   const local = rows.sourcesOf(grant).policies.find(({ datacenters }) => datacenters.length > 0);
   if (local !== undefined && rows.datacenter === "")
@@ -105,8 +109,8 @@ export async function alignRole(
 }
 
 /**
- * Grants a token's user these roles, and revokes `root` and the roles of other grants. In 0.2.0 each user had
- * a role of its own name, which is removed.
+ * Grants a token's user these roles, and revokes `root` and the roles of other grants. In 0.2.0
+ * each user had a role of its own name, which is removed.
  *
  * @param wanted - Undefined removes the user.
  */
@@ -139,7 +143,10 @@ export async function alignUser(
   }
 }
 
-/** The permissions in the store, by their range. @param root - The prefix of `kv/`, `delays/` and `sessions/`. */
+/**
+ * The permissions in the store, by their range.
+ * @param root - The prefix of `kv/`, `delays/` and `sessions/`.
+ */
 export function permissionsOf(authorizer: Authorizer, root: string): Map<string, Permission> {
   const writable = authorizer.keySpans("write", `${root}kv/`);
   // A lock is committed on the condition that its session exists.

@@ -1,10 +1,10 @@
 /**
  * Commits the changes of a draft, if the rows that it rests on are as they were read.
  *
- * A store takes 128 conditions and 128 steps, and Consul's 128 operations can need three times as many.
- * Steps then go into nested transactions. Conditions cannot, so they are merged: no row between the first
- * and the last is newer than the read. That would miss a deletion, but a put that keeps its row's lease
- * fails without the row.
+ * A store takes 128 conditions and 128 steps, and Consul's 128 operations can need three times as
+ * many. Steps then go into nested transactions. Conditions cannot, so they are merged: no row
+ * between the first and the last is newer than the read. That would miss a deletion, but a put that
+ * keeps its row's lease fails without the row.
  */
 import {
   type Client,

@@ -2,8 +2,9 @@
  * Reads of keys and folders, from the store.
  *
  * The index of a key is its `ModifyIndex`. The store does not tell when a key was deleted, so the
- * index of anything else is a revision at which it had its present content: the one at which this agent
- * first saw that. A client may bring another, and then the store's history says whether it is as good.
+ * index of anything else is a revision at which it had its present content: the one at which this
+ * agent first saw that. A client may bring another, and then the store's history says whether it is
+ * as good.
  */
 import { createHash } from "node:crypto";
 import { type Client, EtcdError, type KeyValue } from "@quorate/client";
@@ -80,7 +81,10 @@ export class KeyReads {
   readonly #rows: KvRows;
   readonly #sessions: Sessions;
   readonly #rights: KeyRights;
-  /** The index of each result that was read lately, by a hash of its name; and the generation before. */
+  /**
+   * The index of each result that was read lately, by a hash of its name; and the generation
+   * before.
+   */
   #indexes = new Map<string, { readonly digest: string; readonly index: number }>();
   #olderIndexes = new Map(this.#indexes);
 
@@ -191,8 +195,8 @@ export class KeyReads {
   #viewOf(reading: Reading, survey: Survey, name: string): View {
     const { revision, digest, newest, isEmpty, holders, orphans, body } = survey;
     const isExact = !isFolder(reading) && !isEmpty && orphans.length === 0;
-    // Spring waits for its folders one after the other, also for those that do not exist. It gets to
-    // one that has changed only because, in Consul, any write ends the wait for an empty one.
+    // Spring waits for its folders one after the other, also for those that do not exist. It gets
+    // to one that has changed only because, in Consul, any write ends the wait for an empty one.
     const isSignal = reading.form === "recurse" && isEmpty;
     const index = isExact ? newest : isSignal ? revision : this.#indexOf(name, survey);
     const indexAfter = (known: number): number => (isExact || index > known ? index : revision);

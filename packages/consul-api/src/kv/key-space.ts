@@ -17,7 +17,10 @@ export class KeySpace {
   readonly #rights: KeyRights;
   readonly #closed = new AbortController();
 
-  /** @param root - The prefix of the rows. @param onReload - Results that were kept may be wrong now. */
+  /**
+   * @param root - The prefix of the rows.
+   * @param onReload - Results that were kept may be wrong now.
+   */
   constructor({ catalog, name: node, deputy }: LocalNode, root: string, onReload: () => void) {
     const rows = new KvRows(root);
     const rights = new KeyRights(catalog.client, rows);

@@ -8,8 +8,8 @@
  * <root>held/<id>/<key>   empty: the session may hold the key; only a hint, which some locks lack
  * ```
  *
- * So a plain value reads and writes the same through etcd's API. Members read these rows too, so the
- * keys and the header are defined in `consul-rows.ts` of `@quorate/api`.
+ * So a plain value reads and writes the same through etcd's API. Members read these rows too, so
+ * the keys and the header are defined in `consul-rows.ts` of `@quorate/api`.
  */
 import {
   defaultAgentPrefix,

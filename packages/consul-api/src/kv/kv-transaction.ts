@@ -1,7 +1,7 @@
 /**
- * Runs Consul's operations on keys. A quorum confirms the rows that they name, and they are played on
- * those. So a refusal, or a write of what is there, rests on a quorum too. Changes are committed if the
- * rows are still the same; otherwise all of it begins again.
+ * Runs Consul's operations on keys. A quorum confirms the rows that they name, and they are played
+ * on those. So a refusal, or a write of what is there, rests on a quorum too. Changes are committed
+ * if the rows are still the same; otherwise all of it begins again.
  */
 import { EtcdError } from "@quorate/client";
 import { HttpError } from "@quorate/http";
@@ -57,8 +57,8 @@ export class KvTransactions {
   readonly #sessions: Sessions;
   readonly #rights: KeyRights;
   /**
-   * Queues this agent's transactions by the first key that they change, so that they do not race each
-   * other.
+   * Queues this agent's transactions by the first key that they change, so that they do not race
+   * each other.
    */
   readonly #turns = new Map<string, Turns>();
   #underWay = 0;

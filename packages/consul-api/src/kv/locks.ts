@@ -26,7 +26,9 @@ export interface Lock {
   readonly contenders: readonly Contender[];
 }
 
-/** By Consul's recipe, `<prefix>/.lock` has this, and each contender acquires `<prefix>/<session>`. */
+/**
+ * By Consul's recipe, `<prefix>/.lock` has this, and each contender acquires `<prefix>/<session>`.
+ */
 const semaphore = z.object({
   Limit: z.int(),
   Holders: z.array(z.string()).or(z.record(z.string(), z.unknown()).transform(Object.keys)),

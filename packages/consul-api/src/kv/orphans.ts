@@ -17,7 +17,10 @@ export function isDelaying(row: KeyValue | undefined, { runtime }: Client): bool
   return until === "" || Number(until) > runtime.clock.wallMillis();
 }
 
-/** Releases or deletes keys of ended sessions, unless they have changed. @throws Errors of the store. */
+/**
+ * Releases or deletes keys of ended sessions, unless they have changed.
+ * @throws Errors of the store.
+ */
 export async function free(
   client: Client,
   rows: KvRows,
@@ -75,7 +78,10 @@ async function freeTogether(
     else await client.lease.revoke(lease, call);
 }
 
-/** Each new leader gives the lease its full TTL, so a few elections would leave a lock unheld for long. */
+/**
+ * Each new leader gives the lease its full TTL, so a few elections would leave a lock unheld for
+ * long.
+ */
 async function endDelay(client: Client, lease: bigint, seconds: number): Promise<void> {
   if (await sleep(client.runtime.timers, 1_000 * seconds, client.closed))
     await client.lease.revoke(lease).catch(() => undefined);

@@ -5,7 +5,9 @@ import { decodeEntry, encodeEntry } from "./kv-rows.ts";
 
 const anyRoot = kvRootOf("");
 
-/** Whether a key is a session's row, or the hint at a key that it holds, below any prefix of agents. */
+/**
+ * Whether a key is a session's row, or the hint at a key that it holds, below any prefix of agents.
+ */
 export function isSessionRow(key: string): boolean {
   return (["sessions", "held"] as const).some((kind) =>
     key
@@ -15,7 +17,10 @@ export function isSessionRow(key: string): boolean {
   );
 }
 
-/** The root of the row of one of Consul's keys, below any prefix of agents; undefined for other rows. */
+/**
+ * The root of the row of one of Consul's keys, below any prefix of agents; undefined for other
+ * rows.
+ */
 export function rootOfKeyRow(key: string): string | undefined {
   const at = key.indexOf(kvRowKey(anyRoot, "kv", ""));
   return at < 0 ? undefined : kvRootOf(key.slice(0, at));

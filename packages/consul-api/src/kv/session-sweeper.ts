@@ -1,7 +1,7 @@
 /**
- * Invalidates sessions whose checks have failed, and releases the keys of ended sessions. An agent does so at
- * once for its own node's sessions, once it has created one. The first deputy does so for all within a
- * second.
+ * Invalidates sessions whose checks have failed, and releases the keys of ended sessions. An agent
+ * does so at once for its own node's sessions, once it has created one. The first deputy does so
+ * for all within a second.
  */
 import { EtcdError } from "@quorate/client";
 import { sleep } from "@quorate/platform";
@@ -30,7 +30,10 @@ const registration = "";
 /** How many sessions are ended at once. */
 const parallel = 16;
 
-/** Ends failed sessions and frees their keys. Its work grows with what has changed, not with the number of sessions. */
+/**
+ * Ends failed sessions and frees their keys. Its work grows with what has changed, not with the
+ * number of sessions.
+ */
 export class SessionSweeper {
   readonly #parts: SweeperParts;
   /** The sessions that depend on each check of each node. */

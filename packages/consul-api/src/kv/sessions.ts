@@ -1,9 +1,9 @@
 /**
  * Consul's sessions. One lives as long as its row: until it is destroyed, or its lease expires.
  *
- * An id is a fixed mark, a hash of the session's node, and random digits. So a node's sessions are one small
- * range, which its agent mirrors from the first one that it creates. Only the first deputy mirrors all.
- * Ids of 0.2.0 and of an import are random throughout, and lie beside the mark.
+ * An id is a fixed mark, a hash of the session's node, and random digits. So a node's sessions are
+ * one small range, which its agent mirrors from the first one that it creates. Only the first
+ * deputy mirrors all. Ids of 0.2.0 and of an import are random throughout, and lie beside the mark.
  */
 import { createHash } from "node:crypto";
 import { type CallOptions, type KeyValue, LeaseLostError, Mirror } from "@quorate/client";
@@ -66,7 +66,9 @@ const stored: z.ZodType<Session> = z.object({
   named: z.object({ checks: z.array(z.string()), serviceChecks: z.array(z.string()) }).optional(),
 });
 
-/** Sessions: in the store for decisions and reads, and in memory for ending those whose checks fail. */
+/**
+ * Sessions: in the store for decisions and reads, and in memory for ending those whose checks fail.
+ */
 export class Sessions {
   readonly #rows: KvRows;
   readonly #catalog: Catalog;
@@ -94,7 +96,10 @@ export class Sessions {
     return this.#start === "" && this.#mirror?.changedRevision !== 0;
   }
 
-  /** Records whether the sessions are needed for one purpose, and mirrors those that all purposes need. */
+  /**
+   * Records whether the sessions are needed for one purpose, and mirrors those that all purposes
+   * need.
+   */
   need(use: "own" | "deputy", isNeeded: boolean = true): void {
     this.#needs[use] = isNeeded;
     const { own, deputy } = this.#needs;
@@ -156,7 +161,9 @@ export class Sessions {
     return this.parse(await this.#catalog.client.get(this.#rows.keyOf("sessions", id), call));
   }
 
-  /** Finds which of the sessions that hold keys in a snapshot had ended at the snapshot's revision. */
+  /**
+   * Finds which of the sessions that hold keys in a snapshot had ended at the snapshot's revision.
+   */
   async endedAmong(ids: readonly string[], snapshot: Snapshot): Promise<ReadonlySet<string>> {
     const isBehind = (this.#mirror?.revision ?? 0) < snapshot.revision;
     const doubtful = [...new Set(ids)].filter((id) => isBehind || !this.#byId.has(id));

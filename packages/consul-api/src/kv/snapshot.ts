@@ -54,7 +54,8 @@ export class Snapshot {
     let pages = 0;
     for await (const { revision, kvs } of this.client.pages(span, options)) {
       this.revision ||= revision;
-      // A long read gets more time while it makes progress. Pages after the first are cut by their bytes.
+      // A long read gets more time while it makes progress. Pages after the first are cut by their
+      // bytes.
       if (++pages > 1 || kvs.length === pageSize) renew();
       yield kvs;
     }

@@ -7,8 +7,8 @@ const chunkLength = 256 * 1024;
 const drainMillis = 30_000;
 
 /**
- * Sends JSON of any size with status 200, no faster than the client reads it. Nothing is sent before
- * the first chunk is full, so an early failure still gets its own status.
+ * Sends JSON of any size with status 200, no faster than the client reads it. Nothing is sent
+ * before the first chunk is full, so an early failure still gets its own status.
  *
  * @param headers - Names and values in turn.
  */

@@ -1,10 +1,10 @@
 /**
  * Reads that ask the store for each response, also for the one that ends a wait.
  *
- * Requests for the same thing by callers with the same permissions share their reads, and while they
- * wait, one watch. A silent watch proves nothing, so a result that shows a lock is also read again
- * every two seconds, and any other as soon as the agent lacks news from a quorum. If that read fails,
- * so do the requests: see `patience.ts`.
+ * Requests for the same thing by callers with the same permissions share their reads, and while
+ * they wait, one watch. A silent watch proves nothing, so a result that shows a lock is also read
+ * again every two seconds, and any other as soon as the agent lacks news from a quorum. If that
+ * read fails, so do the requests: see `patience.ts`.
  */
 import { type Call, HttpError } from "@quorate/http";
 import { type Deferred, deferred, onAbort, sleep, within } from "@quorate/platform";
@@ -36,7 +36,9 @@ export interface View {
 export interface StoreQuery {
   /** Whether any member may respond. */
   readonly isStale: boolean;
-  /** @param name - The same for all reads of this result. @throws HttpError, errors of the store. */
+  /**
+   * @param name - The same for all reads of this result. @throws HttpError, errors of the store.
+   */
   read(caller: Caller, patience: Patience, name: string): Promise<View>;
 }
 
@@ -92,7 +94,10 @@ export class StoreQueries {
     await view.send(call, index, ageHeaders(query.isStale ? ageMillis : 0, client.responseMillis));
   }
 
-  /** Fails all that wait, with the status on which Go's client tries again: the agent may be back soon. */
+  /**
+   * Fails all that wait, with the status on which Go's client tries again: the agent may be back
+   * soon.
+   */
   close(): void {
     const error = new HttpError(500, "The agent is stopping", { isFailure: false });
     for (const { waiters } of this.#groups.values()) for (const each of waiters) each.reject(error);

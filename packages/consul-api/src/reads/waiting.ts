@@ -4,7 +4,9 @@ import { parseDuration, type Random } from "@quorate/platform";
 
 /** What a read asks for. */
 export interface Wish {
-  /** The same for requests that have the same result, if their callers have the same permissions. */
+  /**
+   * The same for requests that have the same result, if their callers have the same permissions.
+   */
   readonly key: string;
   /** The index that the client has; 0 for none. */
   readonly known: number;
@@ -24,7 +26,10 @@ const maxWaiting = 100_000;
 const maxPipelined = 100;
 /** A quorum is asked every two seconds, so a smaller age says nothing. */
 const usualAgeMillis = 3_000;
-/** The age reported for rows that no quorum has confirmed since the agent started. Clients need a number. */
+/**
+ * The age reported for rows that no quorum has confirmed since the agent started. Clients need a
+ * number.
+ */
 const unknownAgeMillis: number = 2 ** 31 - 1;
 /** Parameters that do not change a result. */
 const incidental = new Set(["index", "wait", "token", "stale", "consistent", "dc", "pretty"]);

@@ -1,4 +1,6 @@
-/** `/v1/catalog/register` and `deregister`: for hosts without an agent. Each request is one change. */
+/**
+ * `/v1/catalog/register` and `deregister`: for hosts without an agent. Each request is one change.
+ */
 import { isDeepStrictEqual } from "node:util";
 import { HttpError, respondWithJson, type Route } from "@quorate/http";
 import {

@@ -42,7 +42,9 @@ export interface Context {
   readonly leave: () => Promise<void>;
   /** Whether the node is registered, and all routes work. */
   readonly isReady: () => boolean;
-  /** Whether the catalog may be served. Without a quorum, this is true before the agent is ready. */
+  /**
+   * Whether the catalog may be served. Without a quorum, this is true before the agent is ready.
+   */
   readonly isReadable: () => boolean;
 }
 

@@ -64,8 +64,9 @@ interface Selection {
 }
 
 /**
- * Reads sessions from the store. The store keeps no revision for a deletion, so only a single session has its
- * own index. For lists, a client's index is kept if the result was the same at that revision.
+ * Reads sessions from the store. The store keeps no revision for a deletion, so only a single
+ * session has its own index. For lists, a client's index is kept if the result was the same at that
+ * revision.
  */
 async function viewOf(
   { catalog, keySpace: { sessions } }: Context,

@@ -1,4 +1,7 @@
-/** The commands for Consul's tokens and policies. They use the agents' code, and print Consul's JSON. */
+/**
+ * The commands for Consul's tokens and policies. They use the agents' code, and print Consul's
+ * JSON.
+ */
 import { randomUUID } from "node:crypto";
 import {
   type AclChange,
@@ -200,7 +203,8 @@ async function change<Result>(
   result: (rows: AclRows) => Result,
 ): Promise<Result> {
   const store = await context.client();
-  // Only root may list roles. Any other user who may write the rows could not create a token's user.
+  // Only root may list roles. Any other user who may write the rows could not create a token's
+  // user.
   await store.auth.roleList({});
   return await withRows(context, flags, async (rows) => {
     await new AclWriter(rows, `${flags.prefix}consul/`).change({ store, user: "" }, () => {

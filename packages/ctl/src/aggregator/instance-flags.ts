@@ -4,7 +4,10 @@ import { CommandLineError, parseHttpUrl } from "@quorate/program";
 import type { Context } from "../program/context.ts";
 import { tlsOf } from "../program/tls.ts";
 
-/** The options for requests to instances, from the global flags. Reads certificates only if a URL needs them. */
+/**
+ * The options for requests to instances, from the global flags. Reads certificates only if a URL
+ * needs them.
+ */
 export async function requestOptionsOf(
   { globals, signal }: Context,
   urls: readonly string[],

@@ -61,9 +61,9 @@ export async function resign(context: Context, { url, prefix, force }: ResignFla
 }
 
 /**
- * The `Authorization` header for `POST /resign`. An instance may serve plain HTTP, so if the store uses
- * TLS the header carries a ticket: no password is sent unencrypted, and users who sign in by certificate
- * are covered too.
+ * The `Authorization` header for `POST /resign`. An instance may serve plain HTTP, so if the store
+ * uses TLS the header carries a ticket: no password is sent unencrypted, and users who sign in by
+ * certificate are covered too.
  */
 async function authorizationOf(
   context: Context,

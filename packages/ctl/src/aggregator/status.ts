@@ -22,7 +22,10 @@ export interface StatusFlags {
   readonly prefix: string | undefined;
 }
 
-/** Prints the status of the instances and routers, and fails if one has a problem or a shard set has no leader. */
+/**
+ * Prints the status of the instances and routers, and fails if one has a problem or a shard set has
+ * no leader.
+ */
 export async function status(context: Context, { url: urls, prefix }: StatusFlags): Promise<void> {
   const { output } = context;
   checkUrls(urls);

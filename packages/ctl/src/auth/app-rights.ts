@@ -14,7 +14,9 @@ export interface Rights extends Grants {
 /** etcd's permission types, by their numbers. */
 const verbs = ["read", "write", "read and write"];
 
-/** The role is a separate one, because `init --users` resets the role that has a client's own name. */
+/**
+ * The role is a separate one, because `init --users` resets the role that has a client's own name.
+ */
 export function roleOf(user: string): string {
   return `app-${user}`;
 }
@@ -38,7 +40,8 @@ export async function checkName(
   const own = users.includes(name) ? (await auth.userGet({ name })).roles : undefined;
   if (own?.includes(role) === true) return;
   const isListed = listed?.includes(name) === true;
-  // A run that was interrupted leaves the role without permissions, and perhaps the user without the role.
+  // A run that was interrupted leaves the role without permissions, and perhaps the user without
+  // the role.
   const isBegun = roles.includes(role) && (await auth.roleGet({ role })).perm.length === 0;
   if (own !== undefined && !isListed && !(isBegun && own.length === 0))
     refuse(

@@ -94,7 +94,10 @@ function grantsOf(name: string, flags: AppFlags): Grants {
   return { read: read.filter((prefix) => !write.includes(prefix)), write };
 }
 
-/** Writes the files before the user, so that the password cannot get lost. @returns The profile's path. */
+/**
+ * Writes the files before the user, so that the password cannot get lost.
+ * @returns The profile's path.
+ */
 async function addWithPassword(
   { globals, initFolder, output }: Context,
   { auth }: Client,

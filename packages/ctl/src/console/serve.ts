@@ -33,8 +33,9 @@ export async function serve(context: Context, flags: ConsoleFlags): Promise<void
 }
 
 /**
- * Serves the console on a Unix socket for the member that started this process. The member has already
- * checked hosts and origins. Its certificate is used to scrape other members, never to sign in to the store.
+ * Serves the console on a Unix socket for the member that started this process. The member has
+ * already checked hosts and origins. Its certificate is used to scrape other members, never to sign
+ * in to the store.
  */
 async function serveMember(context: Context, socket: string): Promise<void> {
   await using client = connect({
@@ -52,7 +53,8 @@ async function serveMember(context: Context, socket: string): Promise<void> {
   const server = createServer(app.router).listen(socket);
   await once(server, "listening");
   context.output.write("ready\n");
-  // Standard input closes when the member exits. It may have been killed, so the socket is removed here.
+  // Standard input closes when the member exits. It may have been killed, so the socket is removed
+  // here.
   for await (const _ of context.input);
   server.close().closeAllConnections();
   await rm(dirname(socket), { recursive: true, force: true });

@@ -1,6 +1,7 @@
 /**
- * Copies policies, roles and tokens, with their ids and secrets. A role or token that links to a skipped
- * policy or role is skipped too: without those `deny` rules it could do more than it can in Consul.
+ * Copies policies, roles and tokens, with their ids and secrets. A role or token that links to a
+ * skipped policy or role is skipped too: without those `deny` rules it could do more than it can in
+ * Consul.
  */
 import { isDeepStrictEqual } from "node:util";
 import {
@@ -78,8 +79,8 @@ export async function copyAcls(job: Job): Promise<void> {
     tokens: new Set([anonymousId]),
   };
   /**
-   * Roles and policies to prune, roles first. They are deleted after everything is copied, so that a
-   * token never loses a `deny` rule before it has the replacement.
+   * Roles and policies to prune, roles first. They are deleted after everything is copied, so that
+   * a token never loses a `deny` rule before it has the replacement.
    */
   const unwanted: { readonly kind: "policies" | "roles"; readonly id: string }[] = [];
   for (const kind of ["policies", "roles", "tokens"] as const) {
@@ -98,8 +99,8 @@ export async function copyAcls(job: Job): Promise<void> {
       const what = `${singular[kind]} ${name === undefined ? id : `"${name}"`}`;
       try {
         const change = toChange(kind, item, copied, (part) => job.leaveOut(`of ${what}: ${part}`));
-        // Another record here may have the same name or secret. That is no conflict if it will be pruned or
-        // renamed.
+        // Another record here may have the same name or secret. That is no conflict if it will be
+        // pruned or renamed.
         const unique = change.kind === "tokens" ? hashOfSecret(change.secret ?? "") : name;
         const other = rows.idOf(kind, unique ?? "") ?? id;
         const givesWay =
@@ -135,7 +136,9 @@ export async function copyAcls(job: Job): Promise<void> {
   }
 }
 
-/** Reads all but the builtin policies. Tokens come first, so that whatever they link to is read too. */
+/**
+ * Reads all but the builtin policies. Tokens come first, so that whatever they link to is read too.
+ */
 async function readItems(job: Job): Promise<Record<Kind, Item[]>> {
   const items: Record<Kind, Item[]> = { policies: [], roles: [], tokens: [] };
   const templates = new Templates(job);
@@ -159,8 +162,8 @@ async function readItems(job: Job): Promise<Record<Kind, Item[]>> {
 }
 
 /**
- * Finds a rule of Consul Enterprise that applies to what is copied. Without it, the policy could permit
- * more than it does in Consul.
+ * Finds a rule of Consul Enterprise that applies to what is copied. Without it, the policy could
+ * permit more than it does in Consul.
  */
 function enterpriseRuleOf(rules: string): string | undefined {
   for (const [word, block] of parseHcl(rules))

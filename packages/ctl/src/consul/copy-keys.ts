@@ -37,7 +37,10 @@ interface Write {
   readonly revision: number;
 }
 
-/** Plans to make the keys of the store equal to those of Consul. Those that differ are read again then. */
+/**
+ * Plans to make the keys of the store equal to those of Consul. Those that differ are read again
+ * then.
+ */
 export async function copyKeys(job: Job): Promise<void> {
   const listed = parseWith(z.array(z.string()).default([]), await job.source.get("kv/?keys"));
   const wanted = new Set<string>();
@@ -99,7 +102,9 @@ function rootOf({ prefix }: Job): string {
   return `${prefix}consul/kv/`;
 }
 
-/** Consul's JSON has U+FFFD in place of each byte that is not UTF-8, so the real name is unknown. */
+/**
+ * Consul's JSON has U+FFFD in place of each byte that is not UTF-8, so the real name is unknown.
+ */
 function notText(name: string): string {
   return `key ${JSON.stringify(name)}: its name is not UTF-8`;
 }
@@ -129,8 +134,8 @@ async function inBatches(
 }
 
 /**
- * Plans to delete keys that Consul does not have. A key that a session has locked in this store stays:
- * deleting it would hand the lock to the next contender.
+ * Plans to delete keys that Consul does not have. A key that a session has locked in this store
+ * stays: deleting it would hand the lock to the next contender.
  */
 async function prune(job: Job, keys: readonly string[], counts: Counts): Promise<void> {
   const { client, signal } = job;
@@ -154,8 +159,8 @@ async function prune(job: Job, keys: readonly string[], counts: Counts): Promise
 }
 
 /**
- * Reads keys from Consul in a transaction, because not every key can be written in a URL. Keys that were
- * deleted since they were listed are skipped.
+ * Reads keys from Consul in a transaction, because not every key can be written in a URL. Keys that
+ * were deleted since they were listed are skipped.
  */
 async function readPairs(job: Job, names: readonly string[]): Promise<Pair[]> {
   if (names.length === 0) return [];

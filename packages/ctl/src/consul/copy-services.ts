@@ -33,7 +33,9 @@ const services = z.object({ Services: z.record(z.string(), z.unknown()).nullish(
 
 /** The fields of a check's `Definition` that say what to probe. */
 const probeFields = /^(HTTP|TCP|UDP|GRPC|H2PING|TTL|ScriptArgs|OSService|Alias\w+|SessionName)$/;
-/** The programs that mirror another registry into Consul, by the `external-source` that they set. */
+/**
+ * The programs that mirror another registry into Consul, by the `external-source` that they set.
+ */
 const mirrors = new Map([
   ["kubernetes", "consul-k8s"],
   ["aws", "consul-aws"],
@@ -63,7 +65,10 @@ export async function copyServices(job: Job): Promise<void> {
   const writer = new CatalogWriter(catalog);
   const instanceCounts = job.countsOf("external instances", 0);
   const counts = job.countsOf("external nodes", external.length);
-  /** Whether a part is skipped as unchecked. An earlier copy of it is just as stale, so it is pruned. */
+  /**
+   * Whether a part is skipped as unchecked. An earlier copy of it is just as stale, so it is
+   * pruned.
+   */
   const isUnchecked = (what: string, part: Part<NodeDefinition | ServiceDefinition>): boolean => {
     const keeper = job.isCopyingUnchecked ? undefined : keeperOf(part);
     if (keeper !== undefined)
@@ -113,8 +118,8 @@ export async function copyServices(job: Job): Promise<void> {
     }
   }
   for (const { name, definition } of catalog.nodes()) {
-    // The catalog also lists nodes that it derives from other programs' registrations. Those have no
-    // node key, and are not pruned.
+    // The catalog also lists nodes that it derives from other programs' registrations. Those have
+    // no node key, and are not pruned.
     if (
       !definition.isExternal ||
       wanted.has(name) ||
@@ -126,7 +131,10 @@ export async function copyServices(job: Job): Promise<void> {
   }
 }
 
-/** Names what keeps a node or instance current in Consul; undefined if there is no sign of such a program. */
+/**
+ * Names what keeps a node or instance current in Consul; undefined if there is no sign of such a
+ * program.
+ */
 function keeperOf({ definition }: Part<NodeDefinition | ServiceDefinition>): string | undefined {
   const { "external-source": source = "", "synthetic-node": isSynthetic } = definition.meta;
   const mirror = isSynthetic === "true" ? "consul-k8s or consul-ecs" : mirrors.get(source);
@@ -227,7 +235,9 @@ function copyPart(
   counts[isSame ? "same" : present === undefined ? "added" : "changed"] += 1;
 }
 
-/** The reason why a node or instance is invalid or conflicts with another. Rethrows any other error. */
+/**
+ * The reason why a node or instance is invalid or conflicts with another. Rethrows any other error.
+ */
 function reasonOf(error: unknown): string {
   if (error instanceof HttpError || (error instanceof CatalogError && error.code === "conflict"))
     return error.message;

@@ -24,8 +24,8 @@ export interface ImportFlags {
 }
 
 /**
- * The steps in order. ACLs come first, so that keys are never readable without the rules that protect
- * them.
+ * The steps in order. ACLs come first, so that keys are never readable without the rules that
+ * protect them.
  */
 const steps = { acls: copyAcls, services: copyServices, keys: copyKeys };
 const agentSelf = z.object({
@@ -125,8 +125,8 @@ export async function importConsul(
 }
 
 /**
- * Requires a management token if Consul has ACLs. Consul silently omits what a token may not read, so
- * with any other token the copy would be incomplete without an error.
+ * Requires a management token if Consul has ACLs. Consul silently omits what a token may not read,
+ * so with any other token the copy would be incomplete without an error.
  *
  * @returns Whether ACLs are enabled.
  */

@@ -8,8 +8,8 @@ import type { Source } from "./source.ts";
 export type Counts = Record<"added" | "changed" | "same" | "extra", number>;
 
 /**
- * One run of `consul import`. Its steps only read, and plan their writes. So a dry run finds what a real
- * one does, and a Consul that cannot be read to the end leaves the store as it was.
+ * One run of `consul import`. Its steps only read, and plan their writes. So a dry run finds what a
+ * real one does, and a Consul that cannot be read to the end leaves the store as it was.
  */
 export interface Job {
   readonly source: Source;
@@ -26,8 +26,8 @@ export interface Job {
   /** Keeps something open until the writes are done. */
   keep(resource: Disposable): void;
   /**
-   * Starts the counts of a kind, which the caller increments. The progress line shows the kind started
-   * last.
+   * Starts the counts of a kind, which the caller increments. The progress line shows the kind
+   * started last.
    */
   countsOf(kind: string, total: number): Counts;
   /** Records something that is not copied, with the reason. */

@@ -15,11 +15,14 @@ export interface Reply {
 /** The HTTP API of a Consul. */
 export interface Source {
   readonly origin: string;
-  /** Sends a GET, or a PUT if there is a body. Retries while Consul has no leader or limits the rate. */
+  /**
+   * Sends a GET, or a PUT if there is a body. Retries while Consul has no leader or limits the
+   * rate.
+   */
   send(path: string, body?: unknown): Promise<Reply>;
   /**
-   * Gets a path and parses its JSON; undefined if it does not exist. @throws {@link Failure} for other
-   * errors.
+   * Gets a path and parses its JSON; undefined if it does not exist.
+   * @throws {@link Failure} for other errors.
    */
   get(path: string): Promise<unknown>;
 }

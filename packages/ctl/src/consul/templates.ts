@@ -1,6 +1,6 @@
 /**
- * Replaces the templated policies of Consul 1.17 and later by what gives the same rights here: an identity
- * for a service or a node, and otherwise a policy.
+ * Replaces the templated policies of Consul 1.17 and later by what gives the same rights here: an
+ * identity for a service or a node, and otherwise a policy.
  */
 import { createHash } from "node:crypto";
 import { type LinksBody, parseWith } from "@quorate/consul-api/internal";
@@ -27,7 +27,10 @@ const dnsRules = ["node", "service", "query"]
 export class Templates {
   /** The policies that the conversions so far need, as Consul would return them, by id. */
   readonly policies: Map<string, { readonly Name: string; readonly body: unknown }> = new Map();
-  /** The rules by template. Those of most have changed between releases, so Consul is asked for them. */
+  /**
+   * The rules by template. Those of most have changed between releases, so Consul is asked for
+   * them.
+   */
   readonly #rules = new Map<string, string | undefined>([["builtin/dns", dnsRules]]);
   readonly #job: Job;
 
@@ -36,8 +39,8 @@ export class Templates {
   }
 
   /**
-   * The links that replace the templated policies in Consul's JSON of a role or token. Its `templates`
-   * are those that cannot be converted.
+   * The links that replace the templated policies in Consul's JSON of a role or token. Its
+   * `templates` are those that cannot be converted.
    *
    * @throws HttpError 400 if the JSON is invalid.
    */

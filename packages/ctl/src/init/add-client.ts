@@ -1,4 +1,7 @@
-/** Adds an application to a cluster's list and folder, so that `init` renews its certificate with all others. */
+/**
+ * Adds an application to a cluster's list and folder, so that `init` renews its certificate with
+ * all others.
+ */
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { Client } from "@quorate/client";

@@ -25,7 +25,9 @@ const signMillis = 120_000;
 
 /** Issues certificates, and judges those that exist. */
 export interface Authority {
-  /** The certificates to trust, in PEM: this authority's, and those of the ones that it replaced. */
+  /**
+   * The certificates to trust, in PEM: this authority's, and those of the ones that it replaced.
+   */
   readonly trusted: string;
   readonly issue: (subject: Subject) => Promise<KeyPair>;
   /** Whether a certificate is trusted, valid, and right for a subject. */

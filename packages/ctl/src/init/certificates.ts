@@ -102,7 +102,9 @@ export async function createRequest(
   return { request: `${request.toString("pem")}\n`, key };
 }
 
-/** The object ids of the extended key usages that a subject needs. Every server is a client, too. */
+/**
+ * The object ids of the extended key usages that a subject needs. Every server is a client, too.
+ */
 export function usagesOf({ hosts }: Subject): string[] {
   const { clientAuth, serverAuth } = x509.ExtendedKeyUsage;
   return hosts.length === 0 ? [clientAuth] : [serverAuth, clientAuth];

@@ -33,8 +33,8 @@ export async function findObstacle(
     const signal = AbortSignal.timeout(handshakeMillis);
     try {
       await once(socket, "secureConnect", { signal });
-      // In TLS 1.3 the server verifies the client after the handshake, and then sends an alert or closes
-      // cleanly.
+      // In TLS 1.3 the server verifies the client after the handshake, and then sends an alert or
+      // closes cleanly.
       await once(socket.end().resume(), "end", { signal });
       return undefined;
     } catch (error) {

@@ -62,7 +62,10 @@ export function folderPathOf(file: string, out: string | undefined): string {
   return path;
 }
 
-/** Connects with root's profile in the folder, since flags and variables may be meant for another cluster. */
+/**
+ * Connects with root's profile in the folder, since flags and variables may be meant for another
+ * cluster.
+ */
 export async function connectAsRoot({ globals }: Context, { path }: Folder): Promise<Client> {
   const variables = { QUORATECTL_PROFILE: join(path, "admin/profile.yaml") };
   const { endpoints, cacert, cert, key } = await readGlobals(new Map(), variables);
@@ -198,7 +201,9 @@ function adviceOnStep(
   }[step];
 }
 
-/** What an operator has to do about the folder of a client, a host or a role that has left the list. */
+/**
+ * What an operator has to do about the folder of a client, a host or a role that has left the list.
+ */
 function retirementOf(folder: string): string {
   const [kind, name, role] = folder.split("/");
   if (kind === "clients") return `run "quoratectl user delete ${name}"`;

@@ -1,6 +1,6 @@
 /**
- * The replacement of a cluster's authorities while it runs. Each step is installed on all hosts before
- * the next, so any two hosts are at most one step apart, and those accept each other.
+ * The replacement of a cluster's authorities while it runs. Each step is installed on all hosts
+ * before the next, so any two hosts are at most one step apart, and those accept each other.
  *
  * | step       | hosts trust | hosts present | senders' tokens     |
  * | ---------- | ----------- | ------------- | ------------------- |
@@ -8,8 +8,9 @@
  * | `switch`   | old and new | new           | new in use, and old |
  * | `distrust` | new         | new           | new                 |
  *
- * Root's new password comes last, since the old authority can issue a root certificate until then. A folder
- * that replaces a lost one lacks the old credentials, so `install` reads them from the files on the host.
+ * Root's new password comes last, since the old authority can issue a root certificate until then.
+ * A folder that replaces a lost one lacks the old credentials, so `install` reads them from the
+ * files on the host.
  */
 import { X509Certificate } from "node:crypto";
 import { join } from "node:path";

@@ -131,7 +131,9 @@ export function balancerOf(cluster: Cluster): string | undefined {
   });
 }
 
-/** The part of a Prometheus' configuration that scrapes the cluster, and writes to its aggregators. */
+/**
+ * The part of a Prometheus' configuration that scrapes the cluster, and writes to its aggregators.
+ */
 export function prometheusSettingsOf(cluster: Cluster): ProgramSettings {
   const tls_config = { ca_file: "ca.crt", cert_file: "tls.crt", key_file: "tls.key" };
   const urlsOf = (role: "member" | "aggregator" | "router"): readonly string[] =>

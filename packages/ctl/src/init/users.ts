@@ -1,4 +1,7 @@
-/** The users and roles of a cluster. Each program on each host is the user that its certificate names. */
+/**
+ * The users and roles of a cluster. Each program on each host is the user that its certificate
+ * names.
+ */
 import { setTimeout as delay } from "node:timers/promises";
 import { type Client, prefixEnd, toBytes } from "@quorate/client";
 import { AclRows, AclWriter, anonymousId } from "@quorate/consul-api/internal";

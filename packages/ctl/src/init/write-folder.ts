@@ -81,7 +81,8 @@ export async function writeFolder(
       const hosts = role === "agent" ? [] : [...new Set([host.address, ...host.names])];
       const subject = { commonName: userOf(role, host), hosts };
       await certify(at, subject);
-      // A call to any loopback address comes from 127.0.0.1, and Debian resolves a host's own name to one.
+      // A call to any loopback address comes from 127.0.0.1, and Debian resolves a host's own name
+      // to one.
       const own = isIP(host.address) === 0 || host.address.startsWith("127.") ? ["127.0.0.1"] : [];
       if (role === "member")
         await certify(at, { ...subject, hosts: [...new Set([...hosts, ...own])] }, true);

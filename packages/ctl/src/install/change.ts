@@ -45,7 +45,10 @@ export function settingsIn(files: Files): ProgramSettings {
   return z.record(z.string(), z.unknown()).safeParse(document.toJS()).data ?? {};
 }
 
-/** Whether a running program has to restart. It follows new certificates, tokens and members by itself. */
+/**
+ * Whether a running program has to restart. It follows new certificates, tokens and members by
+ * itself.
+ */
 export function needsRestart(change: Change): boolean {
   const { present, wanted } = change;
   const lasting = (files: Files): ProgramSettings => {

@@ -28,7 +28,8 @@ export async function whyShutOut(
 ): Promise<string | undefined> {
   for (const side of sides.filter((each) => changesAuthority(change, each))) {
     const all = host.members[side.port];
-    // This host's member changes with the same installation, so it is tested only if it is the only member.
+    // This host's member changes with the same installation, so it is tested only if it is the only
+    // member.
     const members = all.filter((each) => all.length === 1 || each.host !== host.name);
     const obstacle = await findObstacle(members, credentialsOf(change.wanted, side));
     if (obstacle?.isDistrust === true) {
@@ -42,7 +43,9 @@ export async function whyShutOut(
   return undefined;
 }
 
-/** Why the host's member must not restart now. A cluster of one or two never has a voter to spare. */
+/**
+ * Why the host's member must not restart now. A cluster of one or two never has a voter to spare.
+ */
 export async function whyNeeded(host: HostRecord, files: Files): Promise<string | undefined> {
   const endpoints = host.members.client.map(({ url }) => url);
   const tls = credentialsOf(files, sides[0]);

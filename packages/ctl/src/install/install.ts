@@ -1,8 +1,9 @@
 /**
  * `quoratectl install`: installs a host's folder, the first time and after each change.
  *
- * Operators run it on all hosts in a loop, so one mistake in the list must not stop them all. It checks
- * everything before it changes anything, waits for each restart, and rolls a failed one back.
+ * Operators run it on all hosts in a loop, so one mistake in the list must not stop them all. It
+ * checks everything before it changes anything, waits for each restart, and rolls a failed one
+ * back.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -100,7 +101,9 @@ class Installation {
     }
   }
 
-  /** Refuses the folder of another host or cluster, and one that is older than the installed one. */
+  /**
+   * Refuses the folder of another host or cluster, and one that is older than the installed one.
+   */
   async #checkHost(): Promise<void> {
     const { name, address, replacement } = this.#host;
     const identity = identityOf(this.#host);
@@ -299,7 +302,10 @@ function readFiles(directory: string, pattern = /^[^.]/): Files {
   return Object.fromEntries(files.map(([name, path]) => [name, fs.readFileSync(path, "latin1")]));
 }
 
-/** A running program may read the file at any moment, so its group and mode are set before the rename. */
+/**
+ * A running program may read the file at any moment, so its group and mode are set before the
+ * rename.
+ */
 function replaceFile(path: string, text: string, mode: number, gid = -1): void {
   const part = `${path}.new`;
   fs.writeFileSync(part, text, { encoding: "latin1", mode: 0o600, flush: true });

@@ -20,7 +20,10 @@ export interface ApplyHooks {
   readonly onObstacle: (change: Change, obstacle: Obstacle) => void;
 }
 
-/** Makes the changes in batches. A batch that the store refuses is halved, down to the key that is the cause. */
+/**
+ * Makes the changes in batches. A batch that the store refuses is halved, down to the key that is
+ * the cause.
+ */
 export async function applyChanges(
   context: Context,
   changes: readonly Change[],
@@ -90,8 +93,8 @@ async function commit(
 }
 
 /**
- * Writes a value that leaves no room for a condition in its request. The history then shows whether another
- * write came just before, and that one is put back. No signal interrupts this.
+ * Writes a value that leaves no room for a condition in its request. The history then shows whether
+ * another write came just before, and that one is put back. No signal interrupts this.
  */
 async function putLargest(client: Client, change: Change): Promise<readonly Change[]> {
   const { key, value, lease, modRevision } = change;

@@ -54,7 +54,9 @@ export function lastLine(count: number): string {
   return line({ count });
 }
 
-/** Parses a whole export file. @throws {@link Failure} with the number of the first invalid line. */
+/**
+ * Parses a whole export file. @throws {@link Failure} with the number of the first invalid line.
+ */
 export function parseExport(name: string, bytes: Uint8Array): Export {
   const pairs = new Map<string, Pair>();
   let prefix: Buffer | undefined;
@@ -114,7 +116,8 @@ function bytesIn(fields: Fields, name: string): Buffer | undefined {
   const [given, encoding] =
     base64 === undefined ? ([text, "utf8"] as const) : ([base64, "base64"] as const);
   if (typeof given !== "string" || (text !== undefined && base64 !== undefined)) return undefined;
-  // Node silently skips invalid input when it decodes, so the result is checked by encoding it again.
+  // Node silently skips invalid input when it decodes, so the result is checked by encoding it
+  // again.
   const bytes = Buffer.from(given, encoding);
   return bytes.toString(encoding) === given ? bytes : undefined;
 }

@@ -51,7 +51,10 @@ export async function get(
   }
 }
 
-/** Converts the flags of `get` into range options. @throws {@link CommandLineError} if flags conflict. */
+/**
+ * Converts the flags of `get` into range options.
+ * @throws {@link CommandLineError} if flags conflict.
+ */
 export function rangeOptionsOf(flags: GetFlags): RangeOptions {
   const { keysOnly, countOnly, sortBy = "key", order = "ascend" } = flags;
   if ([keysOnly, countOnly, flags.raw].filter(Boolean).length > 1) {
@@ -85,7 +88,8 @@ export function rangeOptionsOf(flags: GetFlags): RangeOptions {
 
 async function read(client: Client, span: Span, options: RangeOptions): Promise<Read> {
   const { limit = 0, keysOnly = false, serializable = false } = options;
-  // A sorted or filtered read is not paged: the store would scan the whole range again for each page.
+  // A sorted or filtered read is not paged: the store would scan the whole range again for each
+  // page.
   const isPaged = !(
     options.sort ||
     options.minModRevision ||

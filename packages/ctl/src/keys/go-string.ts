@@ -27,7 +27,10 @@ export function hexEscapes(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString("hex").replace(/../g, "\\x$&");
 }
 
-/** Parses a double-quoted Go string; returns undefined if the quotes are missing or an escape is unknown. */
+/**
+ * Parses a double-quoted Go string; returns undefined if the quotes are missing or an escape is
+ * unknown.
+ */
 export function unquote(quoted: string): Buffer | undefined {
   const piece =
     /\\x([0-9a-fA-F]{2})|\\([0-3][0-7]{2})|\\(u[0-9a-fA-F]{4}|U00(?:0[0-9a-fA-F]|10)[0-9a-fA-F]{4})|\\([abfnrtv\\"])|[^"\\]+/gy;

@@ -6,7 +6,9 @@ export interface PlanFlags {
   readonly keepExisting: boolean;
   readonly prune: boolean;
   readonly withoutLeases: boolean;
-  /** Whether keys with a lease are left alone, both in the store and in the export. @default false */
+  /**
+   * Whether keys with a lease are left alone, both in the store and in the export. @default false
+   */
   readonly sparesLeases?: boolean;
   /** Decides about each key that differs, before the other flags do. @default the export's pair */
   readonly judge?: (difference: Difference) => Promise<Verdict> | Verdict;
@@ -19,7 +21,10 @@ export interface Difference {
   readonly present: KeyValue | undefined;
 }
 
-/** What a key should become, undefined for missing; or why it is left alone, in words that follow "3 keys". */
+/**
+ * What a key should become, undefined for missing; or why it is left alone, in words that follow "3
+ * keys".
+ */
 export type Verdict = Pair | undefined | string;
 
 /** A key that is left alone. */

@@ -23,10 +23,13 @@ export interface WriteFlags extends PlanFlags, Pick<ApplyHooks, "marksOf"> {
   readonly dryRun: boolean;
   readonly yes: boolean;
   /**
-   * Labels each key in the preview. If set, kept keys are listed too, and every change needs confirmation.
+   * Labels each key in the preview. If set, kept keys are listed too, and every change needs
+   * confirmation.
    */
   readonly labelOf?: (key: Uint8Array) => string;
-  /** Whether a key that somebody changes meanwhile is skipped. @default false: it ends the command */
+  /**
+   * Whether a key that somebody changes meanwhile is skipped. @default false: it ends the command
+   */
   readonly skipsChanged?: boolean;
   /** Runs before the preview. @returns The keys whose changes are not to be made. */
   readonly review?: (changes: readonly Change[]) => Promise<readonly Spared[]>;

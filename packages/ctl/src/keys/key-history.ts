@@ -1,4 +1,6 @@
-/** What has happened to the keys of a restore's source since, as far as the store's history shows. */
+/**
+ * What has happened to the keys of a restore's source since, as far as the store's history shows.
+ */
 import { isMassDeletion } from "@quorate/api/internal";
 import { type Client, WatchCompactedError, type WatchEvent } from "@quorate/client";
 import { codeOf, within } from "@quorate/platform";

@@ -7,7 +7,10 @@ export interface RangeFlags {
   readonly fromKey?: boolean;
 }
 
-/** A range in etcd's wire form: an empty `end` means one key, and a zero byte means "to the last key". */
+/**
+ * A range in etcd's wire form: an empty `end` means one key, and a zero byte means "to the last
+ * key".
+ */
 export interface Span {
   readonly key: Uint8Array;
   readonly end: Uint8Array;

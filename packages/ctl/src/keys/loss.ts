@@ -73,7 +73,9 @@ export class Loss {
     return spared;
   }
 
-  /** Finds the keys that were created and deleted again since the review, as during the question. */
+  /**
+   * Finds the keys that were created and deleted again since the review, as during the question.
+   */
   async findOvertaken(changes: readonly Change[]): Promise<readonly Change[]> {
     const creations = changes.filter(({ kind }) => kind === "create");
     if (creations.length === 0) return [];

@@ -1,4 +1,6 @@
-/** Reads the keys that `restore` starts from: an earlier revision, a backup, an export or old data. */
+/**
+ * Reads the keys that `restore` starts from: an earlier revision, a backup, an export or old data.
+ */
 import { join } from "node:path";
 import { counted, sizeText } from "@quorate/operations/text";
 import { codeOf, messageOf } from "@quorate/platform";

@@ -1,4 +1,6 @@
-/** `quoratectl restore`: an import whose keys come from an earlier revision, a backup or old data. */
+/**
+ * `quoratectl restore`: an import whose keys come from an earlier revision, a backup or old data.
+ */
 import { agentPrefixOfUser, defaultAgentPrefix } from "@quorate/api/internal";
 import {
   aclRowLabel,
@@ -78,7 +80,8 @@ export async function restoreKeys(
     );
   });
   if (flags.dryRun) return;
-  // Otherwise the doctor would miss the keys that were left out, and those that their application deletes later.
+  // Otherwise the doctor would miss the keys that were left out, and those that their application
+  // deletes later.
   const undone = (await readDeletions(context, source.pairs)).filter(
     ({ revision, keys, range }) =>
       !loss.upheld.has(revision) &&
@@ -162,7 +165,10 @@ async function writeSource(
   await writeKeys(context, source, plan, leftOut);
 }
 
-/** The default `--prefix` of agents, and those that show in the users of tokens or in the rows of living nodes. */
+/**
+ * The default `--prefix` of agents, and those that show in the users of tokens or in the rows of
+ * living nodes.
+ */
 function findAgentPrefixes({ pairs }: Export, users: readonly string[]): readonly string[] {
   const ofTokens = users.flatMap((name) => agentPrefixOfUser(name) ?? []);
   const ofNodes = [...pairs.values()]

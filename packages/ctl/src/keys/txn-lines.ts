@@ -1,4 +1,7 @@
-/** The lines of a transaction, in the language of `etcdctl txn`. Mistakes throw a `CommandLineError`. */
+/**
+ * The lines of a transaction, in the language of `etcdctl txn`. Mistakes throw a
+ * `CommandLineError`.
+ */
 import { compare, type Comparison, op, type Operation } from "@quorate/client";
 import {
   CommandLineError,
@@ -108,8 +111,8 @@ export function parseStep(line: string, hex: boolean): Step {
 }
 
 /**
- * Splits a line into words. Each word is decoded as Latin-1, one character per byte, so that binary keys
- * pass through the flag parser unchanged.
+ * Splits a line into words. Each word is decoded as Latin-1, one character per byte, so that binary
+ * keys pass through the flag parser unchanged.
  */
 function wordsOf(line: string): string[] {
   const found = [

@@ -1,4 +1,7 @@
-/** Parses a lease ID, a signed 64-bit number in hexadecimal; returns undefined if the text is not one. */
+/**
+ * Parses a lease ID, a signed 64-bit number in hexadecimal; returns undefined if the text is not
+ * one.
+ */
 export function parseLeaseId(text: string): bigint | undefined {
   const [, sign, digits] = /^(-?)([0-9a-f]{1,16})$/i.exec(text) ?? [];
   if (digits === undefined) return undefined;

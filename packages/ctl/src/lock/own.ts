@@ -78,8 +78,8 @@ function checkName(name: string): void {
 async function own(context: Context, { what, ttlSeconds, command, acquire }: Claim): Promise<void> {
   const { output, signal } = context;
   const client = await context.client();
-  // The session counts as lost a quarter of the TTL early, and the command is killed a fifth of the TTL
-  // after that. So it is dead before the next owner starts.
+  // The session counts as lost a quarter of the TTL early, and the command is killed a fifth of the
+  // TTL after that. So it is dead before the next owner starts.
   const marginMillis = ttlSeconds * 250;
   const graceMillis = ttlSeconds * 200;
   const session = await openSession(client, { ttlSeconds, marginMillis });

@@ -14,7 +14,8 @@ export type Report =
 export async function listMembers(context: Context): Promise<readonly Member[]> {
   const { cluster, endpoints } = await context.client();
   const done = new AbortController();
-  // All endpoints are asked at once, since any of them may hang, be a learner or have stopped serving.
+  // All endpoints are asked at once, since any of them may hang, be a learner or have stopped
+  // serving.
   const asked = endpoints.map((endpoint) =>
     cluster.memberList({ linearizable: false }, { endpoint, signal: done.signal }),
   );
@@ -56,9 +57,9 @@ export async function endpointsOf(
 }
 
 /**
- * Call options for a quick call to one member, which may hang. The limit is a signal, because with a
- * deadline the client would keep waiting for a member that is down. Without `--command-timeout`, the
- * client's own limits apply, which allow for a distant member.
+ * Call options for a quick call to one member, which may hang. The limit is a signal, because with
+ * a deadline the client would keep waiting for a member that is down. Without `--command-timeout`,
+ * the client's own limits apply, which allow for a distant member.
  */
 export function quickCallOptions({ globals }: Context): CallOptions {
   const limitMillis = globals["command-timeout"];
@@ -66,16 +67,16 @@ export function quickCallOptions({ globals }: Context): CallOptions {
 }
 
 /**
- * Call options for a call whose duration grows with the data: an hour, unless `--command-timeout` is
- * given.
+ * Call options for a call whose duration grows with the data: an hour, unless `--command-timeout`
+ * is given.
  */
 export function longCallOptions({ globals }: Context): CallOptions {
   return { deadlineMillis: globals["command-timeout"] ?? 3_600_000 };
 }
 
 /**
- * Connects to an endpoint after checking that it responds, so that a long deadline is not spent on a
- * dead one.
+ * Connects to an endpoint after checking that it responds, so that a long deadline is not spent on
+ * a dead one.
  */
 export async function connectIfAlive(context: Context, endpoint: string): Promise<Client> {
   const report = await askStatus(context, endpoint);
@@ -96,8 +97,8 @@ export async function askStatus(context: Context, endpoint: string): Promise<Rep
 }
 
 /**
- * Asks each member for its status. The results are in the order of `members`; undefined for one that has
- * never started.
+ * Asks each member for its status. The results are in the order of `members`; undefined for one
+ * that has never started.
  */
 export async function askMembers(
   context: Context,

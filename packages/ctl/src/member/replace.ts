@@ -17,8 +17,8 @@ export interface ReplaceFlags {
 }
 
 /**
- * Time limit for retrying a membership change. A leader rejects one until it has been connected to the
- * others for 5 s.
+ * Time limit for retrying a membership change. A leader rejects one until it has been connected to
+ * the others for 5 s.
  */
 const changeMillis = 30_000;
 const retryMillis = 500;
@@ -128,8 +128,8 @@ async function changeUntilDone(
 }
 
 /**
- * Waits until the new member has published its name, and has applied all entries that the others had at
- * that time.
+ * Waits until the new member has published its name, and has applied all entries that the others
+ * had at that time.
  */
 function awaitStart(
   context: Context,

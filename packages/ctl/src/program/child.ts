@@ -1,10 +1,10 @@
 /**
  * Runs a child program that must not outlive this process.
  *
- * The child gets a process group of its own, so that a signal also reaches the processes that it starts.
- * A guard shell waits on a pipe from this process, and kills the group if the pipe closes before a final
- * line arrives. That covers even a SIGKILL of this process, except in the moment in which the child
- * starts.
+ * The child gets a process group of its own, so that a signal also reaches the processes that it
+ * starts. A guard shell waits on a pipe from this process, and kills the group if the pipe closes
+ * before a final line arrives. That covers even a SIGKILL of this process, except in the moment in
+ * which the child starts.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -26,7 +26,8 @@ export interface Stop {
 /**
  * Runs a program in a process group of its own, and waits for it to exit. Ctrl-C sends it SIGTERM.
  *
- * @param onStart - Called with a function that sends a signal to the program alone, not to its group.
+ * @param onStart - Called with a function that sends a signal to the program alone, not to its
+ *   group.
  * @returns The program's exit code, as a shell reports it.
  * @throws {@link Failure} if the program cannot be started.
  */
@@ -79,8 +80,8 @@ export async function runChild(
       );
     });
     if (signal.aborted || stop?.signal.aborted === true) {
-      // A shell exits at once on a signal, while its children may still be cleaning up. They get the
-      // grace period too.
+      // A shell exits at once on a signal, while its children may still be cleaning up. They get
+      // the grace period too.
       const untilMillis = performance.now() + (stop?.graceMillis ?? 2000);
       while (!isKilled && signalGroup(child.pid, 0) && performance.now() < untilMillis)
         await delay(20);

@@ -8,11 +8,14 @@ export const yes: Setting<boolean> = toggle({ short: "y", help: "do not ask firs
 /** What a dangerous command is about to do. */
 export interface Confirmation {
   /**
-   * Describes the danger in whole sentences, or returns undefined if there is none. Called only if the
-   * text would be shown.
+   * Describes the danger in whole sentences, or returns undefined if there is none. Called only if
+   * the text would be shown.
    */
   readonly describe: () => Promise<string | undefined> | string | undefined;
-  /** Whether a script must pass `--yes`. Otherwise a script goes ahead, as with etcdctl. @default false */
+  /**
+   * Whether a script must pass `--yes`. Otherwise a script goes ahead, as with etcdctl.
+   * @default false
+   */
   readonly needsYes?: boolean;
 }
 

@@ -18,7 +18,9 @@ export interface Context {
   readonly now: () => number;
   /** Connects to the store on first use. The program closes the client. */
   readonly client: () => Promise<Client>;
-  /** Connects to one member, and does not wait for one that is down. The program closes the client. */
+  /**
+   * Connects to one member, and does not wait for one that is down. The program closes the client.
+   */
   readonly memberClient: (endpoint: string) => Promise<Client>;
   /** Prompts the user; undefined unless standard input and standard error are terminals. */
   readonly terminal: Terminal | undefined;

@@ -6,8 +6,8 @@ import type { Output } from "./output.ts";
 import { formatTable } from "./table.ts";
 
 /**
- * Converts a protobuf message into the JSON that Go writes: field names from the .proto file, bytes in
- * base64, and no fields that are zero or empty.
+ * Converts a protobuf message into the JSON that Go writes: field names from the .proto file, bytes
+ * in base64, and no fields that are zero or empty.
  *
  * @param type - The message's name, such as `RangeResponse`.
  */
@@ -38,7 +38,9 @@ export function jsonLine(value: unknown): string {
   return `{${entries.map(([name, each]) => `${JSON.stringify(name)}:${jsonLine(each)}`).join(",")}}`;
 }
 
-/** Prints `value` as JSON or YAML, or else `lines`. Lines of bytes are written unchanged to a pipe. */
+/**
+ * Prints `value` as JSON or YAML, or else `lines`. Lines of bytes are written unchanged to a pipe.
+ */
 export async function printResult(
   output: Output,
   value: unknown,

@@ -16,7 +16,10 @@ import type { OutputFormat } from "./output.ts";
 /** Values of the flags that every command understands; absent ones are undefined. */
 export interface GlobalValues {
   readonly endpoints: readonly string[];
-  /** `simple` and `fields` are etcdctl's formats. For commands that etcdctl lacks, `simple` means `table`. */
+  /**
+   * `simple` and `fields` are etcdctl's formats. For commands that etcdctl lacks, `simple` means
+   * `table`.
+   */
   readonly output: OutputFormat | "simple" | "fields" | undefined;
   readonly user: string | undefined;
   readonly password: string | undefined;
@@ -82,8 +85,8 @@ export const globalFlags: Settings = {
 
 /** Fills in the flags that were not given from `QUORATECTL_` and `ETCDCTL_` variables. */
 export function withEnvironment(given: Source, environment: Environment): Source {
-  // Values are trimmed, since environment files leave white space around them. Users and passwords are
-  // not.
+  // Values are trimmed, since environment files leave white space around them. Users and passwords
+  // are not.
   const tidy = Object.fromEntries(
     Object.entries(environment).map(([name, value]) => [
       name,
@@ -103,7 +106,8 @@ export function profileOf(flags: Source, environment: Environment): string {
 }
 
 /**
- * Reads the global flags. Flags override variables, those the configuration file, and that the profile.
+ * Reads the global flags. Flags override variables, those the configuration file, and that the
+ * profile.
  *
  * @throws {@link CommandLineError} with every problem.
  */

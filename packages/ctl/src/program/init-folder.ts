@@ -35,10 +35,12 @@ export function adviceOnLoss(profile: string): readonly string[] {
 }
 
 /**
- * Members that have lost their data and their backups may found another cluster, which has no users.
+ * Members that have lost their data and their backups may found another cluster, which has no
+ * users.
  *
  * @param seen - From a response to the client.
- * @returns Why its store is not the one that the folder has set up; undefined if nothing shows that.
+ * @returns Why its store is not the one that the folder has set up; undefined if nothing shows
+ *   that.
  */
 export async function whyOtherStore(
   folder: string | undefined,

@@ -20,8 +20,8 @@ export interface OutputOptions {
 /**
  * The output of a command: results go to standard output, notes and progress to standard error.
  *
- * Names, reasons and errors come from other users and programs, so control characters are escaped in
- * both.
+ * Names, reasons and errors come from other users and programs, so control characters are escaped
+ * in both.
  */
 export class Output {
   readonly format: OutputFormat;
@@ -108,7 +108,9 @@ export class Output {
     this.#stderr.write(this.#printable(`${line}\n`));
   }
 
-  /** Colours a text if colours are enabled. The result must be printed through this same `Output`. */
+  /**
+   * Colours a text if colours are enabled. The result must be printed through this same `Output`.
+   */
   paint(colour: keyof typeof colours, text: string): string {
     const escape = this.#escape;
     return this.#isColored ? `${escape}[${colours[colour]}m${text}${escape}[39m` : text;

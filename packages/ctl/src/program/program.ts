@@ -114,8 +114,8 @@ async function runCommand(
       given,
     );
   } finally {
-    // The shared client already knows its cluster from responses, so the check costs no call if that is the
-    // right one.
+    // The shared client already knows its cluster from responses, so the check costs no call if
+    // that is the right one.
     const warning = await clients
       .get(undefined)
       ?.then((client) => whyOtherStore(initFolder, client, client.clusterChoice.known.state))

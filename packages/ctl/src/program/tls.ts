@@ -2,7 +2,10 @@ import type { ConnectionOptions } from "node:tls";
 import { readBytes } from "@quorate/operations/io";
 import type { GlobalValues } from "./global-flags.ts";
 
-/** The certificates of `--cacert`, `--cert` and `--key`, for HTTPS requests to members and aggregators. */
+/**
+ * The certificates of `--cacert`, `--cert` and `--key`, for HTTPS requests to members and
+ * aggregators.
+ */
 export async function tlsOf({
   cacert,
   cert,

@@ -1,7 +1,7 @@
 /**
- * Chooses among the plans of several members. Each plan covers only the peers that its member can reach, so a
- * partitioned member reports a lost majority while the others still serve. A plan is carried out only if it
- * covers every running member.
+ * Chooses among the plans of several members. Each plan covers only the peers that its member can
+ * reach, so a partitioned member reports a lost majority while the others still serve. A plan is
+ * carried out only if it covers every running member.
  */
 import type { Plan } from "@quorate/snapshot/internal";
 
@@ -22,7 +22,8 @@ const refusal = [
  * Returns the view to act on. Its plan has no order if it misses a running member. Does no I/O.
  *
  * @param views - At least one, in any order.
- * @param runningUrls - Where a process that the best plan has not heard accepts connections, but sends no plan.
+ * @param runningUrls - Where a process that the best plan has not heard accepts connections, but
+ *   sends no plan.
  */
 export function choosePlan<Chosen extends View>(
   views: readonly Chosen[],
@@ -62,8 +63,9 @@ export function choosePlan<Chosen extends View>(
 }
 
 /**
- * Sorts a plan that has found a leader first, then the plan to which the most members responded. The order of
- * the responses must not matter, because the choice is made again after the prompt and has to be the same.
+ * Sorts a plan that has found a leader first, then the plan to which the most members responded.
+ * The order of the responses must not matter, because the choice is made again after the prompt and
+ * has to be the same.
  */
 function compare(one: Plan, other: Plan): number {
   return (

@@ -112,7 +112,8 @@ export async function requestPlan(
 }
 
 /**
- * Whether a failure of {@link requestPlan} shows a process that runs: by an HTTP or TLS response, or as a {@link SlowFailure}.
+ * Whether a failure of {@link requestPlan} shows a process that runs: by an HTTP or TLS response,
+ * or as a {@link SlowFailure}.
  */
 export function isRefusal(error: unknown): boolean {
   if (!(error instanceof Failure)) return false;

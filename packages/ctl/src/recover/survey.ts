@@ -18,7 +18,8 @@ import {
 export type Offer = View & { readonly way: Way };
 
 /**
- * Requests a plan from all given members, and then from those that did not respond to the best plan's member.
+ * Requests a plan from all given members, and then from those that did not respond to the best
+ * plan's member.
  *
  * @throws {@link Failure} if no member sends a plan.
  */

@@ -9,10 +9,15 @@ export interface LayoutFlags {
   readonly prefix?: string | undefined;
 }
 
-/** The usual time limit for an aggregator's status. It is short, because a change of rules may be urgent. */
+/**
+ * The usual time limit for an aggregator's status. It is short, because a change of rules may be
+ * urgent.
+ */
 const usualTimeoutMillis = 3_000;
 
-/** Warns if the running aggregators would throw series away, or double sums under the changed rules. */
+/**
+ * Warns if the running aggregators would throw series away, or double sums under the changed rules.
+ */
 export async function noteLayout(
   context: Context,
   { prefix }: LayoutFlags,

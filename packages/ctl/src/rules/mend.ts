@@ -5,7 +5,10 @@ import { noteCutOver } from "./cut-over-notes.ts";
 import { noteUnchecked } from "./reader-conflicts.ts";
 import { type ChangeFlags, changeRequestOf, noteVersion, openRules } from "./rule-access.ts";
 
-/** Changes the rules of a namespace so that the stored readers get the labels and metrics that they need. */
+/**
+ * Changes the rules of a namespace so that the stored readers get the labels and metrics that they
+ * need.
+ */
 export async function mend(
   context: Context,
   flags: ChangeFlags & { readonly "dry-run": boolean },

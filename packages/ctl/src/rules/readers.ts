@@ -174,9 +174,11 @@ export async function forget(
 }
 
 /**
- * The expressions of `--expressions` and `--grafana`, and of the stored sources that the flags do not name.
+ * The expressions of `--expressions` and `--grafana`, and of the stored sources that the flags do
+ * not name.
  *
- * @returns `found` is undefined if there are no readers at all. `ages` has a sentence for each stored source.
+ * @returns `found` is undefined if there are no readers at all. `ages` has a sentence for each
+ *   stored source.
  */
 export async function readersOf(
   context: Context,
@@ -206,7 +208,10 @@ export async function readersOf(
   return { found: parts.length + stored.sources.length === 0 ? undefined : found, ages };
 }
 
-/** A command goes on without a reader that it cannot fetch only if that is set aside, or if all are ignored. */
+/**
+ * A command goes on without a reader that it cannot fetch only if that is set aside, or if all are
+ * ignored.
+ */
 function mayLack({ setAside }: StoredReaders, ignoresAll = false): (file: string) => boolean {
   const names = setAside.map(({ name }) => name);
   return (file) =>

@@ -18,7 +18,9 @@ export async function serve(context: Context, flags: ServeFlags): Promise<void> 
   await serveRoutes(context, flags, router, "/r2/v1 and /api/v1/rules");
 }
 
-/** Routes the API for aggregation rules, and M3's. @param userHeader - Names the author of a change. */
+/**
+ * Routes the API for aggregation rules, and M3's. @param userHeader - Names the author of a change.
+ */
 export function ruleRouter(store: RuleStore, guard: GuardOptions, userHeader?: string): Router {
   const auth =
     userHeader === undefined

@@ -14,7 +14,8 @@ export interface SettingFlags {
 }
 
 /**
- * The aggregator's settings, from the flags or the running instances. Prints a note if they are assumed.
+ * The aggregator's settings, from the flags or the running instances. Prints a note if they are
+ * assumed.
  *
  * @param hasStore - Whether to look for running instances in the store.
  */

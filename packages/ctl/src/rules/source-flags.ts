@@ -78,7 +78,10 @@ export async function sourcesOf(context: Context, flags: SourceFlags): Promise<S
   };
 }
 
-/** The server of `--prometheus`, whose URL has been checked. @throws {@link Failure} for wrong flags. */
+/**
+ * The server of `--prometheus`, whose URL has been checked.
+ * @throws {@link Failure} for wrong flags.
+ */
 export async function prometheusOf(
   context: Context,
   flags: ReachValues & Pick<SourceFlags, "prometheus" | "tenant">,
@@ -98,7 +101,8 @@ export async function prometheusOf(
 }
 
 /**
- * A server with the proxy and the certificates of the flags. Warns of a proxy variable that is not used.
+ * A server with the proxy and the certificates of the flags. Warns of a proxy variable that is not
+ * used.
  *
  * @param signsIn - Whether SigV4 and OAuth 2 are meant for this server.
  * @throws {@link Failure} for wrong flags.

@@ -99,7 +99,9 @@ function ruleText({ name, before, after, reason, readers }: VerifiedRule): strin
   return lines.map(oneLine).join("\n    ");
 }
 
-/** The line on a reader; none for one that was compared and agrees, or that follows one which does. */
+/**
+ * The line on a reader; none for one that was compared and agrees, or that follows one which does.
+ */
 function evidenceText({ reader, verdict, by, reason }: Evidence): string | undefined {
   if (verdict === "agrees")
     return by === "analysis" ? `${reader} is safe by analysis; not compared: ${reason}` : undefined;

@@ -1,10 +1,10 @@
 /**
- * Runs the health check of a program, and keeps its registration in the store in line with the result,
- * through any failure of the store.
+ * Runs the health check of a program, and keeps its registration in the store in line with the
+ * result, through any failure of the store.
  *
- * It never takes over an instance id from another process. A second copy of a server that cannot bind
- * its port still passes the check, because the first copy responds. When it exits, it must not remove
- * the first copy's registration.
+ * It never takes over an instance id from another process. A second copy of a server that cannot
+ * bind its port still passes the check, because the first copy responds. When it exits, it must not
+ * remove the first copy's registration.
  */
 import { type Client, EtcdError, type Lease, Mirror } from "@quorate/client";
 import { failureReason } from "@quorate/operations/io";
@@ -72,8 +72,8 @@ export class Registration {
   }
 
   /**
-   * Deregisters the program for good. Waits for about the TTL at most, after which the lease expires
-   * anyway. Idempotent.
+   * Deregisters the program for good. Waits for about the TTL at most, after which the lease
+   * expires anyway. Idempotent.
    */
   async end(): Promise<void> {
     this.#ended.abort();
@@ -119,9 +119,9 @@ export class Registration {
     const nowMillis = this.#client.runtime.clock.wallMillis();
     const state = this.#state;
     if (state?.status === status) {
-      // The output of a failing check is updated, because a starting program first refuses connections
-      // and only later reports the real problem. The delay doubles with each update, up to a limit, since
-      // the output may differ on every probe.
+      // The output of a failing check is updated, because a starting program first refuses
+      // connections and only later reports the real problem. The delay doubles with each update, up
+      // to a limit, since the output may differ on every probe.
       const delayMillis = Math.min(this.#outputMillis - state.sinceMillis, outputDelayMaxMillis);
       const isDue = nowMillis - this.#outputMillis > delayMillis;
       if (status === "passing" || output === state.output || !isDue) return;
@@ -136,8 +136,8 @@ export class Registration {
   }
 
   /**
-   * Keeps the registration under a lease, and gets a new lease whenever one is lost, until the program
-   * ends.
+   * Keeps the registration under a lease, and gets a new lease whenever one is lost, until the
+   * program ends.
    */
   async #keep(): Promise<void> {
     const { signal } = this.#ended;
@@ -145,8 +145,8 @@ export class Registration {
     do {
       try {
         if (lease?.isAlive() !== true) {
-          // The old lease is released, not revoked, so that its rows stay until the new lease takes them
-          // over.
+          // The old lease is released, not revoked, so that its rows stay until the new lease takes
+          // them over.
           lease?.release();
           lease = await this.#client.lease.hold(this.#options.ttlSeconds, { signal });
         }

@@ -61,13 +61,13 @@ export async function run(
 }
 
 /**
- * Fails if the user may not register. Temporary errors are ignored: an unavailable store must not keep a
- * service from starting.
+ * Fails if the user may not register. Temporary errors are ignored: an unavailable store must not
+ * keep a service from starting.
  */
 async function checkPermission(client: Client, key: string): Promise<void> {
   try {
-    // The store checks the permissions of both branches, so a put that never runs tests the permission
-    // to write.
+    // The store checks the permissions of both branches, so a put that never runs tests the
+    // permission to write.
     await client
       .txn()
       .if(compare.version(key, "<", 0))

@@ -79,8 +79,8 @@ function checksOf(
 }
 
 /**
- * Deregisters an instance, and its node too if that is external and now empty. Without an ID, removes
- * `--node`.
+ * Deregisters an instance, and its node too if that is external and now empty. Without an ID,
+ * removes `--node`.
  */
 export async function deregister(
   context: Context,
@@ -132,8 +132,8 @@ async function deregisterNode(
   using catalog = await catalogOf(context, prefix);
   const node = catalog.node(name);
   if (node === undefined) throw new Failure("error", `Cannot find ${describe(name, undefined)}`);
-  // An external node always counts as alive. It is removed only if empty, so that a forgotten ID cannot
-  // delete all its instances.
+  // An external node always counts as alive. It is removed only if empty, so that a forgotten ID
+  // cannot delete all its instances.
   if (node.isAlive && (!node.definition.isExternal || catalog.instancesOf(name).size > 0))
     throw new Failure(
       "error",
@@ -161,7 +161,9 @@ export async function beginMaintenance(
   await setMaintenance(context, flags, id, maintenance);
 }
 
-/** Ends the maintenance of an instance or a node, so that its health checks decide its status again. */
+/**
+ * Ends the maintenance of an instance or a node, so that its health checks decide its status again.
+ */
 export async function endMaintenance(
   context: Context,
   flags: TargetFlags,

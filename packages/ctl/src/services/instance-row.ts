@@ -2,7 +2,9 @@ import { describeCheck, failingChecks } from "@quorate/operations/services";
 import { hostPortOf, type Instance, isInMaintenance } from "@quorate/registry";
 import type { Output } from "../program/output.ts";
 
-/** An instance as it is printed. The definitions of its checks are left out: they may have secrets. */
+/**
+ * An instance as it is printed. The definitions of its checks are left out: they may have secrets.
+ */
 export interface InstanceRow {
   readonly service: string;
   readonly id: string;
@@ -11,11 +13,16 @@ export interface InstanceRow {
   readonly status: Instance["status"] | "maintenance";
   /** One line for each health check that is not passing. */
   readonly problems: readonly string[];
-  /** The earliest time at which a check entered the instance's current status; null if passing or unknown. */
+  /**
+   * The earliest time at which a check entered the instance's current status; null if passing or
+   * unknown.
+   */
   readonly sinceMillis: number | null;
   readonly tags: readonly string[];
   readonly meta: Readonly<Record<string, string>>;
-  /** Where the instance is stored: `catalog`, or `registry` if its own process keeps it registered. */
+  /**
+   * Where the instance is stored: `catalog`, or `registry` if its own process keeps it registered.
+   */
   readonly source: string;
   readonly checks: readonly {
     readonly id: string;

@@ -7,7 +7,10 @@ import { catalogOf } from "./open.ts";
 
 type Instances = ReadonlyMap<string, Instance>;
 
-/** A catalog of this age is reported as stale. A healthy one is confirmed by the store every two seconds. */
+/**
+ * A catalog of this age is reported as stale. A healthy one is confirmed by the store every two
+ * seconds.
+ */
 const staleMillis = 10_000;
 
 /** Prints instances as they come, change and go, until it is interrupted. */

@@ -22,7 +22,8 @@ export async function restore(
 ): Promise<void> {
   const { "skip-hash-check": isChecksumSkipped, "bump-revision": revisionBump = 0 } = flags;
   const { newMemberOf, RestoreError, restoreSnapshot } = await import("@quorate/snapshot");
-  // The member's flags are validated now, so that a mistake does not show only when the member starts.
+  // The member's flags are validated now, so that a mistake does not show only when the member
+  // starts.
   const server = newMemberOf(flags);
   if (typeof server === "string") throw new Failure("badArguments", server);
   const { dataDirectory } = server.member;

@@ -127,7 +127,8 @@ async function healthProblem(context: Context, endpoint: string): Promise<string
   try {
     await client.get("health", limit);
   } catch (error) {
-    // "Permission denied" counts as healthy: the member had to reach a quorum to give that response.
+    // "Permission denied" counts as healthy: the member had to reach a quorum to give that
+    // response.
     if (!(error instanceof ServerError) || error.code !== "permission-denied") throw error;
   }
   const { alarms } = await client.maintenance.alarm({ action: AlarmRequestAlarmAction.GET }, limit);

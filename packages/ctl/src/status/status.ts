@@ -30,7 +30,10 @@ interface MemberStatus {
   readonly state: "leader" | "follower" | "learner" | "no leader" | "unreachable" | "unstarted";
   /** The version of etcd's API that the member reports. */
   readonly version?: string;
-  /** The program and its version, such as `etcd 3.7.1`; absent if the member's metrics cannot be read. */
+  /**
+   * The program and its version, such as `etcd 3.7.1`; absent if the member's metrics cannot be
+   * read.
+   */
   readonly software?: string | undefined;
   /** Quorate's version and commit; absent for etcd. */
   readonly release?: MemberMetrics["release"];
@@ -114,8 +117,8 @@ function differentClusters(reports: readonly Report[]): readonly string[] {
 }
 
 /**
- * Scrapes the members' metrics. They have what etcd's API lacks: Quorate's version, and which members
- * are quarantined or awaited.
+ * Scrapes the members' metrics. They have what etcd's API lacks: Quorate's version, and which
+ * members are quarantined or awaited.
  */
 async function askMetrics(
   { globals, signal }: Context,
@@ -147,8 +150,8 @@ function stateOf(
 }
 
 /**
- * Advice for an alarm. Replacing a corrupt member is advised only if a majority is sound; otherwise its
- * data may be the right copy.
+ * Advice for an alarm. Replacing a corrupt member is advised only if a majority is sound; otherwise
+ * its data may be the right copy.
  */
 function remedyOf(alarm: string, id: string, members: readonly MemberState[]): string {
   if (alarm === "NOSPACE")
@@ -167,8 +170,8 @@ function remedyOf(alarm: string, id: string, members: readonly MemberState[]): s
 }
 
 /**
- * The member list, or else the members behind `--endpoints`: learners and quarantined members report
- * their status, but no list.
+ * The member list, or else the members behind `--endpoints`: learners and quarantined members
+ * report their status, but no list.
  */
 async function knownMembers(
   context: Context,
@@ -242,7 +245,8 @@ function noLeader(members: readonly MemberState[]): string {
 /**
  * The problems of one member, as sentences.
  *
- * @param led - All members; undefined if the cluster has no leader, so that no member can be replaced.
+ * @param led - All members; undefined if the cluster has no leader, so that no member can be
+ *   replaced.
  */
 function problemsOf(
   member: Member,

@@ -66,7 +66,10 @@ async function run(own: Record<string, string>): Promise<{ program: ChildProgram
   return { program, url };
 }
 
-/** Windows wait for a moment after a start or a stall, so that line depends on timing. It has a test of its own. */
+/**
+ * Windows wait for a moment after a start or a stall, so that line depends on timing. It has a test
+ * of its own.
+ */
 function withoutWaits({ stderr }: Outcome): string {
   return stderr.replaceAll(
     /^The windows of \S+ wait: (some process .*|.* after an outage)\n/gm,
@@ -78,7 +81,10 @@ function urlOf(server: Server): string {
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-/** Waits until the store has the expected number of candidates, and one of them reports that it leads. */
+/**
+ * Waits until the store has the expected number of candidates, and one of them reports that it
+ * leads.
+ */
 async function untilShown(rows: RegExp): Promise<Outcome> {
   const end = performance.now() + timeoutMillis;
   for (;;) {

@@ -19,7 +19,10 @@ before(async () => {
 });
 after(() => member[Symbol.asyncDispose]());
 
-/** A started command counts as ended only once every process that shares its standard output has exited. */
+/**
+ * A started command counts as ended only once every process that shares its standard output has
+ * exited.
+ */
 function start(...words: readonly string[]): ChildProgram {
   const main = fileURLToPath(new URL("../../bin/quoratectl.js", import.meta.url));
   const environment = { ETCDCTL_ENDPOINTS: member.endpoint, ETCDCTL_COMMAND_TIMEOUT: "2m" };
@@ -76,7 +79,8 @@ test("the command does not outlive a quoratectl that is killed", async () => {
     "trap '' TERM; sleep 600 & trap 'echo told' TERM; echo started; wait; wait",
   );
   await leader.output(/started/);
-  // The command may print before quoratectl has learnt its id. A signal that is passed on shows that it has.
+  // The command may print before quoratectl has learnt its id. A signal that is passed on shows
+  // that it has.
   leader.signal("SIGINT");
   await leader.output(/told/);
   leader.signal("SIGKILL");

@@ -1,6 +1,7 @@
 /**
- * Prometheus judges the dry run. One holds raw series, another what the aggregator makes of them by some rules.
- * The second must have the series that were announced, and the same value for each expression that was not named.
+ * Prometheus judges the dry run. One holds raw series, another what the aggregator makes of them by
+ * some rules. The second must have the series that were announced, and the same value for each
+ * expression that was not named.
  */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";

@@ -1,4 +1,7 @@
-/** The same command lines through etcdctl and quoratectl, each at a store of its own, print the same. */
+/**
+ * The same command lines through etcdctl and quoratectl, each at a store of its own, print the
+ * same.
+ */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";

@@ -1,6 +1,6 @@
 /**
- * `quoratectl rules verify` on two real servers. Each metric is one case: the raw side has it by pod
- * and code, and the aggregated side has what its rule makes of it. All alerts are quiet.
+ * `quoratectl rules verify` on two real servers. Each metric is one case: the raw side has it by
+ * pod and code, and the aggregated side has what its rule makes of it. All alerts are quiet.
  */
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -121,7 +121,9 @@ const errors = (metric: string, range?: string) =>
   `${rate(`${metric}{code=~"5.."}`, range)} / ${rate(metric, range)}`;
 const alert = (expr: string) => ({ rules: [{ alert: "Errors", expr, for: "2m" }] });
 
-/** Each reads the label `code` of the metric `M`, and shows the same on a quiet day or has no data. */
+/**
+ * Each reads the label `code` of the metric `M`, and shows the same on a quiet day or has no data.
+ */
 const readersOfCode: Record<string, [Readers, by: string]> = {
   "a panel": [{ panels: [errors("M")] }, "comparison"],
   "a variable": [{ panels: [rate('M{code="$code"}')] }, "comparison"],

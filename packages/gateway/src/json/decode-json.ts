@@ -4,8 +4,8 @@ import { messageFields, Reader, type MessageField } from "@quorate/api";
 type JsonValue = boolean | number | string | JsonValue[] | { [name: string]: JsonValue };
 
 /**
- * Turns an encoded message into JSON as etcd writes it: names as in the .proto file, 64-bit integers
- * as texts, bytes in base64, enums by name, and no fields that have their default.
+ * Turns an encoded message into JSON as etcd writes it: names as in the .proto file, 64-bit
+ * integers as texts, bytes in base64, enums by name, and no fields that have their default.
  *
  * @param typeName - As in `messageFields`.
  * @throws DecodeError if the bytes are malformed.

@@ -147,8 +147,8 @@ class SocketConnection implements JsonConnection {
 }
 
 /**
- * Pages cannot set headers for a WebSocket. They name the token as a second protocol after `Bearer`,
- * or have it in a cookie.
+ * Pages cannot set headers for a WebSocket. They name the token as a second protocol after
+ * `Bearer`, or have it in a cookie.
  */
 function tokenOf({ headers }: IncomingMessage): string | undefined {
   const [, protocol] = /^Bearer, *(.+)$/.exec(headers["sec-websocket-protocol"] ?? "") ?? [];

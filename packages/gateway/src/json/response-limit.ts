@@ -1,6 +1,7 @@
 /**
  * gRPC sends stored bytes as they are, but the HTTP APIs turn a response into objects and then into
- * text, all on the heap. One that would take more than half of the heap, or more than is free, is refused.
+ * text, all on the heap. One that would take more than half of the heap, or more than is free, is
+ * refused.
  */
 import { getHeapStatistics } from "node:v8";
 import { messageFields, Reader, type WireError } from "@quorate/api";

@@ -152,8 +152,8 @@ export class Http2Connection
   }
 
   /**
-   * Accepts no more requests, and closes when the last stream has ended (RFC 9113, 6.8). A client that
-   * is owed nothing is not waited for: it may be suspended, and nobody is served meanwhile.
+   * Accepts no more requests, and closes when the last stream has ended (RFC 9113, 6.8). A client
+   * that is owed nothing is not waited for: it may be suspended, and nobody is served meanwhile.
    */
   drain(): void {
     if (this.#state !== "open") return;

@@ -82,7 +82,9 @@ export class Http2Stream {
   isEnding = false;
   /** The memory counted for this stream while it waits for the client; 0 if it does not. */
   waitingBytes = 0;
-  /** Whether its handler limits the memory of its response, so that the sender does not count it. */
+  /**
+   * Whether its handler limits the memory of its response, so that the sender does not count it.
+   */
   takesTurns = false;
   /** Whether its response may be more than the client's socket takes at once. */
   isLarge = false;

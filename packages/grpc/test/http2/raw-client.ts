@@ -65,7 +65,10 @@ export class RawClient {
     maxListBytes: 1_000_000,
     maxFields: 1_000,
   });
-  /** The frames that nobody has taken, in order: of all streams under undefined, and of each under its id. */
+  /**
+   * The frames that nobody has taken, in order: of all streams under undefined, and of each under
+   * its id.
+   */
   readonly #untaken = new Map<number | undefined, Set<ReceivedFrame>>();
   #block: Buffer[] = [];
   /** Called whenever something arrives. */

@@ -15,7 +15,9 @@ export interface Outgoing {
   readonly method?: string | undefined;
   /** The names are in lower case. */
   readonly headers?: IncomingHttpHeaders | undefined;
-  /** A function streams the body, and ends the request itself. Such a request uses a new connection. */
+  /**
+   * A function streams the body, and ends the request itself. Such a request uses a new connection.
+   */
   readonly body?: string | Uint8Array | ((request: ClientRequest) => void) | undefined;
   /** Cancels the request, and also the reading of its response. */
   readonly signal?: AbortSignal | undefined;
@@ -23,11 +25,16 @@ export interface Outgoing {
   readonly silenceMillis?: number | undefined;
   /** The proxy, and how to sign in. @default directly, with `headers` alone */
   readonly reach?: Reach | undefined;
-  /** TLS options to try in turn, until one verifies the server's certificate. @default Node's CAs */
+  /**
+   * TLS options to try in turn, until one verifies the server's certificate. @default Node's CAs
+   */
   readonly tls?: readonly ConnectionOptions[] | undefined;
   /** A Unix socket to connect to, in place of the URL's host. */
   readonly socketPath?: string | undefined;
-  /** The caller's own connections, from `agentFor`; false opens a new one. @default Node's shared pool */
+  /**
+   * The caller's own connections, from `agentFor`; false opens a new one.
+   * @default Node's shared pool
+   */
   readonly agent?: Agent | false | undefined;
   /** Is called when the request has a connection, and so no longer waits in the agent's queue. */
   readonly onConnection?: ((request: ClientRequest) => void) | undefined;
@@ -41,10 +48,16 @@ export interface Incoming {
   readonly request: ClientRequest;
 }
 
-/** The connections that have carried a request. `reusedSocket` misses one that goes straight to a waiting request. */
+/**
+ * The connections that have carried a request. `reusedSocket` misses one that goes straight to a
+ * waiting request.
+ */
 const used = new WeakSet<object>();
 
-/** Sends a request without signing in. @throws Error if there is no response, or only that of a proxy. */
+/**
+ * Sends a request without signing in.
+ * @throws Error if there is no response, or only that of a proxy.
+ */
 export async function exchange(outgoing: Outgoing): Promise<Incoming> {
   const { url, reach = {}, tls = [] } = outgoing;
   let isReused = false;
@@ -55,8 +68,8 @@ export async function exchange(outgoing: Outgoing): Promise<Incoming> {
       used.add(socket);
     });
   } catch (error) {
-    // A server or proxy may close a connection after any response, which is no failure. Unlike in Go,
-    // this repeats a POST too.
+    // A server or proxy may close a connection after any response, which is no failure. Unlike in
+    // Go, this repeats a POST too.
     if (isReused && isReset(error)) return await exchange(outgoing);
     if (!isUnverified(error) || tls.length < 2) throw error;
     return await exchange({ ...outgoing, tls: tls.slice(1) });
@@ -70,7 +83,10 @@ export async function exchange(outgoing: Outgoing): Promise<Incoming> {
   return incoming;
 }
 
-/** Reads a body up to a limit. If it is longer or breaks off, returns what has arrived, and an error. */
+/**
+ * Reads a body up to a limit. If it is longer or breaks off, returns what has arrived, and an
+ * error.
+ */
 export function readText(
   body: IncomingMessage,
   bytesMax: number,
@@ -115,7 +131,8 @@ function attempt(outgoing: Outgoing, onSocket: (socket: object) => void): Promis
     const stop = (error: Error): void => {
       response?.destroy(error);
       request.destroy(error);
-      // A request that waits in the agent's queue would report its error only once it has a connection.
+      // A request that waits in the agent's queue would report its error only once it has a
+      // connection.
       reject(error);
     };
     // Node leaves Nagle's algorithm on under TLS, which holds a small message for 40 ms.

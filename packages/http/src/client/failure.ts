@@ -6,7 +6,10 @@ export function reasonOf(error: unknown): string {
   return typeof code === "string" ? systemReason(code) : messageOf(error);
 }
 
-/** Says why a connection that trusts only Node's CAs has failed, and what to do if another CA is the cause. */
+/**
+ * Says why a connection that trusts only Node's CAs has failed, and what to do if another CA is the
+ * cause.
+ */
 export function connectionReason(error: unknown): string {
   const reason = reasonOf(error);
   return /^UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)|^(DEPTH_ZERO_)?SELF_SIGNED/.test(reason)
@@ -37,7 +40,10 @@ export function markUnverified(error: Error): void {
   unverified.add(error);
 }
 
-/** Whether a request has failed because of the server's certificate. Nothing was sent to the server then. */
+/**
+ * Whether a request has failed because of the server's certificate. Nothing was sent to the server
+ * then.
+ */
 export function isUnverified(error: unknown): boolean {
   return error instanceof Error && unverified.has(error);
 }

@@ -8,7 +8,10 @@ import { parseHttpUrl, parseList } from "@quorate/program";
 import { connectionReason } from "./failure.ts";
 import type { Reach } from "./reach.ts";
 
-/** The proxy for a URL; undefined if it is reached directly. @throws Error if the proxy's URL is invalid. */
+/**
+ * The proxy for a URL; undefined if it is reached directly.
+ * @throws Error if the proxy's URL is invalid.
+ */
 export function proxyFor(url: URL, reach: Reach): URL | undefined {
   if (isListed(url, reach.noProxy ?? [])) return undefined;
   const variable = reach.proxyFromEnvironment === true ? variableFor(url, reach) : undefined;
@@ -107,7 +110,10 @@ export function forwardingOf(
     : { path: url.origin + path, headers: headersFor(proxy) };
 }
 
-/** @throws Error if a proxy has refused or failed to forward a request, which then is not the server's fault. */
+/**
+ * @throws Error if a proxy has refused or failed to forward a request, which then is not the
+ *   server's fault.
+ */
 export function checkForwarded(
   url: URL,
   reach: Reach,

@@ -1,4 +1,6 @@
-/** The proxy for a server outside the cluster, and how to sign in there. The names are Prometheus'. */
+/**
+ * The proxy for a server outside the cluster, and how to sign in there. The names are Prometheus'.
+ */
 export interface Reach {
   /** An `http` or `https` proxy. It may have `user:password@` before the host. */
   readonly proxyUrl?: string | undefined;
@@ -15,7 +17,9 @@ export interface Reach {
 /** AWS' Signature Version 4, for Amazon Managed Service for Prometheus. */
 export interface SigV4 {
   readonly region: string;
-  /** A profile in AWS' shared files. @default the first of AWS' usual sources that has credentials */
+  /**
+   * A profile in AWS' shared files. @default the first of AWS' usual sources that has credentials
+   */
   readonly profile?: string | undefined;
   /** A role to assume with those credentials. */
   readonly roleArn?: string | undefined;

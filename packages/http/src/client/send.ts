@@ -29,7 +29,10 @@ export interface HttpRequest extends Outgoing {
 
 /** The response of {@link send}. */
 export interface HttpResponse extends Incoming {
-  /** Words that follow the server's name in an error, and say where it redirects to; empty if it does not. */
+  /**
+   * Words that follow the server's name in an error, and say where it redirects to; empty if it
+   * does not.
+   */
   readonly redirection: string;
   /** Removes the credentials of SigV4 and OAuth 2 from a text that the server has sent. */
   readonly mask: (text: string) => string;
@@ -37,13 +40,16 @@ export interface HttpResponse extends Incoming {
 
 const redirectsMax = 10;
 const firstWaitMillis = 250;
-/** The most time that one request waits between its attempts, if the server limits the rate, and otherwise. */
+/**
+ * The most time that one request waits between its attempts, if the server limits the rate, and
+ * otherwise.
+ */
 const patienceMillis = { limited: 300_000, failing: 4_000 };
 const retryAfterMillisMax = 600_000;
 
 /**
- * Sends a request, and waits for the headers of its response. When the retries are used up, returns the last
- * response.
+ * Sends a request, and waits for the headers of its response. When the retries are used up, returns
+ * the last response.
  *
  * @throws Error without secrets if there are no credentials or no response; see `reasonOf`.
  */
@@ -75,7 +81,10 @@ export async function send(request: HttpRequest): Promise<HttpResponse> {
   }
 }
 
-/** The wait that a `Retry-After` header asks for, in seconds or as a date; 0 without one, and 10 minutes at most. */
+/**
+ * The wait that a `Retry-After` header asks for, in seconds or as a date; 0 without one, and 10
+ * minutes at most.
+ */
 export function retryAfterMillis(header: string | undefined, wallMillis: number): number {
   if (header === undefined) return 0;
   const millis = /^\d+$/.test(header) ? Number(header) * 1000 : Date.parse(header) - wallMillis;

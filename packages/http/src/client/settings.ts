@@ -37,7 +37,10 @@ export const reachSettings: Settings<ReachValues> = {
   },
 };
 
-/** Separates the values of {@link reachSettings} from others. Check the result with {@link reachProblem}. */
+/**
+ * Separates the values of {@link reachSettings} from others. Check the result with
+ * {@link reachProblem}.
+ */
 export function toReachAndRest<Values extends Partial<ReachValues>>(
   values: Values,
 ): [Reach, Omit<Values, keyof ReachValues>] {

@@ -62,7 +62,10 @@ export async function obtainKeys(
   };
 }
 
-/** The libraries' messages may quote a signed request, or what a program for credentials has printed. */
+/**
+ * The libraries' messages may quote a signed request, or what a program for credentials has
+ * printed.
+ */
 function problemOf(error: unknown, profile: string | undefined): string {
   const name = error instanceof Error ? error.name : "Error";
   if (name !== "CredentialsProviderError") {

@@ -5,9 +5,10 @@
  * marker in the log ─► each member hashes state and history as of it ─► reports ─► each decides
  * ```
  *
- * A member proposes a marker when it has started and when it has installed a snapshot, unless it joins by that; the leader
- * also does so periodically, and so does a member that can break a tie. The marker is a lease checkpoint without leases, which every release
- * applies without effect, so that a member can be downgraded at any time.
+ * A member proposes a marker when it has started and when it has installed a snapshot, unless it
+ * joins by that; the leader also does so periodically, and so does a member that can break a tie.
+ * The marker is a lease checkpoint without leases, which every release applies without effect, so
+ * that a member can be downgraded at any time.
  *
  * A member that differs is *quarantined*: it serves no clients, sends no snapshots and hands over
  * its leadership. It keeps voting, as the cluster may need its vote to raise the CORRUPT alarm and

@@ -2,9 +2,9 @@
  * Decides which members are wrong when their digests differ.
  *
  * The majority is right, unless another group has restored data that it lacks (see
- * `restore-evidence.ts`). That group is right instead if it has a *founder*, one of the members that
- * the cluster was created with, and the majority has none. A founder in the majority shows that the
- * restore was a mistake on one member. Where nothing decides, no member is trusted.
+ * `restore-evidence.ts`). That group is right instead if it has a *founder*, one of the members
+ * that the cluster was created with, and the majority has none. A founder in the majority shows
+ * that the restore was a mistake on one member. Where nothing decides, no member is trusted.
  *
  * The members whose current state is right then compare their history. One that has no hash for a
  * part of it abstains: it is neither accused nor counted.

@@ -22,7 +22,10 @@ export type Feature = (typeof ownFeatures)[number];
 
 /** What a member has last said. */
 export interface PeerReport {
-  /** The peer's features; none for a release from before reports. A newer release may name unknown ones. */
+  /**
+   * The peer's features; none for a release from before reports. A newer release may name unknown
+   * ones.
+   */
   readonly features: readonly string[];
   readonly digest?: Digest;
 }

@@ -1,13 +1,14 @@
 /**
  * Keeps members apart whose logs have diverged, and stops those that are left without a majority.
  *
- * Say A and B are put back to older disk images while C is down, and continue to accept writes. C returns
- * with the only copy of some acknowledged writes. By Raft's rules, C would overwrite its data with a
- * snapshot, or win an election and replace what A and B have written since.
+ * Say A and B are put back to older disk images while C is down, and continue to accept writes. C
+ * returns with the only copy of some acknowledged writes. By Raft's rules, C would overwrite its
+ * data with a snapshot, or win an election and replace what A and B have written since.
  *
- * So members send each other their {@link TermHistory}: first on each connection, and whenever a term
- * is added, before the messages that depend on it. Each ignores the peers whose history diverges
- * from its own. A and B go on as if C were still down. C is left without a majority, and stops.
+ * So members send each other their {@link TermHistory}: first on each connection, and whenever a
+ * term is added, before the messages that depend on it. Each ignores the peers whose history
+ * diverges from its own. A and B go on as if C were still down. C is left without a majority, and
+ * stops.
  */
 import { dirname } from "node:path";
 import { readText, replaceFile } from "@quorate/platform/internal";
@@ -64,7 +65,9 @@ export class DivergenceCheck implements MemberPart {
     return this.#diverged;
   }
 
-  /** The encoded end of this member's history: enough to compare two logs that end in the same term. */
+  /**
+   * The encoded end of this member's history: enough to compare two logs that end in the same term.
+   */
   get recentHistory(): string {
     return this.#own.encode(3);
   }
@@ -93,7 +96,10 @@ export class DivergenceCheck implements MemberPart {
     this.#compare();
   }
 
-  /** Receives the history of a peer. It replaces the last one, as the peer may have another disk now. */
+  /**
+   * Receives the history of a peer. It replaces the last one, as the peer may have another disk
+   * now.
+   */
   handleHistory(from: MemberId, payload: Uint8Array): void {
     const history = TermHistory.decode(Buffer.from(payload).toString());
     if (history === undefined) return;
@@ -102,7 +108,9 @@ export class DivergenceCheck implements MemberPart {
     this.#compare();
   }
 
-  /** Stops this member if consensus threw `error` because a leader contradicts a committed entry. */
+  /**
+   * Stops this member if consensus threw `error` because a leader contradicts a committed entry.
+   */
   stopsFor(leader: MemberId, error: unknown): boolean {
     if (error instanceof RaftDivergedError) this.#stop([leader]);
     return error instanceof RaftDivergedError;
@@ -138,8 +146,8 @@ export class DivergenceCheck implements MemberPart {
 
   #diverges(history: TermHistory): boolean {
     if (this.#own.divergesFrom(history)) return true;
-    // A reused term may have no entry with data to compare yet, but its leader has all of that term's
-    // entries.
+    // A reused term may have no entry with data to compare yet, but its leader has all of that
+    // term's entries.
     const { leadingTerm, raft } = this.#dependencies;
     const term = leadingTerm();
     return term !== undefined && history.lastOf(term) > raft.status().log.lastIndex;

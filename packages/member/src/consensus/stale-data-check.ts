@@ -2,11 +2,11 @@
  * Finds out whether this member's data directory is older than what it has promised, as after a
  * restore from a backup.
  *
- * Say B acknowledged entry 7 to the leader A, and an operator then replaced B's disk by yesterday's copy. B
- * no longer has entry 7, but A counted B when it responded to the client. If B took part in elections now, it
- * could help to elect a leader without the entry, or vote twice in a term. So the first frames on each
- * connection report what the other side has acknowledged, as far as the sender remembers. A reports entry 7,
- * B finds that it is missing, and ends its process.
+ * Say B acknowledged entry 7 to the leader A, and an operator then replaced B's disk by yesterday's
+ * copy. B no longer has entry 7, but A counted B when it responded to the client. If B took part in
+ * elections now, it could help to elect a leader without the entry, or vote twice in a term. So the
+ * first frames on each connection report what the other side has acknowledged, as far as the sender
+ * remembers. A reports entry 7, B finds that it is missing, and ends its process.
  *
  * How long a restarted member waits for such reports before it takes part in elections is up to
  * consensus (`packages/raft/src/restart-recovery.ts`).

@@ -1,6 +1,6 @@
 /**
- * An outline of a member's log that outlives compaction, like Kafka's leader epoch checkpoint: which
- * committed entries belong to which term, and a checksum of one entry of each term.
+ * An outline of a member's log that outlives compaction, like Kafka's leader epoch checkpoint:
+ * which committed entries belong to which term, and a checksum of one entry of each term.
  *
  * As long as no majority forgets, all outlines describe one log. Here A and B were put back to
  * entry 4 and have gone on, while C was away:
@@ -11,10 +11,11 @@
  *   A, B      1 2 2 2 3 3 3 3      entry 5 is of term 3: they diverge
  * ```
  *
- * A and B may also use a term again that C has seen begin at the same index. Then the checksums differ.
+ * A and B may also use a term again that C has seen begin at the same index. Then the checksums
+ * differ.
  *
- * An outline holds only facts, and may lack any of them. So a gap can hide a divergence, but never reports a
- * false one.
+ * An outline holds only facts, and may lack any of them. So a gap can hide a divergence, but never
+ * reports a false one.
  */
 import { createHash } from "node:crypto";
 import { parseFields, toFields } from "@quorate/platform";
@@ -27,7 +28,10 @@ interface Span {
   last: number;
 }
 
-/** The first entry with data that was seen of a term. Term and index name one entry, committed or not. */
+/**
+ * The first entry with data that was seen of a term. Term and index name one entry, committed or
+ * not.
+ */
 interface Sample {
   readonly term: number;
   readonly index: number;
@@ -45,7 +49,9 @@ export class TermHistory {
   #spans: Span[] = [];
   #samples: Sample[] = [];
 
-  /** Reads what {@link TermHistory.encode} wrote; undefined if it is damaged or of another format. */
+  /**
+   * Reads what {@link TermHistory.encode} wrote; undefined if it is damaged or of another format.
+   */
   static decode(text: string): TermHistory | undefined {
     const [json = "", checksum] = text.split("\n");
     if (Number(checksum) !== checksumOf(json)) return undefined;
@@ -65,7 +71,9 @@ export class TermHistory {
     return history;
   }
 
-  /** A line of JSON, and a line with its checksum. @param terms - How many of the last terms it has. */
+  /**
+   * A line of JSON, and a line with its checksum. @param terms - How many of the last terms it has.
+   */
   encode(terms: number = termsMax): string {
     const spans = this.#spans.slice(-terms);
     const samples = this.#samples.slice(-terms);
@@ -127,7 +135,9 @@ export class TermHistory {
     );
   }
 
-  /** An index up to which both logs have the same entries; undefined if the outlines share no term. */
+  /**
+   * An index up to which both logs have the same entries; undefined if the outlines share no term.
+   */
   sharedIndex(other: TermHistory): number | undefined {
     const checksumIn = (history: TermHistory, term: number): number | undefined =>
       history.#samples.find((each) => each.term === term)?.checksum;

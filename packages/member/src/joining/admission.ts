@@ -2,9 +2,9 @@
  * The side of `--join` on a running member: it responds to newcomers, and as leader adds them.
  *
  * A newcomer enters as a learner, which the leader promotes once it has caught up. If it replaces a
- * member, the leader removes that one first. This costs no fault tolerance, because a member that is
- * gone does not vote anyway. A member counts as replaced only if the leader has no connection to it,
- * the newcomer has its name, and
+ * member, the leader removes that one first. This costs no fault tolerance, because a member that
+ * is gone does not vote anyway. A member counts as replaced only if the leader has no connection to
+ * it, the newcomer has its name, and
  *
  * - the newcomer responds at that member's address, or
  * - the newcomer has another address, and the member has been unreachable for a minute.

@@ -11,7 +11,9 @@ export interface Newcomer {
 
 /** Asks what runs at a peer URL, and whether it knows the sender. */
 export interface JoinRequest extends Newcomer {
-  /** The cluster whose leader should add the sender; undefined if the request is only a question. */
+  /**
+   * The cluster whose leader should add the sender; undefined if the request is only a question.
+   */
   readonly clusterId: bigint | undefined;
   /** Whether the sender replaces a learner, and is therefore not promoted. */
   readonly isLearner: boolean;
@@ -25,7 +27,8 @@ export interface EmptyResponse extends Newcomer {
   /** The URLs of the responding process' `--join`, sorted. */
   readonly joinUrls: readonly string[];
   /**
-   * Whether it has listened for a while without a connection from a member, and has no evidence of a cluster.
+   * Whether it has listened for a while without a connection from a member, and has no evidence of
+   * a cluster.
    */
   readonly isUnclaimed: boolean;
   /** What shows that there has been a cluster. @default nothing */
@@ -38,7 +41,9 @@ export interface MemberResponse {
   readonly clusterId: bigint;
   /** What the sender's id is in the responding member's state. */
   readonly standing: "member" | "removed" | "unknown";
-  /** The members that the first log entry names, while no other entry has been applied; else none. */
+  /**
+   * The members that the first log entry names, while no other entry has been applied; else none.
+   */
   readonly founders: readonly Omit<Newcomer, "name">[];
   /** The leader's URLs; empty if no leader is known. */
   readonly leaderUrls: readonly string[];
@@ -48,7 +53,10 @@ export interface MemberResponse {
   readonly problem: string;
 }
 
-/** The response to a {@link JoinRequest}. `standby` is that of a process that has data, and runs no member. */
+/**
+ * The response to a {@link JoinRequest}. `standby` is that of a process that has data, and runs no
+ * member.
+ */
 export type JoinResponse = (EmptyResponse | MemberResponse | { readonly kind: "standby" }) & {
   /** The state of the responding process; absent in responses of 0.2.0. */
   readonly report?: Report | undefined;

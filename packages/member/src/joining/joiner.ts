@@ -1,5 +1,6 @@
 /**
- * Finds the cluster for a process that starts with `--join` and an empty data directory, or founds it.
+ * Finds the cluster for a process that starts with `--join` and an empty data directory, or founds
+ * it.
  *
  * The process draws a random id and stores it. Then it asks every URL of `--join`, again and again:
  *
@@ -40,7 +41,10 @@ import type { JoinRecord } from "./join-record.ts";
 export interface JoinerOptions extends Omit<Newcomer, "id"> {
   /** The peer URLs of `--join`, sorted. */
   readonly joinUrls: readonly string[];
-  /** What shows that there has been a cluster, such as a backup. Then none is founded. @default nothing */
+  /**
+   * What shows that there has been a cluster, such as a backup. Then none is founded.
+   * @default nothing
+   */
   readonly evidence?: string | undefined;
 }
 
@@ -266,7 +270,10 @@ export class Joiner {
 const admittingReason = "the leader is adding this member";
 const recoverAdvice = 'run "quoratectl recover"';
 
-/** Manually restored data that have not served yet count as generation 0, so that a working cluster wins. */
+/**
+ * Manually restored data that have not served yet count as generation 0, so that a working cluster
+ * wins.
+ */
 function generationOf(outcome: Outcome): number {
   const data = outcome.kind === "silent" ? undefined : outcome.report?.data;
   return data?.isUnstarted === false ? data.generation : 0;

@@ -19,7 +19,10 @@ import {
   StorageError,
 } from "../storage.ts";
 
-/** Whether an error says that the data are damaged or too old, and not that the disk or a setting is wrong. */
+/**
+ * Whether an error says that the data are damaged or too old, and not that the disk or a setting is
+ * wrong.
+ */
 export function isUnusableData(error: unknown): boolean {
   if (!(error instanceof Error)) return false;
   // A segment whose head is overwritten is damage; a stray file in the directory is not.
@@ -63,7 +66,10 @@ export function findSuccessor(
 /** A fault that returns after each rebuild must not fill the disk with copies. */
 const copiesMax = 3;
 
-/** Checks that one more copy may be kept. Those from before the last recovery do not count. @throws {@link StorageError} */
+/**
+ * Checks that one more copy may be kept. Those from before the last recovery do not count.
+ * @throws {@link StorageError}
+ */
 export async function checkRoomAside(files: FileSystem, dataDirectory: string): Promise<void> {
   const { generation } = await readGeneration(files, dataDirectory);
   const copies: string[] = [];
@@ -79,7 +85,8 @@ export async function checkRoomAside(files: FileSystem, dataDirectory: string): 
 }
 
 /**
- * Renames `member` to `old-SECONDS` in the data directory, and a separate log to `WAL-DIR.old-SECONDS`.
+ * Renames `member` to `old-SECONDS` in the data directory, and a separate log to
+ * `WAL-DIR.old-SECONDS`.
  *
  * @returns The new path of `member`.
  * @throws {@link DirectoryInUseError}
@@ -95,11 +102,12 @@ export async function moveDataAside(
   const lock = await files.lock(`${dataDirectory}/member/lock`);
   if (lock === undefined) throw new DirectoryInUseError("data-dir", dataDirectory);
   try {
-    // Remove what a finished restore left after a crash. Without `member`, it would look like an unfinished
-    // one.
+    // Remove what a finished restore left after a crash. Without `member`, it would look like an
+    // unfinished one.
     await files.removeDirectory(`${dataDirectory}/${restoringName}`);
     await files.syncDirectory(dataDirectory);
-    // The log goes first. After a crash the database alone is unusable, and follows at the next start.
+    // The log goes first. After a crash the database alone is unusable, and follows at the next
+    // start.
     if (walDirectory !== undefined && (await files.stat(walDirectory)) !== undefined) {
       await files.rename(walDirectory, `${walDirectory}.old-${seconds}`);
       await files.syncDirectory(dirname(walDirectory));

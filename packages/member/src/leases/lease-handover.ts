@@ -1,12 +1,13 @@
 /**
  * Passes on the time that leases have left when a leader hands over before it stops.
  *
- * A new leader must otherwise assume that each lease has just been renewed. A rolling restart changes the
- * leader up to three times, and a dead holder would keep its lock for a further TTL each time.
+ * A new leader must otherwise assume that each lease has just been renewed. A rolling restart
+ * changes the leader up to three times, and a dead holder would keep its lock for a further TTL
+ * each time.
  *
- * No lease ends early: the former leader reads the deadlines only when it can confirm no more renewals, and
- * they count only in the very next term, for leases that have not been renewed in it. If the message is lost,
- * or the successor is of an earlier release, leases keep their full TTL.
+ * No lease ends early: the former leader reads the deadlines only when it can confirm no more
+ * renewals, and they count only in the very next term, for leases that have not been renewed in it.
+ * If the message is lost, or the successor is of an earlier release, leases keep their full TTL.
  */
 import { toMemberId } from "@quorate/raft";
 import { highOfId, idOfHalves, type LeaseRecord, lowOfId } from "@quorate/state-machine";
@@ -32,7 +33,9 @@ export class LeaseHandover {
     this.#dependencies = dependencies;
   }
 
-  /** Call it on the leader. @returns Sends the message; call it once this member has stepped down. */
+  /**
+   * Call it on the leader. @returns Sends the message; call it once this member has stepped down.
+   */
   prepare(): () => Promise<void> {
     const { clock, timing, state, remoteLeader, read } = this.#dependencies;
     const term = this.#lessor.term;

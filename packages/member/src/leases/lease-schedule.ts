@@ -2,8 +2,8 @@ import type { MemberId } from "@quorate/raft";
 import { highOfId, IdTable, type LeaseRecord, lowOfId } from "@quorate/state-machine";
 
 /**
- * When leases expire. Only the leader keeps this schedule, on its monotonic clock: a wall clock that is set
- * back or forward must neither extend leases nor expire them.
+ * When leases expire. Only the leader keeps this schedule, on its monotonic clock: a wall clock
+ * that is set back or forward must neither extend leases nor expire them.
  *
  * A binary heap orders leases by the time of their next *check*, which is never later than their
  * expiry. A renewal only moves the deadline: O(1), no allocation, no heap work, however many
@@ -106,8 +106,8 @@ export class LeaseSchedule {
   }
 
   /**
-   * Renews a lease. A lease whose expiry was proposed cannot be renewed: its keys may be deleted by the time
-   * the client gets the response.
+   * Renews a lease. A lease whose expiry was proposed cannot be renewed: its keys may be deleted by
+   * the time the client gets the response.
    *
    * @param via - The member that the holder is connected to.
    * @returns The TTL in seconds; undefined for a lease that is being expired.
@@ -127,7 +127,8 @@ export class LeaseSchedule {
    * @param limit - Most leases returned by one call, so that one turn stays short.
    * @param looks - Most leases checked by one call: a million renewed leases may all have their
    *   check at the same moment. `nextCheckAt` says whether some are left.
-   * @param waitsUntil - The time until which a lease's expiry is postponed although its deadline has passed.
+   * @param waitsUntil - The time until which a lease's expiry is postponed although its deadline
+   *   has passed.
    */
   takeDue(
     nowMillis: number,
@@ -221,7 +222,8 @@ export class ScheduledLease {
   /** Whether the lease's expiry was proposed, so that it can no longer be renewed. */
   isExpiring = false;
   /**
-   * The member through which the lease was last renewed; undefined until its first renewal under this leader.
+   * The member through which the lease was last renewed; undefined until its first renewal under
+   * this leader.
    */
   via: MemberId | undefined = undefined;
   /** Whether its deadline is only a new leader's guess. */

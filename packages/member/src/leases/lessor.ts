@@ -2,16 +2,16 @@
  * The leader's half of leasing: when leases expire, and renewals. The other half, which leases
  * exist, is replicated (`state-machine`).
  *
- * A renewal gets its response only after a quorum has confirmed, since the renewal arrived, that this member
- * still leads; it shares the round of linearizable reads. Say A leads and is cut off, and B is elected. A
- * client still reaches A and renews its lease there. Without the round A would respond "renewed" while B lets
- * the lease expire and deletes its keys. With it A gets no confirmation, and the client's renewal goes on to
- * B. For the same reason A cannot expire a lease that B keeps: its proposal carries the term and is void in
- * any other.
+ * A renewal gets its response only after a quorum has confirmed, since the renewal arrived, that
+ * this member still leads; it shares the round of linearizable reads. Say A leads and is cut off,
+ * and B is elected. A client still reaches A and renews its lease there. Without the round A would
+ * respond "renewed" while B lets the lease expire and deletes its keys. With it A gets no
+ * confirmation, and the client's renewal goes on to B. For the same reason A cannot expire a lease
+ * that B keeps: its proposal carries the term and is void in any other.
  *
- * The expiry of a lease is postponed while the leader, or the member that the holder uses, is saturated
- * (`saturation.ts`), because the renewal may be in their queues. A late expiry never gives a lock to two
- * holders.
+ * The expiry of a lease is postponed while the leader, or the member that the holder uses, is
+ * saturated (`saturation.ts`), because the renewal may be in their queues. A late expiry never
+ * gives a lock to two holders.
  */
 import type { Clock, Timer, Timers } from "@quorate/platform";
 import type { MemberId, SoftState } from "@quorate/raft";
@@ -157,8 +157,8 @@ export class Lessor implements MemberPart {
   }
 
   /**
-   * Extends leases as soon as their renewals arrive. A slow quorum may take longer than their TTL to confirm
-   * them, and only the response has to wait for that.
+   * Extends leases as soon as their renewals arrive. A slow quorum may take longer than their TTL
+   * to confirm them, and only the response has to wait for that.
    *
    * @param via - The member that has forwarded them.
    */
@@ -196,8 +196,8 @@ export class Lessor implements MemberPart {
    * Renews a lease by the halves of its id, after a quorum has confirmed that this member leads.
    *
    * @param via - The member that forwarded the renewal.
-   * @returns TTL in seconds, or 0 if there is no such lease; undefined for one that is being expired or has a
-   *   checkpoint, as its renewal gets no response until an entry is applied.
+   * @returns TTL in seconds, or 0 if there is no such lease; undefined for one that is being
+   *   expired or has a checkpoint, as its renewal gets no response until an entry is applied.
    */
   tryRenew(idHigh: number, idLow: number, via?: MemberId): number | undefined {
     const ttlSeconds = this.#renew(idHigh, idLow, this.#now(), via);
@@ -217,18 +217,27 @@ export class Lessor implements MemberPart {
     return this.#schedule.find(highOfId(id), lowOfId(id))?.deadline;
   }
 
-  /** Up to so many leases, mostly those that expire soonest. Their deadlines stay readable after a demotion. */
+  /**
+   * Up to so many leases, mostly those that expire soonest. Their deadlines stay readable after a
+   * demotion.
+   */
   soonest(count: number): readonly ScheduledLease[] {
     return this.#schedule.soonest(count);
   }
 
-  /** A lease's deadline with the wait for this member's own delay, which its successor does not know. */
+  /**
+   * A lease's deadline with the wait for this member's own delay, which its successor does not
+   * know.
+   */
   endMillis({ deadline, record }: ScheduledLease): number {
     const { saturation, memberId } = this.#dependencies;
     return Math.max(deadline, saturation.graceEndMillis({ deadline, record, via: memberId }));
   }
 
-  /** Takes over the time that a lease had left, and its member, from the previous leader, unless it was renewed since. */
+  /**
+   * Takes over the time that a lease had left, and its member, from the previous leader, unless it
+   * was renewed since.
+   */
   inherit({ idHigh, idLow }: IdHalves, leftMillis: number, via: MemberId | undefined): void {
     const lease = this.#find(idHigh, idLow);
     if (lease?.isInherited !== true || lease.isExpiring) return;

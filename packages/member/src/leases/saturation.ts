@@ -1,17 +1,17 @@
 /**
  * Detects when members are too slow to tell whether the holder of a lease is dead.
  *
- * A member is *saturated* while a renewal would wait in it for a quarter of an election timeout: because its
- * event loop is late, or because sockets, handshakes or log entries pile up. It then stays saturated for as
- * long again as the delay lasted, up to ten seconds, so that clients can catch up. Followers report their
- * saturation to the leader.
+ * A member is *saturated* while a renewal would wait in it for a quarter of an election timeout:
+ * because its event loop is late, or because sockets, handshakes or log entries pile up. It then
+ * stays saturated for as long again as the delay lasted, up to ten seconds, so that clients can
+ * catch up. Followers report their saturation to the leader.
  *
  *     delay        ____|^^^^^^^^|__________
  *     saturated    ____|^^^^^^^^^^^^^^^^^|_
  *
  * A lease waits for a saturated member only as long as a renewal could be on its way, going by the
- * longest recent delay. A member that is dead reports nothing, so the leases of a zone that dies expire on
- * time.
+ * longest recent delay. A member that is dead reports nothing, so the leases of a zone that dies
+ * expire on time.
  */
 import type { MemberId } from "@quorate/raft";
 import { LeaderRequestKind, type LeaderRequests } from "../leader-requests.ts";
@@ -26,7 +26,10 @@ type Dependencies = Pick<MemberContext, "clock" | "timing" | "remoteLeader" | "l
 export interface Backlogs {
   /** How long the oldest committed entry has waited to be applied. */
   applyMillis(nowMillis: number): number;
-  /** How long the oldest renewal has waited since a quorum confirmed it. Only a leader has such a queue. */
+  /**
+   * How long the oldest renewal has waited since a quorum confirmed it. Only a leader has such a
+   * queue.
+   */
   renewalMillis(nowMillis: number): number;
 }
 
@@ -37,7 +40,9 @@ interface Slowness {
 }
 
 const maxCatchUpMillis = 10_000;
-/** The minimum time between two reports to the leader, unless the last report is about to expire. */
+/**
+ * The minimum time between two reports to the leader, unless the last report is about to expire.
+ */
 const reportMillis = 1_000;
 /** The timeout of a report. It is long because the leader may be saturated too. */
 const responseMillis = 60_000;
@@ -89,8 +94,9 @@ export class Saturation implements MemberPart {
   /**
    * The monotonic time until which a lease must not expire, although its deadline has passed.
    *
-   * A renewal passes the holder's member and the leader. The holder may time it by the response to the previous
-   * one, which came back through both. Holders renew after half the TTL at the latest, so the other half is spare.
+   * A renewal passes the holder's member and the leader. The holder may time it by the response to
+   * the previous one, which came back through both. Holders renew after half the TTL at the latest,
+   * so the other half is spare.
    */
   graceEndMillis({
     deadline,
@@ -108,14 +114,19 @@ export class Saturation implements MemberPart {
     return endMillis;
   }
 
-  /** The delay that a follower has reported; 0 if it has not been saturated in the last ten seconds. */
+  /**
+   * The delay that a follower has reported; 0 if it has not been saturated in the last ten seconds.
+   */
   delayMillisOf(peer: MemberId): number {
     const { untilMillis = -Infinity, delayMillis = 0 } = this.#peers.get(peer) ?? {};
     const nowMillis = this.#dependencies.clock.monotonicMillis();
     return nowMillis < untilMillis + maxCatchUpMillis ? delayMillis : 0;
   }
 
-  /** Updates whether the member is saturated. After a stall, other timers may run before the tick does. */
+  /**
+   * Updates whether the member is saturated. After a stall, other timers may run before the tick
+   * does.
+   */
   look(nowMillis: number): void {
     const { electionTicks, tickMillis } = this.#dependencies.timing;
     const lastMillis = Math.min(this.#lookedMillis, nowMillis);
@@ -158,7 +169,8 @@ export class Saturation implements MemberPart {
   respond(from: MemberId, payload: Uint8Array): Uint8Array {
     // 0.4.0 does not report its delay.
     const [seconds = 0, delaySeconds = seconds] = decodeSeconds(payload);
-    // The next report waits for the follower's next turn, which is longer still while its queues grow.
+    // The next report waits for the follower's next turn, which is longer still while its queues
+    // grow.
     const leftMillis = Math.min(1_000 * (seconds + 2 * delaySeconds), maxCatchUpMillis);
     const untilMillis = this.#dependencies.clock.monotonicMillis() + leftMillis;
     this.#peers.set(from, { untilMillis, delayMillis: 1_000 * delaySeconds });

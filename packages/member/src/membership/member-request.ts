@@ -26,7 +26,9 @@ export interface MemberRequest {
 export type MemberResponse =
   /** The change is in the leader's log. */
   | { readonly kind: "proposed" }
-  /** The change is in no log: another one is under way, or the leader is new or about to step down. */
+  /**
+   * The change is in no log: another one is under way, or the leader is new or about to step down.
+   */
   | { readonly kind: "later" }
   /** The change is not allowed, and is in no log. */
   | { readonly kind: "refused"; readonly error: MemberChangeError };

@@ -14,8 +14,9 @@ interface ProposedEntry {
  * Decides whether the requests that wait may become the leader's next log entry.
  *
  * An entry costs every member a write to disk and several messages, however many requests it holds.
- * So requests that arrive while one is on its way wait until it is applied, and share the next. That
- * takes hardly longer than the write to the leader's own disk, if the members are close together.
+ * So requests that arrive while one is on its way wait until it is applied, and share the next.
+ * That takes hardly longer than the write to the leader's own disk, if the members are close
+ * together.
  *
  * Say they are 30 ms apart instead. A request that arrives just after an entry was sent would be
  * answered after 60 ms, not 30. The leader notices that no entry is applied soon after its own disk

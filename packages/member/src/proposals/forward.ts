@@ -13,7 +13,9 @@ export interface Forward {
   readonly term: number;
   /** Random; names the life of the sending process. */
   readonly session: number;
-  /** An id that ascends within a session; below 2^53, as a process may send more than 2^32 batches. */
+  /**
+   * An id that ascends within a session; below 2^53, as a process may send more than 2^32 batches.
+   */
   readonly forwardId: number;
   readonly batch: Uint8Array;
 }

@@ -150,8 +150,8 @@ export class ProposalRouter implements MemberPart {
   }
 
   /**
-   * Has followers told of a commit as soon as there is one. Not called while more requests wait: the
-   * next entry follows at once, and tells them as well.
+   * Has followers told of a commit as soon as there is one. Not called while more requests wait:
+   * the next entry follows at once, and tells them as well.
    */
   #expectCommits(): void {
     for (const [member, index] of this.#clientsWait) this.#raft.expectCommit(member, index);

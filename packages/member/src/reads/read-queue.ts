@@ -1,10 +1,10 @@
 /**
  * Reads on their way to the state.
  *
- * **Linearizable reads** must see every write that had been acknowledged before they arrived. All reads of a
- * turn share one *round*: the leader notes its commit index and asks a majority whether it still leads
- * (thesis §6.4). Once that index is applied here, the reads may look at the state. Reads that arrive while a
- * round is under way wait for the next one:
+ * **Linearizable reads** must see every write that had been acknowledged before they arrived. All
+ * reads of a turn share one *round*: the leader notes its commit index and asks a majority whether
+ * it still leads (thesis §6.4). Once that index is applied here, the reads may look at the state.
+ * Reads that arrive while a round is under way wait for the next one:
  *
  * ```
  * reads a, b arrive     round 1 asked
@@ -13,9 +13,9 @@
  * entry 12 is applied   c is served
  * ```
  *
- * **A round that takes long** may be lost, or the members may be far apart. So another round is started, and
- * the first stays open. A response confirms the reads of its own round and of earlier ones, which had all
- * arrived when that round started, and never those of a later round.
+ * **A round that takes long** may be lost, or the members may be far apart. So another round is
+ * started, and the first stays open. A response confirms the reads of its own round and of earlier
+ * ones, which had all arrived when that round started, and never those of a later round.
  *
  * **Renewals** have a queue of their own, so that they never wait behind the reads of clients.
  *
@@ -178,8 +178,8 @@ export class ReadQueue implements MemberPart {
   }
 
   /**
-   * A quorum confirmed the round: its reads, and those of earlier rounds, may be served once `index`
-   * is applied. The reads of later rounds may have arrived after the response was given.
+   * A quorum confirmed the round: its reads, and those of earlier rounds, may be served once
+   * `index` is applied. The reads of later rounds may have arrived after the response was given.
    */
   confirm(requestId: number, index: number): void {
     const at = this.#rounds.findIndex((round) => round.requestId === requestId);

@@ -1,5 +1,6 @@
 /**
- * Compares a member's data with its newest backup, to detect a disk that was restored from an older image.
+ * Compares a member's data with its newest backup, to detect a disk that was restored from an older
+ * image.
  */
 import { TermHistory } from "../consensus/term-history.ts";
 import type { Member } from "../member.ts";
@@ -38,7 +39,8 @@ export function checkAgainstBackup(
         `backup ${backup.file}; run "quoratectl recover --backup FILE", or restore with a --bump-revision that passes it. To let them fall, move the backups away`,
     );
   }
-  // A recovery or restore after the backup chose these data on purpose. A new member has no data yet.
+  // A recovery or restore after the backup chose these data on purpose. A new member has no data
+  // yet.
   if (generation >= backup.atMillis || member.term <= 1) return;
   const isOlder =
     backup.clusterId === member.clusterId.toString(16)

@@ -1,4 +1,7 @@
-/** The file `member/generation` has a member's {@link Generation}. A cluster that was never recovered has none. */
+/**
+ * The file `member/generation` has a member's {@link Generation}. A cluster that was never
+ * recovered has none.
+ */
 import { type FileSystem, parseFields, toFields } from "@quorate/platform";
 import { readText, replaceFile } from "@quorate/platform/internal";
 import type { Generation } from "./report.ts";

@@ -16,7 +16,10 @@ const shownPrefixes = 8;
 /** The first segment of a key, or the first two of an absolute path. */
 const prefixPattern = /^(?:\/[^/]{0,60}\/)?[^/]{0,60}\/?/;
 
-/** The prefixes that the last few thousand revisions have changed, newest first; none if the data are damaged. */
+/**
+ * The prefixes that the last few thousand revisions have changed, newest first; none if the data
+ * are damaged.
+ */
 export function changedPrefixes(store: MvccStore): readonly ChangedPrefix[] {
   const last = new Map<string, number>();
   const begin = revisionKey(Math.max(1, store.currentRevision - scannedRevisions), 0, false);
@@ -32,7 +35,10 @@ export function changedPrefixes(store: MvccStore): readonly ChangedPrefix[] {
   return [...last].toSorted(([, one], [, other]) => other - one).slice(0, shownPrefixes + 1);
 }
 
-/** Where a side diverged from the members whose data are kept; undefined if the reports do not show it. */
+/**
+ * Where a side diverged from the members whose data are kept; undefined if the reports do not show
+ * it.
+ */
 export function forkOf(side: Side, kept: readonly Holder[]): Fork | undefined {
   const lost = newestOf(side.members);
   const held = newestOf(kept);
@@ -48,7 +54,10 @@ export function forkOf(side: Side, kept: readonly Holder[]): Fork | undefined {
   return { revision: Math.max(1, lost.revision - Math.max(0, lost.appliedIndex - index)) };
 }
 
-/** The writes of a side after a fork, as in `up to 311 since revision 8,113, most recently under "shop/"`. */
+/**
+ * The writes of a side after a fork, as in
+ * `up to 311 since revision 8,113, most recently under "shop/"`.
+ */
 export function describeWrites({ members }: Side, { revision, atMillis }: Fork): string {
   const data = newestOf(members);
   if (data === undefined) return "none";

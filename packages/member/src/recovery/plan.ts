@@ -98,7 +98,10 @@ export function planRecovery(survey: Survey, wish: Wish): Plan {
   };
 }
 
-/** To its peers, a member with the wrong certificate or behind a firewall looks the same as a dead one. */
+/**
+ * To its peers, a member with the wrong certificate or behind a firewall looks the same as a dead
+ * one.
+ */
 function silentUrlsOf({ reports, silent, urls }: Survey): readonly string[] {
   const peerUrls = silent.map(({ url }) => url);
   const pairs = urls ?? reports[0]?.backup?.urls ?? [];
@@ -106,7 +109,8 @@ function silentUrlsOf({ reports, silent, urls }: Survey): readonly string[] {
   const clientUrls = pairs
     .map(([, client]) => client)
     .filter((url) => pairs.every(([peer, client]) => client !== url || peerUrls.includes(peer)));
-  // A peer port does not speak HTTP, but a TLS handshake or an open connection shows that the process runs.
+  // A peer port does not speak HTTP, but a TLS handshake or an open connection shows that the
+  // process runs.
   return [...clientUrls, ...peerUrls];
 }
 
@@ -127,7 +131,10 @@ function progressOf(reports: readonly Report[], sides: readonly Side[]): Progres
   };
 }
 
-/** The side that serves comes first, then that of the latest recovery, then that with the most writes. */
+/**
+ * The side that serves comes first, then that of the latest recovery, then that with the most
+ * writes.
+ */
 function compareSides(one: Side, other: Side): number {
   return (
     Number(other.hasLeader) - Number(one.hasLeader) ||

@@ -1,6 +1,7 @@
 /**
- * The part of a process with `--join` that outlives its members. It knows the state of the process, asks the others
- * for theirs, keeps the member from serving beside another cluster, and carries out the orders of `quoratectl recover`.
+ * The part of a process with `--join` that outlives its members. It knows the state of the process,
+ * asks the others for theirs, keeps the member from serving beside another cluster, and carries out
+ * the orders of `quoratectl recover`.
  */
 import { type FileSystem, messageOf, type Runtime, sleep, within } from "@quorate/platform";
 import { toMemberId } from "@quorate/raft";
@@ -126,7 +127,10 @@ export class Recovery {
     };
   }
 
-  /** Responds to a peer: with this process' report, and with the response of its joiner or member, if it has one. */
+  /**
+   * Responds to a peer: with this process' report, and with the response of its joiner or member,
+   * if it has one.
+   */
   respond({ order }: JoinRequest, own: JoinResponse | undefined): JoinResponse {
     if (order !== undefined) this.#accept(order);
     return { ...(own ?? { kind: "standby" }), report: this.report };
@@ -159,8 +163,8 @@ export class Recovery {
   }
 
   /**
-   * Asks the others whether a member may start. It must listen for peers already, so that of two clusters which start
-   * at once, at least one sees the other.
+   * Asks the others whether a member may start. It must listen for peers already, so that of two
+   * clusters which start at once, at least one sees the other.
    *
    * @throws {@link StandbyError}
    */
@@ -187,11 +191,15 @@ export class Recovery {
     if (!this.#generation.isUnstarted) return;
     const seen = sidesOf(survey.reports).map(({ generation }) => generation + 1);
     await this.#raise(Math.max(clock.wallMillis(), ...seen));
-    // Check again, because restored members that start at the same time have ignored each other so far.
+    // Check again, because restored members that start at the same time have ignored each other so
+    // far.
     await this.admit(member);
   }
 
-  /** Why the running member must stop; undefined if it may go on. Call it every {@link surveyIntervalMillis}. */
+  /**
+   * Why the running member must stop; undefined if it may go on. Call it every
+   * {@link surveyIntervalMillis}.
+   */
   async check(member: Member): Promise<Standby | "removed" | undefined> {
     if (this.#order?.kind === "prevail") await this.#carryOut(this.#order);
     if (this.isOrdered) return recovering;
@@ -220,7 +228,8 @@ export class Recovery {
   /**
    * Waits until it is time to start a member again, on the same data or on others.
    *
-   * @param rebuild - Moves unusable data aside if a majority can do without them, and says whether it did.
+   * @param rebuild - Moves unusable data aside if a majority can do without them, and says whether
+   *   it did.
    */
   async standBy(rebuild: () => Promise<boolean>, signal: AbortSignal): Promise<void> {
     const { files, clock, timers, logger } = this.#dependencies;
@@ -271,8 +280,8 @@ export class Recovery {
   }
 
   /**
-   * A member whose data are older than its backup must not join a majority that has lost the same writes,
-   * because that would hide the loss.
+   * A member whose data are older than its backup must not join a majority that has lost the same
+   * writes, because that would hide the loss.
    */
   #mayRebuild({ reports }: Survey): boolean {
     const backup = this.#missedBackup;
@@ -341,8 +350,8 @@ export class Recovery {
     // A member may have missed the order by which its cluster prevails.
     if (own?.isUnstarted === false && own.generation > this.#generation.generation)
       await this.#raise(own.generation);
-    // A member with the last copy of writes blocks nobody. It yields once the rest of its cluster has a
-    // leader.
+    // A member with the last copy of writes blocks nobody. It yields once the rest of its cluster
+    // has a leader.
     const rivals = sides.filter((side) => {
       if (side.clusterId !== own?.clusterId) return true;
       return side !== own && (own.isLastCopy ? side.hasLeader : !side.isLastCopy);
@@ -353,7 +362,8 @@ export class Recovery {
   /**
    * Asks all URLs, and the silent ones again: a request may hang on a network that works again.
    *
-   * @param maxAgeMillis - How long a response that came too late for the survey before still counts.
+   * @param maxAgeMillis - How long a response that came too late for the survey before still
+   *   counts.
    */
   async #survey(millis: number, maxAgeMillis = surveyIntervalMillis): Promise<Survey> {
     const { clock, timers } = this.#dependencies;
@@ -421,7 +431,9 @@ function fullNameOf({ name, processId = "" }: Report): string {
   return `${name}@${processId}`;
 }
 
-/** Members of 0.2.0 send no report, and take no orders. They say only whether they have a leader. */
+/**
+ * Members of 0.2.0 send no report, and take no orders. They say only whether they have a leader.
+ */
 function reportOfOldRelease(url: string, response: JoinResponse): Report {
   if (response.kind !== "member" || response.leaderUrls.length === 0)
     throw new Error("it runs an earlier release, and knows no leader");

@@ -1,4 +1,7 @@
-/** What the processes of one `--join` list tell each other about their data. All ids are hexadecimal. */
+/**
+ * What the processes of one `--join` list tell each other about their data. All ids are
+ * hexadecimal.
+ */
 import type { MemberRecord } from "@quorate/state-machine";
 
 /** Why a process serves no clients. */
@@ -18,12 +21,16 @@ export interface Standby {
 
 /** Orders clusters by the recoveries that made them. */
 export interface Generation {
-  /** 0 for a cluster that was founded; otherwise the Unix time of its recovery in milliseconds, or more. */
+  /**
+   * 0 for a cluster that was founded; otherwise the Unix time of its recovery in milliseconds, or
+   * more.
+   */
   readonly generation: number;
   /** Whether `snapshot restore` has made these data, and they have not served yet. */
   readonly isUnstarted: boolean;
   /**
-   * The revision and time of the data from which a recovery started. Only the member that ran it knows them.
+   * The revision and time of the data from which a recovery started. Only the member that ran it
+   * knows them.
    */
   readonly origin?: Origin | undefined;
 }
@@ -31,7 +38,10 @@ export interface Generation {
 /** The point up to which a recovered cluster has the writes of the former one. */
 export interface Origin {
   readonly revision: number;
-  /** Known only for a scheduled backup, and otherwise 0: a survivor may have stopped receiving writes at any time. */
+  /**
+   * Known only for a scheduled backup, and otherwise 0: a survivor may have stopped receiving
+   * writes at any time.
+   */
   readonly atMillis: number;
 }
 
@@ -43,7 +53,10 @@ export interface DataReport extends Generation {
   readonly clusterId: string;
   /** The id of the member; empty if it runs 0.2.0. */
   readonly memberId: string;
-  /** The members that it knows of, also removed ones, except those whose log has diverged from its own. */
+  /**
+   * The members that it knows of, also removed ones, except those whose log has diverged from its
+   * own.
+   */
   readonly knownIds: readonly string[];
   readonly voters: number;
   readonly isVoter: boolean;
@@ -57,7 +70,8 @@ export interface DataReport extends Generation {
   readonly revision: number;
   readonly appliedIndex: number;
   /**
-   * The prefixes recently written to, newest first. A member reports them when it stands by or makes a plan.
+   * The prefixes recently written to, newest first. A member reports them when it stands by or
+   * makes a plan.
    */
   readonly prefixes?: readonly ChangedPrefix[] | undefined;
 }
@@ -72,13 +86,19 @@ export interface BackupReport {
   readonly revision: number;
   readonly appliedIndex: number;
   /**
-   * The members' URLs at backup time, for a process that has lost its member list. Only in the local report.
+   * The members' URLs at backup time, for a process that has lost its member list. Only in the
+   * local report.
    */
   readonly urls?: readonly UrlPair[];
-  /** The member that saved the backup, and the end of its `TermHistory`. Only in the local report. */
+  /**
+   * The member that saved the backup, and the end of its `TermHistory`. Only in the local report.
+   */
   readonly memberId?: string | undefined;
   readonly history?: string | undefined;
-  /** Whether the backup has another member name: this member was renamed, or the directory is shared. */
+  /**
+   * Whether the backup has another member name: this member was renamed, or the directory is
+   * shared.
+   */
   readonly isOfOtherName?: boolean;
 }
 
@@ -110,10 +130,16 @@ export interface Report {
 
 /** What `quoratectl recover` asks of one process. */
 export interface Order {
-  /** `prevail` keeps the process' cluster. The others make a new one, from its data, from a backup, or from nothing. */
+  /**
+   * `prevail` keeps the process' cluster. The others make a new one, from its data, from a backup,
+   * or from nothing.
+   */
   readonly kind: "prevail" | "continue" | "restore" | "empty";
   readonly generation: number;
-  /** The member ids of the targets, when the plan was made. A process that has joined anew since then has another id. */
+  /**
+   * The member ids of the targets, when the plan was made. A process that has joined anew since
+   * then has another id.
+   */
   readonly memberIds: readonly string[];
   /** The highest revision that any process has reported. */
   readonly revision: number;

@@ -1,5 +1,6 @@
 /**
- * Decides which of two clusters in one `--join` list may serve. Every member decides for itself, from the same reports.
+ * Decides which of two clusters in one `--join` list may serve. Every member decides for itself,
+ * from the same reports.
  *
  * ```text
  * the other cluster                               this member
@@ -9,7 +10,8 @@
  * is older                                        starts once the other one's members stand by
  * ```
  *
- * A member that stands by still counts for its cluster's majority, so two equal clusters do not take turns.
+ * A member that stands by still counts for its cluster's majority, so two equal clusters do not
+ * take turns.
  */
 import { TermHistory } from "../consensus/term-history.ts";
 import type { DataReport, Report, Standby } from "./report.ts";
@@ -61,9 +63,10 @@ export function sidesOf(reports: readonly Report[]): readonly Side[] {
 }
 
 /**
- * Old disk images, or a second restore with the same flags, bring back a cluster id with another member list.
- * So each majority whose members know each other is a side, together with all members that it knows. The rest
- * form one more side, or several if no member links them, as when their logs have diverged.
+ * Old disk images, or a second restore with the same flags, bring back a cluster id with another
+ * member list. So each majority whose members know each other is a side, together with all members
+ * that it knows. The rest form one more side, or several if no member links them, as when their
+ * logs have diverged.
  */
 function splitByMajority(members: readonly Holder[]): readonly (readonly Holder[])[] {
   const majorities: (readonly Holder[])[] = [];
@@ -89,9 +92,9 @@ function splitByMajority(members: readonly Holder[]): readonly (readonly Holder[
 }
 
 /**
- * The members whose logs may have diverged from that of `member`, as sides. A log counts as a part of the same history
- * only if it ends in the same term, the two members know each other, and their terms agree. They may never have
- * compared those themselves, as when one has removed the other.
+ * The members whose logs may have diverged from that of `member`, as sides. A log counts as a part
+ * of the same history only if it ends in the same term, the two members know each other, and their
+ * terms agree. They may never have compared those themselves, as when one has removed the other.
  */
 export function strangersOf(member: Holder, { members }: Side): readonly Side[] {
   const historyOf = ({ data }: Holder) => TermHistory.decode(data.history) ?? new TermHistory();
@@ -109,7 +112,9 @@ function knows({ data: one, name }: Holder, { data: other, name: second }: Holde
   return one.memberId === other.memberId ? name === second : one.knownIds.includes(other.memberId);
 }
 
-/** A candidate asks only the members that it knows, and none votes for a log that is behind its own. */
+/**
+ * A candidate asks only the members that it knows, and none votes for a log that is behind its own.
+ */
 function wouldVoteFor(voter: Holder, candidate: Holder): boolean {
   return knows(candidate, voter) && compareLogEnds(voter.data, candidate.data) <= 0;
 }
@@ -138,7 +143,8 @@ export interface Objection extends Standby {
  * Finds the cluster that keeps a member from serving.
  *
  * @param rivals - The sides other than the member's own.
- * @param isStarting - A member that has not begun to serve also waits until an older cluster has stopped.
+ * @param isStarting - A member that has not begun to serve also waits until an older cluster has
+ *   stopped.
  */
 export function findObjection(
   own: Pick<Side, "generation" | "isUnstarted">,
@@ -160,7 +166,8 @@ export function findObjection(
     const isOlder = !own.isUnstarted && rival.generation < own.generation;
     if (!isOlder && rival.hasMajority)
       return object(`${says}; run "quoratectl recover" to choose one`);
-    // Wait even for an older cluster without a majority, which it may regain before it notices this cluster.
+    // Wait even for an older cluster without a majority, which it may regain before it notices this
+    // cluster.
     if (isOlder && isStarting && rival.members.some(({ standby }) => standby === undefined))
       return object(`${says}; it is older, and must stop first`);
   }

@@ -170,13 +170,13 @@ export interface ScanRange {
 export type RowVisitor = (key: Key, value: Uint8Array) => boolean;
 
 /**
- * All rows at one time. Rows are compared with their checksums as they are read, so that damage does
- * not spread. The caller closes it.
+ * All rows at one time. Rows are compared with their checksums as they are read, so that damage
+ * does not spread. The caller closes it.
  */
 export interface OpenSnapshot extends BackendSnapshot {
   /**
-   * Aborts when the snapshot ends: it is closed, its reader is stuck or too slow, the disk is tight,
-   * or the content of the backend is replaced. Further reads throw the reason.
+   * Aborts when the snapshot ends: it is closed, its reader is stuck or too slow, the disk is
+   * tight, or the content of the backend is replaced. Further reads throw the reason.
    */
   readonly signal: AbortSignal;
   /** The bytes of a compact database file. Each chunk is borrowed until the next is asked for. */

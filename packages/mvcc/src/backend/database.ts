@@ -101,7 +101,10 @@ export function isDamage(error: unknown): error is Error {
 const damageTexts =
   /MDB_(CORRUPTED|PAGE_NOTFOUND|INVALID|CURSOR_FULL|PAGE_FULL|INCOMPATIBLE|BAD_DBI|BAD_TXN)/;
 
-/** Whether LMDB refuses an operation because a commit could not write its last page. The file is intact. */
+/**
+ * Whether LMDB refuses an operation because a commit could not write its last page. The file is
+ * intact.
+ */
 export function followsFailedCommit(error: unknown): boolean {
   return error instanceof Error && error.message.includes("MDB_PANIC");
 }

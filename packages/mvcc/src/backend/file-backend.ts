@@ -419,8 +419,8 @@ export class FileBackend implements Backend {
    */
   async #swapIn(path: string): Promise<void> {
     await (await openSafely(this.#engine, path, this.#timers)).close();
-    // Whoever closes the old file last waits until the disk has freed it, a second for each gigabyte.
-    // LMDB closes it on the event loop.
+    // Whoever closes the old file last waits until the disk has freed it, a second for each
+    // gigabyte. LMDB closes it on the event loop.
     const held = await this.#files.open(this.#path, "read");
     await this.#reopen(path).finally(() => held.close());
   }

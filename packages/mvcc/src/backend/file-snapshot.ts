@@ -26,8 +26,8 @@ const minGrowthBytes = 256 * 1024 * 1024;
 
 /**
  * A snapshot of a database file. While it is open, the database cannot reuse the pages that later
- * commits free, and grows instead. So the snapshot ends by itself when its reader is stuck, or is so
- * slow that the growth is too large or the disk gets tight.
+ * commits free, and grows instead. So the snapshot ends by itself when its reader is stuck, or is
+ * so slow that the growth is too large or the disk gets tight.
  */
 export class FileSnapshot implements OpenSnapshot {
   readonly mark: number;

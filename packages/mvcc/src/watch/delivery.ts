@@ -50,7 +50,10 @@ export class Delivery {
     this.last = events[events.length - 1]?.main ?? 0;
   }
 
-  /** The events from a revision on that pass the filter, perhaps none; or the revision of one that was refused. */
+  /**
+   * The events from a revision on that pass the filter, perhaps none; or the revision of one that
+   * was refused.
+   */
   batchFrom(revision: number, filter: WatchFilter): WatchBatch | number {
     if (revision > this.first) return this.#make(revision, filter);
     return (this.#batches[filter.number] ??= this.#make(revision, filter));

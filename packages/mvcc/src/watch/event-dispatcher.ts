@@ -34,16 +34,16 @@ export interface DispatcherHost {
  * Between `gather` and `deliver`, events of many revisions are queued, so that a watcher gets one
  * batch for all of them.
  *
- * One turn serves a bounded number of watchers and the next turns serve the rest. Say 2,500 watchers
- * wait for revision 7, and a turn serves 1,000:
+ * One turn serves a bounded number of watchers and the next turns serve the rest. Say 2,500
+ * watchers wait for revision 7, and a turn serves 1,000:
  *
  *     turn 1   1,000 get revision 7; their next revision is now 8
  *              revision 8 is written: its events are queued, the delivery goes on
  *     turn 2   1,000 get revision 7
  *     turn 3   500 get revision 7, which ends the delivery; that of revision 8 begins in turn 4
  *
- * Because a watcher's next revision shows whether it was served, one may also be served out of turn,
- * as a progress request does.
+ * Because a watcher's next revision shows whether it was served, one may also be served out of
+ * turn, as a progress request does.
  */
 export class EventDispatcher {
   readonly #source: LogSource;
@@ -181,8 +181,8 @@ export class EventDispatcher {
     for (; this.#next < this.#queue.length; this.#next++) {
       const group = this.#queue[this.#next];
       if (group?.delivery === undefined) continue;
-      // The set may change between turns. The iterator skips watchers that have left; those that have
-      // joined need a later revision, so `#serve` passes them over.
+      // The set may change between turns. The iterator skips watchers that have left; those that
+      // have joined need a later revision, so `#serve` passes them over.
       this.#watchers ??= group.synced.values();
       for (;;) {
         if (left === 0) {

@@ -20,7 +20,9 @@ export interface StreamHost {
   /** Lets a parked watcher catch up. */
   unpark(watcher: Watcher): void;
   statusOf(watcher: Watcher): WatcherStatus;
-  /** Serves the watchers of a stream; returns the revision up to which synced ones have everything. */
+  /**
+   * Serves the watchers of a stream; returns the revision up to which synced ones have everything.
+   */
   settle(output: StreamOutput, watchers: Iterable<Watcher>): Revision;
   /** The stream was closed. */
   forget(stream: HubStream): void;

@@ -62,7 +62,9 @@ export class WatchEvent {
   }
 }
 
-/** Whether so many events can still be encoded and sent. Call it for each one more; it seldom looks. */
+/**
+ * Whether so many events can still be encoded and sent. Call it for each one more; it seldom looks.
+ */
 export function hasRoomForEvents(memory: Memory, count: number): boolean {
   const bytes = count * 400;
   return count % 16_384 !== 0 || memory.room(bytes, "objects") >= bytes;

@@ -24,9 +24,9 @@ const maxQuietKeys = 64;
  *     store replaced ──────┘       ▲                  └─► synced ─ new events ─► sink
  *                                  └──── the sink is full ────┘
  *
- * Unsynced watchers are grouped by position, the revision they need next. A slice takes the position
- * that has waited longest, reads the history from there and serves every watcher on the way.
- * Afterwards all of them are at the same position:
+ * Unsynced watchers are grouped by position, the revision they need next. A slice takes the
+ * position that has waited longest, reads the history from there and serves every watcher on the
+ * way. Afterwards all of them are at the same position:
  *
  *     positions      3: A    40: B, C    900: D        the store is at 2000, a slice reads 100
  *     first slice    reads 3 to 102 for A, B and C     900: D    103: A, B, C
@@ -106,8 +106,8 @@ export class WatchHub implements StreamHost {
   }
 
   /**
-   * The history before the compact revision is gone. Watchers that need it are cancelled: parked ones
-   * now, all others in the next slice.
+   * The history before the compact revision is gone. Watchers that need it are cancelled: parked
+   * ones now, all others in the next slice.
    */
   compacted(): void {
     for (const watcher of this.#parked) {
@@ -125,8 +125,8 @@ export class WatchHub implements StreamHost {
   }
 
   /**
-   * The store was replaced by a later state. Watchers continue where they were, so they neither miss
-   * an event nor get one twice. Say the store was at 7 and is at 20 now:
+   * The store was replaced by a later state. Watchers continue where they were, so they neither
+   * miss an event nor get one twice. Say the store was at 7 and is at 20 now:
    *
    *     synced, next revision 8    catches up from 8
    *     waits for revision 15      catches up from 15
@@ -202,7 +202,8 @@ export class WatchHub implements StreamHost {
   }
 
   /**
-   * After a restart, a whole fleet resumes watches on a few unchanged keys. The index avoids a history scan.
+   * After a restart, a whole fleet resumes watches on a few unchanged keys. The index avoids a
+   * history scan.
    */
   #hasMissedNothing({ nextRevision, group: { key, rangeEnd } }: Watcher): boolean {
     const { currentRevision, compactRevision } = this.#source;
@@ -287,7 +288,8 @@ export class WatchHub implements StreamHost {
       if (group.replayed !== undefined) matching.push(group);
     };
     let isShort = false;
-    // Once memory is short, one event of each revision tells a group's watchers. The others are not even copied.
+    // Once memory is short, one event of each revision tells a group's watchers. The others are not
+    // even copied.
     const wants = (group: WatcherGroup, main: number): boolean => {
       const last = isShort ? group.replayed?.at(-1) : undefined;
       return main >= group.replayedFrom && !(last?.refused === "revision" && last.main === main);
@@ -313,7 +315,10 @@ export class WatchHub implements StreamHost {
     });
   }
 
-  /** Takes watchers at `begin`, then others that the slice will reach, out of their positions. Parks those of full streams. */
+  /**
+   * Takes watchers at `begin`, then others that the slice will reach, out of their positions. Parks
+   * those of full streams.
+   */
   #choose(begin: number): readonly Watcher[] {
     const { maxRevisions, maxWatchers } = this.#limits;
     const participants: Watcher[] = [];
@@ -386,7 +391,10 @@ export class WatchHub implements StreamHost {
     }
   }
 
-  /** Ends a watcher, also one whose events are too large: every client knows that it must then read anew. */
+  /**
+   * Ends a watcher, also one whose events are too large: every client knows that it must then read
+   * anew.
+   */
   #endCompacted(watcher: Watcher, oldest = this.#source.compactRevision): void {
     this.#leaveSynced(watcher);
     this.#leaveUnsynced(watcher);

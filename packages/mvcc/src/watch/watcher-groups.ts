@@ -3,8 +3,8 @@ import { IntervalTree } from "./interval-tree.ts";
 import { WatcherGroup } from "./watcher.ts";
 
 /**
- * All watcher groups, found by the key that changed. Groups of a single key are in a hash map, those
- * of a range in an interval tree:
+ * All watcher groups, found by the key that changed. Groups of a single key are in a hash map,
+ * those of a range in an interval tree:
  *
  *     watched   "a" by 3 watchers, ["a", "c") by 2      two groups
  *     "a" changes                                       both match

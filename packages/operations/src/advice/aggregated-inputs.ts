@@ -23,7 +23,10 @@ export class AggregatedInputs {
     this.#lateness.set(name, jobs.set(job, Math.min(jobs.get(job) ?? Infinity, ...own)));
   }
 
-  /** Measures the scrapes of the inputs, and warns of samples that would arrive after their window closes. */
+  /**
+   * Measures the scrapes of the inputs, and warns of samples that would arrive after their window
+   * closes.
+   */
   async finish(summary: SeriesSummary): Promise<{
     readonly cadences: ReadonlyMap<string, readonly Cadence[]>;
     readonly warnings: readonly DryRunWarning[];

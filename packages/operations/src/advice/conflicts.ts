@@ -19,7 +19,10 @@ export interface NamespaceDifferences {
   readonly differences: readonly RuleDifference[];
 }
 
-/** Finds the conflicts that changes add to those of the rules before, and the unchecked readers that they concern. */
+/**
+ * Finds the conflicts that changes add to those of the rules before, and the unchecked readers that
+ * they concern.
+ */
 export type ConflictFinder = (
   ruleSets: readonly RuleSet[],
   changes: readonly NamespaceDifferences[],
@@ -33,10 +36,11 @@ export interface CheckedReaders {
 }
 
 /**
- * Finds the conflicts of the newest rules, and the expressions that cannot be checked. No series are needed.
+ * Finds the conflicts of the newest rules, and the expressions that cannot be checked. No series
+ * are needed.
  *
- * @param options - With `parsesAll`, `unchecked` also has the expressions that no rule concerns. That is the
- *   default, unless there are so many that it would take more than some seconds.
+ * @param options - With `parsesAll`, `unchecked` also has the expressions that no rule concerns.
+ *   That is the default, unless there are so many that it would take more than some seconds.
  */
 export function checkReaders(
   stored: StoredRules,
@@ -69,7 +73,10 @@ export function newConflictFinder(expressions: readonly PlacedExpression[]): Con
   };
 }
 
-/** Leaves out the panels and queries that read no input of a rule. Parsing 10,000 dashboards takes most of a minute. */
+/**
+ * Leaves out the panels and queries that read no input of a rule. Parsing 10,000 dashboards takes
+ * most of a minute.
+ */
 function concernedBy(
   rules: RulesByNamespace,
   expressions: readonly PlacedExpression[],

@@ -7,7 +7,9 @@ const replicaLabels = new Set(["replica", "prometheus_replica", "__replica__"]);
 /** Outputs that add up their inputs, and so count a duplicated series twice. */
 const adding = /^(sum|count|total|increase|rate_sum|histogram_bucket)/;
 
-/** Finds aggregation rules that add up what must not be added: copies of a series, and quantiles. */
+/**
+ * Finds aggregation rules that add up what must not be added: copies of a series, and quantiles.
+ */
 export class DoubtfulSums {
   /** The warnings by their messages, so that each appears once. */
   readonly warnings: Map<string, DryRunWarning> = new Map();

@@ -1,4 +1,7 @@
-/** Predicts what a change of rules does to real series, and to the dashboards and alerts that read them. */
+/**
+ * Predicts what a change of rules does to real series, and to the dashboards and alerts that read
+ * them.
+ */
 import { predict, type Prediction, type PredictOptions, type SeriesType } from "@quorate/planner";
 import {
   EffectTally,
@@ -40,7 +43,9 @@ export interface DryRunRequest {
   readonly validation: ValidationSettings;
   readonly settings: AggregatorSettings;
   readonly sources: SeriesSources;
-  /** The expressions to check. The rules that a Prometheus source has loaded are checked as well. */
+  /**
+   * The expressions to check. The rules that a Prometheus source has loaded are checked as well.
+   */
   readonly expressions?: FoundExpressions | undefined;
   /** Whether `expressions` already has the rules that the source has loaded. @default false */
   readonly hasLoadedRules?: boolean;
@@ -104,7 +109,8 @@ export interface Unchecked {
 }
 
 /**
- * Runs every input series through the stored rules and through the changed rules, and compares the outputs.
+ * Runs every input series through the stored rules and through the changed rules, and compares the
+ * outputs.
  *
  * @throws {@link OperationError} if the series cannot be read; {@link InvalidRulesError}
  */

@@ -1,4 +1,7 @@
-/** Explains which rules match a series, which almost match, and what the aggregator or M3 makes of it. */
+/**
+ * Explains which rules match a series, which almost match, and what the aggregator or M3 makes of
+ * it.
+ */
 import { predict, type PlanOptions, type Prediction } from "@quorate/planner";
 import {
   type AppliedPipeline,

@@ -1,4 +1,7 @@
-/** Fetches dashboards, library panels and alert rules through Grafana's HTTP API. The role Viewer is enough. */
+/**
+ * Fetches dashboards, library panels and alert rules through Grafana's HTTP API. The role Viewer is
+ * enough.
+ */
 import { parseFields, toFields } from "@quorate/platform";
 import { ExpressionFinder } from "@quorate/rule-tools";
 import { OperationError, request } from "../io/index.ts";
@@ -20,8 +23,9 @@ const lists = {
 } as const;
 
 /**
- * Reads all that the token may see. The `file` of an expression is the URL of its page in Grafana. A page that
- * Grafana does not have, or that may be lacking, becomes a problem that begins with its URL.
+ * Reads all that the token may see. The `file` of an expression is the URL of its page in Grafana.
+ * A page that Grafana does not have, or that may be lacking, becomes a problem that begins with its
+ * URL.
  *
  * @throws {@link OperationError} if any other page cannot be fetched in spite of retries.
  */
@@ -77,7 +81,9 @@ export async function readGrafana(
   return { expressions: [...finder.expressions, ...finder.fragments], problems, warnings: [] };
 }
 
-/** The type of each data source, by uid and by name. Older versions of Grafana do not tell a Viewer. */
+/**
+ * The type of each data source, by uid and by name. Older versions of Grafana do not tell a Viewer.
+ */
 async function sourceTypesOf(source: RemoteSource): Promise<ReadonlyMap<string, string>> {
   const all = listOf(await get(source, "api/datasources").catch(() => [])).map(toFields);
   return new Map(
@@ -87,7 +93,9 @@ async function sourceTypesOf(source: RemoteSource): Promise<ReadonlyMap<string, 
   );
 }
 
-/** For a dashboard in schema v2, Grafana 12 responds with 406, and names the path in its newer API. */
+/**
+ * For a dashboard in schema v2, Grafana 12 responds with 406, and names the path in its newer API.
+ */
 async function dashboardOf(source: RemoteSource, uid: string): Promise<unknown> {
   const path = `api/dashboards/uid/${uid}`;
   const { dashboard, message } = toFields(await get(source, path, {}, [200, 406]));
@@ -148,7 +156,8 @@ async function get(
       source,
       path + redirection,
       `it responds with ${status}${status >= 429 ? "" : `, expected ${expected}`}`,
-      // Grafana's own 404 is for a dashboard that was just deleted, or a feature that is off. A proxy's is no JSON.
+      // Grafana's own 404 is for a dashboard that was just deleted, or a feature that is off. A
+      // proxy's is no JSON.
       status === 404 && optionalPaths.test(path) && "message" in parseFields(body)
         ? "not-found"
         : undefined,

@@ -7,10 +7,14 @@ import { ask, askIfAllowed, globalSettingsOf } from "../series/prometheus.ts";
 import type { RemoteSource } from "../series/remote-source.ts";
 import type { FoundExpressions } from "./read-expressions.ts";
 
-/** Each rule otherwise comes with all its active alerts, of which there may be one for each series. */
+/**
+ * Each rule otherwise comes with all its active alerts, of which there may be one for each series.
+ */
 const withoutAlerts = [["exclude_alerts", "true"]] as const;
 
-/** The `rule_query_offset` of a Prometheus, in milliseconds; 0 without a source, or if it has none. */
+/**
+ * The `rule_query_offset` of a Prometheus, in milliseconds; 0 without a source, or if it has none.
+ */
 export async function loadedQueryOffset(source: RemoteSource | undefined): Promise<number> {
   const text = source && (await globalSettingsOf(source))["rule_query_offset"];
   const millis = typeof text === "string" ? durationOf(text) : 0;
@@ -18,14 +22,15 @@ export async function loadedQueryOffset(source: RemoteSource | undefined): Promi
 }
 
 /**
- * The expressions of the alerts and recording rules that a Prometheus has loaded; none without a source.
+ * The expressions of the alerts and recording rules that a Prometheus has loaded; none without a
+ * source.
  *
- * Some credentials allow queries, but not the list of rules. If rule files are given, they stand for
- * the loaded rules, and `warnings` says so. With other readers only, `problems` says that rules are
- * missing: nothing may then count as unread or as fully checked.
+ * Some credentials allow queries, but not the list of rules. If rule files are given, they stand
+ * for the loaded rules, and `warnings` says so. With other readers only, `problems` says that rules
+ * are missing: nothing may then count as unread or as fully checked.
  *
- * @param given - The other readers. Prometheus' API omits a group's `query_offset`, so a loaded rule
- *   takes it from the rule with the same group and name among these.
+ * @param given - The other readers. Prometheus' API omits a group's `query_offset`, so a loaded
+ *   rule takes it from the rule with the same group and name among these.
  * @throws {@link OperationError} if the server fails, if its response is partial, or if it refuses
  *   the list and no other reader is given.
  */

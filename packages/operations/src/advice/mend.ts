@@ -19,7 +19,8 @@ export interface MendPlan {
 /**
  * Plans to mend the named rules of a namespace, or all of them if `names` is empty.
  *
- * @throws {@link OperationError} if a rule is unknown, no readers are stored, or the version is not `ifVersion`.
+ * @throws {@link OperationError} if a rule is unknown, no readers are stored, or the version is not
+ *   `ifVersion`.
  */
 export async function planMend(
   store: RuleStore,

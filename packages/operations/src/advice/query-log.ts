@@ -1,13 +1,14 @@
 /**
- * Reads query logs: Prometheus' `query_log_file`, and the log of a query frontend of Mimir or Thanos.
+ * Reads query logs: Prometheus' `query_log_file`, and the log of a query frontend of Mimir or
+ * Thanos.
  *
  * ```text
  * {"params":{"query":"sum(up)"},"ts":"…"}                                   Prometheus
  * ts=… caller=handler.go:430 msg="query stats" param_query="sum(up) > 0"    Mimir, Thanos; also as JSON
  * ```
  *
- * Prometheus logs only PromQL. A frontend logs every request, with each parameter as `param_NAME` and repeated
- * ones joined by commas (`formatQueryString` in their `transport/handler.go`).
+ * Prometheus logs only PromQL. A frontend logs every request, with each parameter as `param_NAME`
+ * and repeated ones joined by commas (`formatQueryString` in their `transport/handler.go`).
  */
 import { unescape } from "node:querystring";
 import { createInterface } from "node:readline";
@@ -41,8 +42,9 @@ export class LoggedQueries {
   /**
    * The first occurrence of each query, ordered by frequency.
    *
-   * A query recurs if two entries of one kind have it, even with other label values or ranges, as a dashboard's
-   * variables give. One look can cause entries of two kinds, such as an instant and a range query.
+   * A query recurs if two entries of one kind have it, even with other label values or ranges, as a
+   * dashboard's variables give. One look can cause entries of two kinds, such as an instant and a
+   * range query.
    */
   get expressions(): readonly PlacedExpression[] {
     const seen = new Set<string>();
@@ -64,7 +66,9 @@ export class LoggedQueries {
       : [`${loggedPlace}: more than ${maxQueries} different queries; the rarest are left out`];
   }
 
-  /** @returns Why a part cannot be read, if so. The last line may be incomplete while it is written. */
+  /**
+   * @returns Why a part cannot be read, if so. The last line may be incomplete while it is written.
+   */
   async read(file: string, input: Readable): Promise<string | undefined> {
     let line = 0;
     let firstWrong = 0;
@@ -114,7 +118,10 @@ export function isQueryLog(beginning: string): boolean {
   return beginning.split("\n", 2).some((line) => entryOf(line) !== undefined);
 }
 
-/** The queries of a line: none for another line of a frontend's log, and undefined for no line of a log. */
+/**
+ * The queries of a line: none for another line of a frontend's log, and undefined for no line of a
+ * log.
+ */
 function entryOf(
   line: string,
 ): { readonly kind: string; readonly queries: readonly string[] } | undefined {
@@ -135,7 +142,10 @@ function entryOf(
   return { kind, queries: [...new Set(queries.filter(Boolean))] };
 }
 
-/** The parameters of queries and exemplars, of series and labels, and of Mimir's cardinality API and remote read. */
+/**
+ * The parameters of queries and exemplars, of series and labels, and of Mimir's cardinality API and
+ * remote read.
+ */
 const selectingParameter = /^param_(?:query|match(?:\[\]|%5B%5D)?|selector|matchers_\d+)$/;
 
 /** Translates a parameter into PromQL that needs the same of the series as its request does. */
@@ -172,7 +182,10 @@ function shapeOf(query: string): string {
   return query.replace(values, "$1$2");
 }
 
-/** The fields of a line in JSON or logfmt, also as a container runtime stores it. A value that is cut off is null. */
+/**
+ * The fields of a line in JSON or logfmt, also as a container runtime stores it. A value that is
+ * cut off is null.
+ */
 function fieldsOf(stored: string): ReturnType<typeof toFields> {
   const line = stored.replace(/^\S+ std(?:out|err) [FP] /, "");
   if (line.trimStart().startsWith("{")) {

@@ -15,14 +15,22 @@ export interface FoundExpressions {
   readonly problems: readonly string[];
   /** Names the files without expressions, which may have queries in an unknown form. */
   readonly warnings: readonly string[];
-  /** The names of the readers that are set aside. They also apply to rules that are fetched later. */
+  /**
+   * The names of the readers that are set aside. They also apply to rules that are fetched later.
+   */
   readonly setAside?: readonly string[] | undefined;
 }
 
-/** Whether a command may go on without a reader that cannot be fetched. It gets the reader's URL or file. */
+/**
+ * Whether a command may go on without a reader that cannot be fetched. It gets the reader's URL or
+ * file.
+ */
 export type MayLack = (name: string) => boolean;
 
-/** The failure for readers that cannot be fetched. Unlike a text that cannot be parsed, they protect no metric. */
+/**
+ * The failure for readers that cannot be fetched. Unlike a text that cannot be parsed, they protect
+ * no metric.
+ */
 export function unfetchedError(
   code: OperationError["code"],
   problems: readonly string[],
@@ -33,7 +41,9 @@ export function unfetchedError(
   return new OperationError(code, [...problems, advice].join("\n"));
 }
 
-/** The size limit of a file that is parsed as a whole. A query log is streamed, and has no limit. */
+/**
+ * The size limit of a file that is parsed as a whole. A query log is streamed, and has no limit.
+ */
 const maxFileBytes = 32 * 1024 * 1024;
 const shownFiles = 20;
 /** The files that are read from a folder. Jsonnet is included only to be reported as unreadable. */
@@ -43,7 +53,8 @@ const knownFiles = /\.(?:ya?ml|json|jsonl|ndjson|jsonnet|rules?|log(?:[.-]\d+)?)
  * Reads dashboards, rule files and query logs in and below folders.
  *
  * @param paths - Folders or files.
- * @throws {@link OperationError} if a path does not exist, a file cannot be opened, or a folder has no such files.
+ * @throws {@link OperationError} if a path does not exist, a file cannot be opened, or a folder has
+ *   no such files.
  */
 export async function readExpressions(
   paths: readonly string[],
@@ -55,7 +66,9 @@ export async function readExpressions(
   return await findExpressions([...files].map(fileSource), skipped, mayLack);
 }
 
-/** Finds the expressions in dashboards, rule files and query logs that are in memory. Opens no file. */
+/**
+ * Finds the expressions in dashboards, rule files and query logs that are in memory. Opens no file.
+ */
 export function parseExpressions(
   files: readonly { readonly name: string; readonly text: string }[],
 ): Promise<FoundExpressions> {

@@ -21,12 +21,15 @@ export function originName(origin: ReaderOrigin): string {
 }
 
 /**
- * Reads an origin and replaces its stored readers. The query logs among files become a source of their own.
+ * Reads an origin and replaces its stored readers. The query logs among files become a source of
+ * their own.
  *
- * A dashboard or file that cannot be parsed now, or that may be lacking, keeps the expressions that were stored for it.
+ * A dashboard or file that cannot be parsed now, or that may be lacking, keeps the expressions that
+ * were stored for it.
  *
  * @param before - The stored sources.
- * @throws {@link OperationError} if a part of the origin cannot be fetched, or it has no PromQL. What was stored then stays.
+ * @throws {@link OperationError} if a part of the origin cannot be fetched, or it has no PromQL.
+ *   What was stored then stays.
  */
 export async function refreshReaders(
   store: RuleStore,

@@ -30,7 +30,10 @@ export type RuleName = Pick<RuleCount, "namespace" | "kind" | "name">;
 interface Tally extends Omit<RuleCount, "matches" | "matched" | "makes"> {
   matches: number;
   matched: number;
-  /** The ids of possible output series, including overflow series. `finish` counts those that are sent. */
+  /**
+   * The ids of possible output series, including overflow series. `finish` counts those that are
+   * sent.
+   */
   readonly made: Set<string>;
   /** A rule set with only this rule, compiled on first use. */
   alone?: Namespaces;

@@ -68,7 +68,10 @@ export interface Suggestions extends Advice {
   readonly series: number;
   /** How many series would remain with all suggested rules. */
   readonly seriesAfter: number;
-  /** How many series would remain if the unread ones were dropped as well; absent if that is unknown. */
+  /**
+   * How many series would remain if the unread ones were dropped as well; absent if that is
+   * unknown.
+   */
   readonly seriesAfterDrops?: number;
   /** The whole metrics that a sender can drop by itself. */
   readonly drops?: Drops;
@@ -179,7 +182,8 @@ export async function suggest(request: SuggestRequest): Promise<Suggestions> {
     // Without expressions, every metric would count as unread.
     dropsUnread: request.options.dropsUnread === true && readers.count > 0,
   };
-  // Measuring a metric's scrapes costs queries, so a first pass finds the metrics that could get a rule.
+  // Measuring a metric's scrapes costs queries, so a first pass finds the metrics that could get a
+  // rule.
   const first = suggestRules(input, options);
   const late = first.leftAlone.filter(({ cause }) => cause === "delay");
   const aggregated = first.suggestions.filter(({ seriesAfter }) => seriesAfter > 0);

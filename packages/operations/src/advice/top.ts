@@ -20,7 +20,9 @@ export interface TopMetrics {
   readonly metrics: readonly MetricCost[];
 }
 
-/** Finds the `count` metrics with the most series, and how many series removing labels would save. */
+/**
+ * Finds the `count` metrics with the most series, and how many series removing labels would save.
+ */
 export async function topMetrics(sources: SeriesSources, count: number): Promise<TopMetrics> {
   const table = new SeriesTable();
   const { count: series, gaps } = await streamSeries(sources, (metric) => table.add(metric));
@@ -45,9 +47,15 @@ export interface MetricDetails {
   }[];
   /** The places of the expressions that read the metric. */
   readonly readers: readonly string[];
-  /** The fewest labels that no reader needs, and whose removal saves series; those of processes if possible. */
+  /**
+   * The fewest labels that no reader needs, and whose removal saves series; those of processes if
+   * possible.
+   */
   readonly removable: readonly string[];
-  /** Whether Prometheus makes the metric for each target or alert, so that a rule would hide failures. */
+  /**
+   * Whether Prometheus makes the metric for each target or alert, so that a rule would hide
+   * failures.
+   */
   readonly isProtected: boolean;
 }
 

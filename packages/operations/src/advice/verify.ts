@@ -1,4 +1,7 @@
-/** Proves rules: runs their readers on raw and on aggregated data, and has the dry run judge the rest. */
+/**
+ * Proves rules: runs their readers on raw and on aggregated data, and has the dry run judge the
+ * rest.
+ */
 import type { PlacedExpression } from "@quorate/rule-tools";
 import { type Allowance, ruleKeyOf, type Sides, weightOf } from "@quorate/rule-tools/internal";
 import { OperationError } from "../io/index.ts";

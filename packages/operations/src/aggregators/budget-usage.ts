@@ -32,7 +32,9 @@ export function budgetUsageOf(instances: readonly AggregatorStatus[]): BudgetUsa
   };
 }
 
-/** Senders write at least this often, so a pool that has rejected nothing for longer has stopped. */
+/**
+ * Senders write at least this often, so a pool that has rejected nothing for longer has stopped.
+ */
 const ongoingMillis = 70_000;
 
 /** Says what a pool rejects or has rejected, as in `rejects http_requests_total by user_id`. */

@@ -25,7 +25,8 @@ export interface FoundInstances {
 }
 
 /**
- * Finds the running instances. Leaders and followers each have an election key with their id and URL.
+ * Finds the running instances. Leaders and followers each have an election key with their id and
+ * URL.
  *
  * @param prefix - The key prefix of the aggregators; by default `quorate-aggregator/`.
  */
@@ -63,8 +64,8 @@ export async function findInstances(
 }
 
 /**
- * Finds the instances that have run in the last day and were not shut down. They include those that are
- * starting or cut off from the store, which have no election key, and those that have crashed.
+ * Finds the instances that have run in the last day and were not shut down. They include those that
+ * are starting or cut off from the store, which have no election key, and those that have crashed.
  */
 export async function findRecentInstances(
   client: Client,

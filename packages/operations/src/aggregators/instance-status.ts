@@ -17,7 +17,10 @@ export interface InstanceAddress {
   readonly shardSet?: number | undefined;
 }
 
-/** An instance with its status, or with the reason why that could not be read. Its URL has no secrets. */
+/**
+ * An instance with its status, or with the reason why that could not be read. Its URL has no
+ * secrets.
+ */
 export interface InstanceReport extends InstanceAddress {
   readonly status?: AggregatorStatus;
   readonly error?: string | undefined;
@@ -32,7 +35,10 @@ export interface StatusOptions extends RequestOptions {
   readonly store?: () => Promise<{ readonly client: Client; readonly prefix?: string | undefined }>;
 }
 
-/** Gets `/status` of an instance. @throws {@link OperationError} unless an aggregator responds there. */
+/**
+ * Gets `/status` of an instance.
+ * @throws {@link OperationError} unless an aggregator responds there.
+ */
 export async function readInstanceStatus(
   url: string,
   options: RequestOptions,

@@ -11,7 +11,10 @@ import {
 export interface Overview {
   /** The instances, sorted by shard set, with each set's leader first. */
   readonly instances: readonly InstanceReport[];
-  /** One sentence for each shard set without a leader, and each instance that is down, unplaced or cut off. */
+  /**
+   * One sentence for each shard set without a leader, and each instance that is down, unplaced or
+   * cut off.
+   */
   readonly problems: readonly string[];
 }
 
@@ -42,7 +45,9 @@ export async function readOverview(
   return { instances, problems };
 }
 
-/** A report as one flat object, the form of `aggregator status -o json` and of the console's API. */
+/**
+ * A report as one flat object, the form of `aggregator status -o json` and of the console's API.
+ */
 export function flattenReport(
   report: InstanceReport,
 ): (AggregatorStatus & { readonly url: string }) | Omit<InstanceReport, "status"> {

@@ -11,7 +11,9 @@ import {
 } from "../io/remote-calls.ts";
 import { parseInstance } from "./find-instances.ts";
 
-/** A router with its status, or with the reason why that could not be read. Its URL has no secrets. */
+/**
+ * A router with its status, or with the reason why that could not be read. Its URL has no secrets.
+ */
 export interface RouterReport extends Partial<RouterStatus> {
   readonly id: string;
   readonly role: "router";
@@ -20,7 +22,8 @@ export interface RouterReport extends Partial<RouterStatus> {
 }
 
 /**
- * Asks the routers that have run in the last day and were not shut down, so also those that have crashed.
+ * Asks the routers that have run in the last day and were not shut down, so also those that have
+ * crashed.
  *
  * @param prefix - The key prefix of the aggregators; by default `quorate-aggregator/`.
  * @throws Errors of the store; the reason of `options.signal`.
@@ -74,7 +77,10 @@ export function readRouterReports(
   );
 }
 
-/** A router in one row, as `quoratectl aggregator status` and the console show it. The count is absent if it is down. */
+/**
+ * A router in one row, as `quoratectl aggregator status` and the console show it. The count is
+ * absent if it is down.
+ */
 export interface RouterSummary {
   readonly id: string;
   readonly url: string;
@@ -96,7 +102,10 @@ export function summarizeRouter(report: RouterReport): RouterSummary {
   };
 }
 
-/** One sentence for each reason why a router takes no samples, or does not deliver them to an instance. */
+/**
+ * One sentence for each reason why a router takes no samples, or does not deliver them to an
+ * instance.
+ */
 function problemsOf(report: RouterReport): readonly string[] {
   const { id, error, problem, oldRulesSeconds, routes = [] } = report;
   return [

@@ -1,7 +1,7 @@
 /**
- * Runs dry runs in a child process. The caller chooses the rules, the series and the dashboards, and so
- * the cost. In the server's own process that could stall ingestion or exhaust its heap; a child has a
- * low priority, a heap limit and a deadline, and can fail alone.
+ * Runs dry runs in a child process. The caller chooses the rules, the series and the dashboards,
+ * and so the cost. In the server's own process that could stall ingestion or exhaust its heap; a
+ * child has a low priority, a heap limit and a deadline, and can fail alone.
  */
 import { fork } from "node:child_process";
 import { constants, setPriority } from "node:os";
@@ -50,7 +50,8 @@ export class DryRunner {
 
   /**
    * @param prepare - Reads the stored rules, with the caller's rights.
-   * @throws {@link HttpError} 429 while another dry run is running, 413 past a limit, 400 for a wrong body.
+   * @throws {@link HttpError} 429 while another dry run is running, 413 past a limit, 400 for a
+   *   wrong body.
    */
   async run(
     {

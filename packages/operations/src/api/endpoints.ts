@@ -1,4 +1,7 @@
-/** The paths of the HTTP API for aggregation rules. The router and the OpenAPI description both read them. */
+/**
+ * The paths of the HTTP API for aggregation rules. The router and the OpenAPI description both read
+ * them.
+ */
 
 export const apiRoot = "/api/v1/rules";
 

@@ -26,7 +26,9 @@ const storeStatuses: Readonly<Record<string, number>> = {
   "outcome-unknown": 503,
 };
 
-/** The HTTP status for an expected error of an operation on rules; undefined for any other error. */
+/**
+ * The HTTP status for an expected error of an operation on rules; undefined for any other error.
+ */
 export function statusOfRuleError(error: unknown): number | undefined {
   if (error instanceof OperationError) return operationStatuses[error.code];
   if (error instanceof InvalidRulesError) return 400;
@@ -66,7 +68,10 @@ const codesByStatus: Readonly<Record<number, string>> = {
 };
 const maxProblems = 100;
 
-/** Converts an expected error to a response; undefined for a bug, whose text the caller must not see. */
+/**
+ * Converts an expected error to a response; undefined for a bug, whose text the caller must not
+ * see.
+ */
 export function toHttpError(error: unknown): HttpError | undefined {
   if (error instanceof HttpError) return error;
   const message = messageOf(error);

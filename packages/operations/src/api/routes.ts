@@ -8,15 +8,21 @@ import { bodyOf, toHttpError } from "./errors.ts";
 
 /** Options of {@link aggregationRuleRoutes}. */
 export interface AggregationRuleApiOptions {
-  /** The headers in which a proxy names the author of a change. @default the user of the credentials */
+  /**
+   * The headers in which a proxy names the author of a change. @default the user of the credentials
+   */
   readonly auth?: Pick<SimpleAuth, "userIdHeader" | "originatorIdHeader">;
-  /** The aggregator's settings, for dry runs. @default pass-through and the default lateness are assumed */
+  /**
+   * The aggregator's settings, for dry runs.
+   * @default pass-through and the default lateness are assumed
+   */
   readonly settings?: PlanOptions;
 }
 
 /**
- * The HTTP API for aggregation rules. A request acts with the caller's credentials, never with those of
- * the store's client. The handlers load on the first request, so an unused API costs almost nothing.
+ * The HTTP API for aggregation rules. A request acts with the caller's credentials, never with
+ * those of the store's client. The handlers load on the first request, so an unused API costs
+ * almost nothing.
  */
 export function aggregationRuleRoutes(
   store: RuleStore,

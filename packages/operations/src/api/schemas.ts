@@ -1,6 +1,6 @@
 /**
- * The bodies of the HTTP API. Each schema is annotated with the type of its operation, so the compiler
- * notices when the OpenAPI description lacks a field.
+ * The bodies of the HTTP API. Each schema is annotated with the type of its operation, so the
+ * compiler notices when the OpenAPI description lacks a field.
  */
 import { HttpError } from "@quorate/http";
 import { z } from "zod";

@@ -1,9 +1,9 @@
 /**
  * What a bug report needs, without secrets or values.
  *
- * Texts that may quote either are taken out of the facts first, and the findings are made from what is left:
- * outputs of health checks, deleted keys, reasons of changes, and what aggregators hide from anonymous
- * callers. Programs show only the numbers and switches among their settings.
+ * Texts that may quote either are taken out of the facts first, and the findings are made from what
+ * is left: outputs of health checks, deleted keys, reasons of changes, and what aggregators hide
+ * from anonymous callers. Programs show only the numbers and switches among their settings.
  */
 import type { Client } from "@quorate/client";
 import { redactStatus } from "@quorate/placement/internal";
@@ -16,7 +16,10 @@ import type { Diagnosis } from "./finding.ts";
 
 const hidden = "(hidden)";
 
-/** The labels of an aggregator's metrics whose values come from the program, and never from samples or rules. */
+/**
+ * The labels of an aggregator's metrics whose values come from the program, and never from samples
+ * or rules.
+ */
 const ownLabels = new Set(
   "cause kind le quantile replica shard_set source space state type url version window worker".split(
     " ",

@@ -59,7 +59,8 @@ export async function diagnose(client: Client, options: DoctorOptions = {}): Pro
 
 /** Runs all checks on the facts. Does no I/O. */
 export function checkFacts(facts: Facts): Diagnosis {
-  // Texts are made single lines: a line break in a name or an error could pose as a suggested command.
+  // Texts are made single lines: a line break in a name or an error could pose as a suggested
+  // command.
   const findings = checks
     .flatMap((each) => each(facts))
     .map(({ code, severity, summary, details, steps }) => ({

@@ -1,11 +1,16 @@
 import type { Tolerance } from "../members/tolerance.ts";
 import { firstOf } from "./wording.ts";
 
-/** A problem and its remedy. All texts are single lines, and may quote untrusted names and errors. */
+/**
+ * A problem and its remedy. All texts are single lines, and may quote untrusted names and errors.
+ */
 export interface Finding {
   /** An identifier for scripts, such as `no-quorum`. Stable across releases. */
   readonly code: string;
-  /** `critical`: something does not work. `warning`: it may stop. `notice`: it may explain a problem. */
+  /**
+   * `critical`: something does not work. `warning`: it may stop. `notice`: it may explain a
+   * problem.
+   */
   readonly severity: "critical" | "warning" | "notice";
   readonly summary: string;
   readonly details: readonly string[];

@@ -1,4 +1,7 @@
-/** The checks write commands for a host with systemd. This rewrites them for the place where the doctor runs. */
+/**
+ * The checks write commands for a host with systemd. This rewrites them for the place where the
+ * doctor runs.
+ */
 import { shellWord } from "../text/index.ts";
 import type { Facts } from "./facts/gather.ts";
 
@@ -33,13 +36,16 @@ export function commandsFor(
   return [`sudo ${command} --data-dir ${shellWord(path, "DIR")}    # on a member's host`];
 }
 
-/** Commands for the shell that has kubectl. A pod has none of its files, and can write only to /tmp. */
+/**
+ * Commands for the shell that has kubectl. A pod has none of its files, and can write only to /tmp.
+ */
 function kubernetesCommands(
   [, scheme, pod, release, namespace]: RegExpExecArray,
   command: string,
 ): readonly string[] {
   const kubectl = `kubectl -n ${namespace}`;
-  // Only the admin pod has root's certificate. Without TLS there is none, and `recover` needs a member's disk.
+  // Only the admin pod has root's certificate. Without TLS there is none, and `recover` needs a
+  // member's disk.
   const target = scheme === "https" ? `deploy/${release}-admin` : pod;
   const inPod = (line: string): string => `${kubectl} exec -it ${target} -- ${line}`;
   const withFile = (path: string): readonly string[] => [

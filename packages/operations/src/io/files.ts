@@ -11,7 +11,9 @@ export async function readBytes(path: string): Promise<Uint8Array> {
   }
 }
 
-/** The reason for a failed system call, such as "no such file or directory", without Node's wording. */
+/**
+ * The reason for a failed system call, such as "no such file or directory", without Node's wording.
+ */
 export function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const isSystemError = "code" in error && !(error instanceof OperationError);

@@ -9,7 +9,10 @@ import { OperationError } from "./operation-error.ts";
 
 const maxBodyBytes = 256 * 1024 * 1024;
 
-/** A request to a server other than the store. It follows redirects, unless `followsRedirects` is false. */
+/**
+ * A request to a server other than the store. It follows redirects, unless `followsRedirects` is
+ * false.
+ */
 export interface HttpRequest extends Omit<client.HttpRequest, "tls"> {
   /** The CAs to trust besides those of Node, and a client certificate. */
   readonly tls?: ConnectionOptions | undefined;
@@ -18,7 +21,9 @@ export interface HttpRequest extends Omit<client.HttpRequest, "tls"> {
 /** The status of a response, and where it has redirected to. */
 export type ResponseHead = Pick<client.HttpResponse, "status" | "redirection">;
 
-/** Sends a request and reads the whole response. @throws {@link OperationError} if nothing responds. */
+/**
+ * Sends a request and reads the whole response. @throws {@link OperationError} if nothing responds.
+ */
 export async function request(
   options: HttpRequest,
 ): Promise<ResponseHead & { readonly body: string }> {
@@ -36,7 +41,10 @@ export async function request(
   }
 }
 
-/** Sends a request and streams the response. Reading the stream may throw an {@link OperationError} as well. */
+/**
+ * Sends a request and streams the response. Reading the stream may throw an {@link OperationError}
+ * as well.
+ */
 export async function openRequest({
   tls,
   ...options

@@ -1,4 +1,6 @@
-/** Why an operation failed. `quoratectl` maps it to an exit code, and the servers to an HTTP status. */
+/**
+ * Why an operation failed. `quoratectl` maps it to an exit code, and the servers to an HTTP status.
+ */
 export type OperationErrorCode =
   | "invalid-argument"
   | "invalid-input"
@@ -12,7 +14,10 @@ export type OperationErrorCode =
 /** Arguments that an {@link OperationError} can point to. */
 export type OperationRemedy = "credentials" | "aggregatedCredentials" | "propagationDelay";
 
-/** An expected failure of an operation. Errors of the client and the rule store keep their own classes. */
+/**
+ * An expected failure of an operation. Errors of the client and the rule store keep their own
+ * classes.
+ */
 export class OperationError extends Error {
   override readonly name = "OperationError";
   readonly code: OperationErrorCode;

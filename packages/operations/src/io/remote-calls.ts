@@ -8,7 +8,10 @@ import { type HttpRequest, request } from "./http-request.ts";
 
 /** TLS, time limit and cancellation for the requests to members and aggregators. */
 export interface RequestOptions {
-  /** The certificates for `https` URLs. If set, an endpoint `host:port` means `https`. @default Node's CAs */
+  /**
+   * The certificates for `https` URLs. If set, an endpoint `host:port` means `https`.
+   * @default Node's CAs
+   */
   readonly tls?: ConnectionOptions | undefined;
   /** The time limit of each request. @default 5000 */
   readonly timeoutMillis?: number | undefined;
@@ -58,7 +61,8 @@ export async function requestPath(
 }
 
 /**
- * Makes a call at all endpoints at once, since any of them may hang, be partitioned or be a learner.
+ * Makes a call at all endpoints at once, since any of them may hang, be partitioned or be a
+ * learner.
  *
  * @returns The first response, or else all errors.
  */
@@ -82,14 +86,19 @@ export async function askAnyEndpoint<Response>(
   }
 }
 
-/** Why {@link requestPath} has failed: `late` at its time limit, or else Node's code, such as `ECONNREFUSED`. */
+/**
+ * Why {@link requestPath} has failed: `late` at its time limit, or else Node's code, such as
+ * `ECONNREFUSED`.
+ */
 export function failureCode(error: unknown): string | undefined {
   const cause = error instanceof Error ? error.cause : undefined;
   const code = cause instanceof LateError ? "late" : codeOf(cause);
   return typeof code === "string" ? code : undefined;
 }
 
-/** The message of a failed request, without the gRPC method's path and without the secrets in URLs. */
+/**
+ * The message of a failed request, without the gRPC method's path and without the secrets in URLs.
+ */
 export function failureReason(error: unknown): string {
   return redactUrls(messageOf(error).replace(/^\/\S+ failed: /, ""));
 }

@@ -1,6 +1,9 @@
 import { connect, type Socket } from "node:net";
 
-/** Finds out whether a silent member still runs: the kernel accepts connections for a process that is busy or paused. */
+/**
+ * Finds out whether a silent member still runs: the kernel accepts connections for a process that
+ * is busy or paused.
+ */
 export class ListeningCheck implements Disposable {
   isAccepted = false;
   readonly #timer: NodeJS.Timeout;

@@ -1,9 +1,9 @@
 /**
  * Gathers the facts about the members of a cluster.
  *
- * The member list gives names and URLs. Everything else comes from each member's `/metrics`, which needs
- * neither a quorum nor a user. If the list cannot be read (without a quorum nobody can sign in), the
- * client's endpoints are scraped, and their metrics give the IDs of the other members.
+ * The member list gives names and URLs. Everything else comes from each member's `/metrics`, which
+ * needs neither a quorum nor a user. If the list cannot be read (without a quorum nobody can sign
+ * in), the client's endpoints are scraped, and their metrics give the IDs of the other members.
  */
 import { type Client, ServerError } from "@quorate/client";
 import { redactUrl } from "@quorate/platform";
@@ -35,11 +35,15 @@ export interface MemberFacts {
   /** Why the metrics could not be read. */
   readonly error?: string;
   /**
-   * The kind of that error: `slow` if the member accepts connections but has not responded in time, `late` if it has
-   * done neither, the reason of a process that stands by, or else Node's code, such as `ECONNREFUSED`.
+   * The kind of that error: `slow` if the member accepts connections but has not responded in time,
+   * `late` if it has done neither, the reason of a process that stands by, or else Node's code,
+   * such as `ECONNREFUSED`.
    */
   readonly errorCode?: string;
-  /** Whether the member is known to run: it has responded, or a member that responded is connected to it. */
+  /**
+   * Whether the member is known to run: it has responded, or a member that responded is connected
+   * to it.
+   */
   readonly isRunning: boolean;
   /** The URL at which the metrics were read. */
   readonly url?: string;
@@ -58,7 +62,9 @@ export interface ClusterFacts {
   readonly listError?: string;
   /** Endpoints of the client whose metrics could not be read. */
   readonly unreachableEndpoints: readonly (Failure & { readonly url: string })[];
-  /** Endpoints that belong to another cluster: they know none of the listed members. @default none */
+  /**
+   * Endpoints that belong to another cluster: they know none of the listed members. @default none
+   */
   readonly foreignEndpoints?: readonly string[];
   /** The processes that run no member, and wait. @default none */
   readonly standbys?: readonly StandbyFacts[];
@@ -154,7 +160,8 @@ function toUrl(endpoint: string, isSecure: boolean): string {
 }
 
 async function readList(client: Client, options: RequestOptions): Promise<MemberList> {
-  // This first call also connects and signs in, so by default it keeps the client's own, longer limits.
+  // This first call also connects and signs in, so by default it keeps the client's own, longer
+  // limits.
   const asked = await askAnyEndpoint(client, options, ({ deadlineMillis: _limit, ...call }) =>
     client.cluster.memberList(
       { linearizable: false },

@@ -1,8 +1,8 @@
 import type { MetricsPage } from "./metrics-page.ts";
 
 /**
- * The values from a member's `/metrics`. A field is undefined if the member does not report it; etcd
- * lacks several.
+ * The values from a member's `/metrics`. A field is undefined if the member does not report it;
+ * etcd lacks several.
  */
 export interface MemberMetrics {
   /** The member ID in hexadecimal, as are all IDs here. */
@@ -48,7 +48,10 @@ export interface MemberMetrics {
   readonly refusedClients: readonly RefusedClient[];
   /** How long the member has been so slow that leases wait for it; 0 if it is not. */
   readonly saturatedMillis: number;
-  /** The clients that have lately asked more than the member could do, with their most waiting requests. */
+  /**
+   * The clients that have lately asked more than the member could do, with their most waiting
+   * requests.
+   */
   readonly greedyClients: readonly {
     readonly address: string;
     readonly user: string;
@@ -114,7 +117,10 @@ export interface MassDeletion {
   readonly atMillis: number;
 }
 
-/** Extracts a member's values from a page of metrics; returns undefined if the page is not a member's. */
+/**
+ * Extracts a member's values from a page of metrics; returns undefined if the page is not a
+ * member's.
+ */
 export function toMemberMetrics(page: MetricsPage): MemberMetrics | undefined {
   const [id] = page.labels("etcd_server_id", "server_id");
   if (id === undefined) return undefined;
@@ -182,7 +188,8 @@ function versionsOf(page: MetricsPage): Pick<MemberMetrics, "version" | "release
   const { version, commit } = page.samples("quorate_build_info")[0]?.labels ?? {};
   if (version !== undefined && commit !== undefined)
     return { version: `${version} (commit ${commit})`, release: { version, commit } };
-  // Every release of Quorate has this metric. Its `etcd_server_version` is only the version of the API.
+  // Every release of Quorate has this metric. Its `etcd_server_version` is only the version of the
+  // API.
   if (page.value("quorate_grpc_connections") !== undefined)
     return { version: "an earlier Quorate", release: undefined };
   const [etcd] = page.labels("etcd_server_version", "server_version");

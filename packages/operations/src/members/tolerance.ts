@@ -1,7 +1,10 @@
 /** Fault tolerance: how many more members may fail before the cluster loses its quorum. */
 import { counted } from "../text/index.ts";
 
-/** A member that lags by more entries does not count as working. etcd rejects requests at the same lag. */
+/**
+ * A member that lags by more entries does not count as working. etcd rejects requests at the same
+ * lag.
+ */
 export const maxLagEntries = 5_000;
 
 /** The state of a member, as far as fault tolerance depends on it. */
@@ -22,7 +25,9 @@ export interface MemberState {
     | undefined;
 }
 
-/** Why a voter does not count as working. `not reached`: it runs, but does not respond to this host. */
+/**
+ * Why a voter does not count as working. `not reached`: it runs, but does not respond to this host.
+ */
 export type NotCountedReason =
   | "unstarted"
   | "down"

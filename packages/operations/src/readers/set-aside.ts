@@ -1,4 +1,7 @@
-/** The readers that an operator has set aside. Each is a key `<notesPrefix>@set-aside/<hash of its name>` with JSON. */
+/**
+ * The readers that an operator has set aside. Each is a key
+ * `<notesPrefix>@set-aside/<hash of its name>` with JSON.
+ */
 import { createHash } from "node:crypto";
 import type { CallOptions, Client } from "@quorate/client";
 import { parseFields } from "@quorate/platform";
@@ -6,7 +9,10 @@ import type { PlacedExpression } from "@quorate/rule-tools";
 
 /** A reader that prevents no rule, even after its source is refreshed or forgotten. */
 export interface SetAside {
-  /** A dashboard's URL, a file, the name of an alert or recording rule, or the text of an expression. */
+  /**
+   * A dashboard's URL, a file, the name of an alert or recording rule, or the text of an
+   * expression.
+   */
   readonly name: string;
   readonly reason: string;
   readonly author: string;

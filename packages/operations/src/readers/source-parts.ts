@@ -1,8 +1,9 @@
 /**
  * The expressions of a source that is too large for one key.
  *
- * They lie in `<folder><id>/<number>`, as JSON lists compressed with Brotli, the rules first. A refresh writes
- * them under a new id. One transaction then replaces the source's own key and deletes the parts of other ids.
+ * They lie in `<folder><id>/<number>`, as JSON lists compressed with Brotli, the rules first. A
+ * refresh writes them under a new id. One transaction then replaces the source's own key and
+ * deletes the parts of other ids.
  */
 import { createHash, randomUUID } from "node:crypto";
 import { promisify } from "node:util";
@@ -48,7 +49,10 @@ export async function unpack(value: Uint8Array): Promise<unknown> {
   return JSON.parse(plain.toString());
 }
 
-/** Writes expressions in parts, which nobody reads yet. @throws {@link OperationError} if they are too many. */
+/**
+ * Writes expressions in parts, which nobody reads yet.
+ * @throws {@link OperationError} if they are too many.
+ */
 export async function writeParts(
   client: Client,
   key: string,
@@ -93,7 +97,10 @@ export async function writeParts(
   return { id, count: values.length, ruleCount: rules.length };
 }
 
-/** Reads the first parts of a source, at the revision of its own key. Returns undefined for a missing part. */
+/**
+ * Reads the first parts of a source, at the revision of its own key. Returns undefined for a
+ * missing part.
+ */
 export async function readParts(
   client: Client,
   key: string,

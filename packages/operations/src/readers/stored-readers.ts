@@ -3,8 +3,8 @@
  *
  * Each source is one key, `<notesPrefix>@readers/<kind>/<name>`, so it is replaced atomically. The
  * keys lie beside the history of the rules, outside the range that matchers watch, and no escaped
- * namespace begins with `@`. A value is JSON compressed with Brotli; fields are only added. A large source
- * keeps its expressions in further keys: see `source-parts.ts`.
+ * namespace begins with `@`. A value is JSON compressed with Brotli; fields are only added. A large
+ * source keeps its expressions in further keys: see `source-parts.ts`.
  */
 import { releasedWords, standsFor } from "@quorate/api/internal";
 import { type CallOptions, type Client, compare, op } from "@quorate/client";
@@ -30,7 +30,9 @@ export interface ReaderSource {
   readonly expressions: readonly PlacedExpression[];
   /** The parts that could not be read, and why. */
   readonly problems: readonly string[];
-  /** The files of the source of uploads, with when each was read. `readMillis` is the earliest time. */
+  /**
+   * The files of the source of uploads, with when each was read. `readMillis` is the earliest time.
+   */
   readonly files?: readonly (readonly [name: string, readMillis: number])[];
 }
 
@@ -40,7 +42,9 @@ export interface StoredReaders {
   readonly setAside: readonly SetAside[];
 }
 
-/** The rules that the readers belong to. A client stands for the rules of the default environment. */
+/**
+ * The rules that the readers belong to. A client stands for the rules of the default environment.
+ */
 type Store = Client | Pick<RuleStore, "client" | "keys">;
 
 const uploads = { kind: "files", name: "uploads" } as const;
@@ -93,10 +97,12 @@ export async function loadReaders(
 }
 
 /**
- * Replaces the source of the same kind and name. A query log that is too large loses its rarest queries.
+ * Replaces the source of the same kind and name. A query log that is too large loses its rarest
+ * queries.
  *
  * @returns The source as it is stored.
- * @throws {@link OperationError} if there are too many sources, or one of another kind is too large.
+ * @throws {@link OperationError} if there are too many sources, or one of another kind is too
+ *   large.
  */
 export async function saveReaders(
   store: Store,
@@ -150,9 +156,11 @@ export async function reinstateReader(store: Store, name: string): Promise<boole
 }
 
 /**
- * Removes the named files from the one source that holds all uploads, and adds what was found in them.
+ * Removes the named files from the one source that holds all uploads, and adds what was found in
+ * them.
  *
- * @throws {@link OperationError} as {@link saveReaders} does, or if others keep changing the uploads.
+ * @throws {@link OperationError} as {@link saveReaders} does, or if others keep changing the
+ *   uploads.
  */
 export async function replaceUploads(
   store: Store,
@@ -197,7 +205,9 @@ export async function replaceUploads(
   throw new OperationError("conflict", "Others keep changing the uploads. Nothing was written.");
 }
 
-/** The key of a source. @throws {@link OperationError} if it is new, and there is no room for it. */
+/**
+ * The key of a source. @throws {@link OperationError} if it is new, and there is no room for it.
+ */
 async function keyFor(
   store: Store,
   { kind, name }: ReaderSource,
@@ -224,7 +234,10 @@ export async function forgetReaders(
   return deletions.some(({ deleted }) => deleted > 0);
 }
 
-/** The expressions and problems of the stored sources, after those of `given`. What is set aside is marked. */
+/**
+ * The expressions and problems of the stored sources, after those of `given`. What is set aside is
+ * marked.
+ */
 export function foundOf(
   { sources, setAside }: StoredReaders,
   ...given: readonly FoundExpressions[]

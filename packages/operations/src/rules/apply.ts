@@ -1,4 +1,7 @@
-/** Makes the stored rules equal to those of a file, in two steps so that a caller can show the plan first. */
+/**
+ * Makes the stored rules equal to those of a file, in two steps so that a caller can show the plan
+ * first.
+ */
 import type { RuleStore, StoredRuleSet } from "@quorate/rule-store";
 import { inSlice } from "@quorate/rule-store/internal";
 import { allRules, mergeRules, planChanges } from "@quorate/rules";

@@ -1,6 +1,6 @@
 /**
- * Keeps what aggregators have written against explosions when a file is applied that does not know of it.
- * Otherwise the next deployment of the operator's rules would bring the explosion back.
+ * Keeps what aggregators have written against explosions when a file is applied that does not know
+ * of it. Otherwise the next deployment of the operator's rules would bring the explosion back.
  */
 import { automaticAuthor } from "@quorate/placement/internal";
 import type { RuleStore } from "@quorate/rule-store";
@@ -16,8 +16,8 @@ import { findNamespace } from "./namespaces.ts";
 import type { RuleFile } from "./rule-file.ts";
 
 /**
- * Adds the aggregators' changes to files, as a three-way merge would. A rule that the file has changed
- * since is taken from the file.
+ * Adds the aggregators' changes to files, as a three-way merge would. A rule that the file has
+ * changed since is taken from the file.
  *
  * @param note - Gets a sentence for each change that is kept.
  */
@@ -60,7 +60,10 @@ function merge(file: RuleFile, ruleSet: RuleSet, note: (message: string) => void
   return { ...file, rules: { ...file.rules, aggregationRules: rules } };
 }
 
-/** The last version of a rule that no aggregator wrote; undefined if an aggregator has added the rule. */
+/**
+ * The last version of a rule that no aggregator wrote; undefined if an aggregator has added the
+ * rule.
+ */
 function operatorsVersion({ snapshots }: AggregationRule): AggregationDefinition | undefined {
   const found = snapshots.findLast(({ lastUpdatedBy }) => lastUpdatedBy !== automaticAuthor);
   return found === undefined || found.tombstoned ? undefined : aggregationDefinition(found);
@@ -75,7 +78,10 @@ function isSame(
   return diffRules({ aggregationRules: [other] }, { aggregationRules: [rule] }).length === 0;
 }
 
-/** Whether a rule can replace or drop series that an aggregator's rule selects by their metric and job. */
+/**
+ * Whether a rule can replace or drop series that an aggregator's rule selects by their metric and
+ * job.
+ */
 function replaces(rule: AggregationDefinition, automatic: AggregationDefinition): boolean {
   if (!rule.aggregate.dropsInputs) return false;
   const { alternatives } = parseSelector(rule.filter);

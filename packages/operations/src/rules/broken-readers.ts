@@ -1,4 +1,7 @@
-/** Says which of the stored readers a change of rules would break. The PromQL parser loads only if there are any. */
+/**
+ * Says which of the stored readers a change of rules would break. The PromQL parser loads only if
+ * there are any.
+ */
 import { type CallOptions, ServerError } from "@quorate/client";
 import { messageOf } from "@quorate/platform";
 import { type RuleStore, RuleStoreError } from "@quorate/rule-store";
@@ -11,7 +14,10 @@ import { type CutOverEffect, cutOverEffects } from "./cut-over-effects.ts";
 import { readStoredRules } from "./namespaces.ts";
 import type { SideEffect } from "./side-effects.ts";
 
-/** An explosion is answered in every round while it lasts, and parsing holds the aggregator's event loop. */
+/**
+ * An explosion is answered in every round while it lasts, and parsing holds the aggregator's event
+ * loop.
+ */
 const lastFinders = new WeakMap<RuleStore, { key: string; find: ConflictFinder | undefined }>();
 
 /** The expressions of the stored readers; none if the user may not read them. */
@@ -27,7 +33,10 @@ async function knownExpressions(
   }
 }
 
-/** Finds the conflicts of changes with the known alerts and recording rules; undefined if there are none. */
+/**
+ * Finds the conflicts of changes with the known alerts and recording rules; undefined if there are
+ * none.
+ */
 export async function alertConflictFinder(
   store: RuleStore,
   call: CallOptions,
@@ -40,7 +49,10 @@ export async function alertConflictFinder(
   return find;
 }
 
-/** What queries see at a cut-over, with the alerts concerned among the stored readers and those given. */
+/**
+ * What queries see at a cut-over, with the alerts concerned among the stored readers and those
+ * given.
+ */
 export async function cutOverEffectsOnAlerts(
   store: RuleStore,
   differences: readonly RuleDifference[],

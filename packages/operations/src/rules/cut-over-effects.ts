@@ -1,4 +1,7 @@
-/** Says what queries see at the cut-over of rules whose results keep the name of their inputs, or get another interval. */
+/**
+ * Says what queries see at the cut-over of rules whose results keep the name of their inputs, or
+ * get another interval.
+ */
 import {
   type AggregationDefinition,
   formatMillis,
@@ -10,7 +13,10 @@ import { listed } from "../text/index.ts";
 
 /** An error of queries at a cut-over, which the aggregator cannot prevent. */
 export interface CutOverEffect {
-  /** Whether results take the place of input series, input series that of results, or results that of others with other labels or another interval. */
+  /**
+   * Whether results take the place of input series, input series that of results, or results that
+   * of others with other labels or another interval.
+   */
   readonly kind: "replaces-inputs" | "restores-inputs" | "regroups-results" | "changes-interval";
   readonly message: string;
   /** The selectors of the rules concerned. */
@@ -19,7 +25,10 @@ export interface CutOverEffect {
   readonly alerts?: readonly string[];
 }
 
-/** Returns one effect each for all rules that begin to replace series, cease to, or change their labels or interval. */
+/**
+ * Returns one effect each for all rules that begin to replace series, cease to, or change their
+ * labels or interval.
+ */
 export function cutOverEffects(differences: readonly RuleDifference[]): readonly CutOverEffect[] {
   const onlyIn = (one: "before" | "after", other: typeof one): AggregationDefinition[] =>
     differences.flatMap((difference) => {
@@ -64,7 +73,9 @@ export function cutOverEffects(differences: readonly RuleDifference[]): readonly
   ];
 }
 
-/** A rule whose interval changes, with the longer of the two, and with a selector of its results. */
+/**
+ * A rule whose interval changes, with the longer of the two, and with a selector of its results.
+ */
 function withLongerInterval({ before, after }: RuleDifference): readonly AggregationDefinition[] {
   if (!(before && "aggregate" in before && after && "aggregate" in after)) return [];
   const { intervalMillis, outputs, record } = after.aggregate;

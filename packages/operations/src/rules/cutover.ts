@@ -20,7 +20,9 @@ export interface ChangeRequest {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** A cut-over within this time belongs to a change that was just made; a later one was scheduled. */
+/**
+ * A cut-over within this time belongs to a change that was just made; a later one was scheduled.
+ */
 const soonMillis = 3_600_000;
 
 /**

@@ -1,9 +1,14 @@
-/** Warns of the two layouts of senders and receivers in which queries go wrong without any error. */
+/**
+ * Warns of the two layouts of senders and receivers in which queries go wrong without any error.
+ */
 import type { LayoutStatus, LoopStatus } from "@quorate/placement/internal";
 import { type AggregationDefinition, sameName } from "@quorate/rules";
 import { listed } from "../text/index.ts";
 
-/** Returns one warning, with its remedy, for each fault that an aggregator's layout has under these rules. */
+/**
+ * Returns one warning, with its remedy, for each fault that an aggregator's layout has under these
+ * rules.
+ */
 export function layoutWarnings(
   { dropsByDefault, loops }: LayoutStatus,
   rules: readonly AggregationDefinition[],

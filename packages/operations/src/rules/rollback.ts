@@ -1,4 +1,7 @@
-/** Restores an earlier version of a namespace, in two steps so that a caller can show the plan first. */
+/**
+ * Restores an earlier version of a namespace, in two steps so that a caller can show the plan
+ * first.
+ */
 import type { RuleStore, StoredRuleSet } from "@quorate/rule-store";
 import { definitionsOf, diffRules, type RuleDifference } from "@quorate/rules";
 import { OperationError } from "../io/index.ts";
@@ -19,7 +22,8 @@ export interface RollbackPlan {
 /**
  * Compares the current rules with an earlier version, and writes nothing.
  *
- * @param options - `to` defaults to the previous version. `ifVersion` is the version that the namespace must have.
+ * @param options - `to` defaults to the previous version. `ifVersion` is the version that the
+ *   namespace must have.
  * @throws {@link OperationError} `conflict` or `not-found`; the errors of {@link RuleStore.getAt}.
  */
 export async function planRollback(
@@ -42,7 +46,10 @@ export async function planRollback(
   return { present, to, differences, sideEffects };
 }
 
-/** Stores the earlier rules as a new version. @throws {@link RuleConflictError} if the plan is outdated. */
+/**
+ * Stores the earlier rules as a new version.
+ * @throws {@link RuleConflictError} if the plan is outdated.
+ */
 export async function rollBack(
   store: RuleStore,
   { present, to }: RollbackPlan,

@@ -18,7 +18,10 @@ import { OperationError } from "../io/index.ts";
 export interface RuleFile {
   readonly namespace: string;
   readonly rules: RuleDocument;
-  /** The source text with its comments; undefined if it cannot be separated from the file's other documents. */
+  /**
+   * The source text with its comments; undefined if it cannot be separated from the file's other
+   * documents.
+   */
   readonly text: string | undefined;
 }
 
@@ -42,7 +45,10 @@ export interface CheckOptions {
    * @default false
    */
   readonly comparesNamespaces?: boolean;
-  /** A larger file of one document is rejected without parsing, which would take seconds. @default no limit */
+  /**
+   * A larger file of one document is rejected without parsing, which would take seconds.
+   * @default no limit
+   */
   readonly maxBytes?: number;
 }
 

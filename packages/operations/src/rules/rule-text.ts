@@ -11,7 +11,9 @@ import {
   type RuleDefinitions,
 } from "@quorate/rules";
 
-/** The stored rules as a file that can be applied again, with the comments of the file applied last. */
+/**
+ * The stored rules as a file that can be applied again, with the comments of the file applied last.
+ */
 export function ruleText({ document, ruleSet }: StoredRuleSet): string {
   const rules = { ...definitionsOf(ruleSet), namespace: ruleSet.namespace };
   // Printing escapes control characters, which keeps their meaning only within double quotes.
@@ -23,7 +25,9 @@ export function ruleText({ document, ruleSet }: StoredRuleSet): string {
     : mergeRules(text, rules);
 }
 
-/** Whether the text names another namespace: a file can be applied to any, and is stored unchanged. */
+/**
+ * Whether the text names another namespace: a file can be applied to any, and is stored unchanged.
+ */
 function namesOther(text: string, { namespace }: RuleDefinitions): boolean {
   try {
     const [only, second] = parseRules(text);

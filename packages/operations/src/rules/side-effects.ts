@@ -21,12 +21,15 @@ import { definitionsAfter, type PlannedChange } from "./planned-change.ts";
 /** An effect of a change that its author may not expect. */
 export interface SideEffect {
   /**
-   * - `ignored-by-m3`: only Quorate's aggregator obeys a part of the file, in a namespace that has M3's rules.
+   * - `ignored-by-m3`: only Quorate's aggregator obeys a part of the file, in a namespace that has
+   *   M3's rules.
    * - `stops-default-rules`: a new namespace takes series away from rules of `default`.
    * - `overlap`: a rule of the file overlaps with a stored rule.
-   * - `keeps-automatic-rule`: what an aggregator wrote against an explosion stays, although the file lacks it.
+   * - `keeps-automatic-rule`: what an aggregator wrote against an explosion stays, although the
+   *   file lacks it.
    * - `breaks-readers`: a stored dashboard, alert or query needs what the change removes or drops.
-   * - `unknown`: the effect on another namespace, or on a reader that cannot be checked, is not known.
+   * - `unknown`: the effect on another namespace, or on a reader that cannot be checked, is not
+   *   known.
    */
   readonly kind:
     | "ignored-by-m3"
@@ -40,7 +43,8 @@ export interface SideEffect {
 
 /**
  * One side effect that lists what M3 would not obey. There is none if M3 obeys everything, or if
- * nothing suggests that M3 is in use: neither the files nor the stored rules have a rule of its kinds.
+ * nothing suggests that M3 is in use: neither the files nor the stored rules have a rule of its
+ * kinds.
  */
 export function ignoredByM3Effects(
   files: readonly RuleDocument[],
@@ -128,8 +132,9 @@ function warningsBesideStored(plan: PlannedChange): readonly RuleProblem[] {
 }
 
 /**
- * The rules of a namespace after the planned changes. A namespace that is damaged, or that the user may
- * not read, counts as empty and is reported in `effects`, so that it does not block other changes.
+ * The rules of a namespace after the planned changes. A namespace that is damaged, or that the user
+ * may not read, counts as empty and is reported in `effects`, so that it does not block other
+ * changes.
  */
 async function rulesAfter(
   store: RuleStore,

@@ -13,7 +13,10 @@ export function versionOf({ ruleSet, version }: StoredRuleSet): NamespaceVersion
   return { namespace: ruleSet.namespace, version, cutoverMillis: toMillis(ruleSet.cutoverNanos) };
 }
 
-/** @throws {@link OperationError} `conflict` unless the namespace is at the version that the caller has seen. */
+/**
+ * @throws {@link OperationError} `conflict` unless the namespace is at the version that the caller
+ *   has seen.
+ */
 export function checkVersion(namespace: string, version: number, seen: number | undefined): void {
   if (seen === undefined || seen === version) return;
   throw new OperationError(

@@ -8,8 +8,8 @@ import type { SeriesCollector } from "./series-collector.ts";
 const extraMillis = 60_000;
 
 /**
- * Reads the series that arrive at an aggregator and its routers or workers within `listenMillis`. If the signal fires earlier, the
- * series read so far are kept.
+ * Reads the series that arrive at an aggregator and its routers or workers within `listenMillis`.
+ * If the signal fires earlier, the series read so far are kept.
  *
  * @throws {@link OperationError} with the aggregator's error message.
  */
@@ -34,7 +34,10 @@ export async function readArrivals(
   await Promise.all(others);
 }
 
-/** Passes a list on, and reports the routers or workers that its first line names: each has only a part. */
+/**
+ * Passes a list on, and reports the routers or workers that its first line names: each has only a
+ * part.
+ */
 async function* withOthers(
   text: AsyncIterable<string>,
   found: (url: string) => void,

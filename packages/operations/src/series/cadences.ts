@@ -18,7 +18,9 @@ interface Example {
   readonly part: Part;
 }
 
-/** Measures how often the samples of a metric arrive, and how late, by querying a Prometheus server. */
+/**
+ * Measures how often the samples of a metric arrive, and how late, by querying a Prometheus server.
+ */
 export class Cadences {
   readonly #query: Query;
   /** One example series, by metric name and job. */
@@ -77,8 +79,8 @@ export class Cadences {
   }
 
   /**
-   * How far a metric's timestamps lag behind the scrapes, in milliseconds by job. The reference is the
-   * timestamp of `up`, so a missed scrape or a stale series does not count as lag.
+   * How far a metric's timestamps lag behind the scrapes, in milliseconds by job. The reference is
+   * the timestamp of `up`, so a missed scrape or a stale series does not count as lag.
    */
   async #lateness(name: string, part: Part): Promise<ReadonlyMap<string, number>> {
     // A kubelet is several targets with one job and instance.

@@ -1,4 +1,6 @@
-/** Cuts the objects at one depth out of JSON that arrives in pieces, so that no long text is kept. */
+/**
+ * Cuts the objects at one depth out of JSON that arrives in pieces, so that no long text is kept.
+ */
 export class JsonItems {
   /** The JSON text around the items, with a `0` in place of each item. */
   rest = "";

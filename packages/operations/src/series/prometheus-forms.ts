@@ -1,6 +1,9 @@
 import { formatSelector } from "@quorate/rules";
 
-/** Formats a selector as `{__name__="name", …}`: in front of the braces, a name could be a PromQL keyword. */
+/**
+ * Formats a selector as `{__name__="name", …}`: in front of the braces, a name could be a PromQL
+ * keyword.
+ */
 export function selectorOfName(
   name: string,
   matchers: Parameters<typeof formatSelector>[0],

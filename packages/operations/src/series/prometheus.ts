@@ -1,9 +1,9 @@
 /**
  * Lists series through Prometheus' HTTP API, which Thanos, Mimir and VictoriaMetrics have as well.
  *
- * `/api/v1/series` lists every series of the last hours, whatever time it is asked for. So this file runs
- * instant queries instead, all for the same timestamp. There is one query per metric name, and a large
- * metric is read in parts, which bounds the server's memory.
+ * `/api/v1/series` lists every series of the last hours, whatever time it is asked for. So this
+ * file runs instant queries instead, all for the same timestamp. There is one query per metric
+ * name, and a large metric is read in parts, which bounds the server's memory.
  */
 import { FingerprintSet } from "@quorate/encoding";
 import { parseFields, toFields } from "@quorate/platform";
@@ -20,7 +20,10 @@ import type { SeriesCollector } from "./series-collector.ts";
 type Fields = ReturnType<typeof toFields>;
 type Parameters = readonly (readonly [string, string])[];
 
-/** A comment that marks our own queries. In a query log they would otherwise seem to need every label. */
+/**
+ * A comment that marks our own queries. In a query log they would otherwise seem to need every
+ * label.
+ */
 export const listingComment = "# quoratectl lists series\n";
 
 /** The request timeout is longer than Prometheus' own query timeout of two minutes. */
@@ -32,10 +35,11 @@ const recentSeconds = 3_600;
 const heldCharactersMax = 64 * 1024 * 1024;
 
 /**
- * Reads the series that are live now, with the labels that remote write would send, and their types.
+ * Reads the series that are live now, with the labels that remote write would send, and their
+ * types.
  *
- * @param isOnlySource - Whether no other source can repeat a series. Repetitions are then looked for
- *   within each metric, and its fingerprints are forgotten once it is read.
+ * @param isOnlySource - Whether no other source can repeat a series. Repetitions are then looked
+ *   for within each metric, and its fingerprints are forgotten once it is read.
  * @throws {@link OperationError} with the server's error message.
  */
 export async function readPrometheus(
@@ -82,7 +86,8 @@ export async function readPrometheus(
     for (const name of queue) {
       if (queryOf(name, alternatives, []) === "" || series.isFull) continue;
       await readMetric(name).catch((error: unknown) => {
-        // A server refuses the query for a very large metric, for example. Many failures are the server's own.
+        // A server refuses the query for a very large metric, for example. Many failures are the
+        // server's own.
         const isOwn = error instanceof OperationError && error.code === "bad-response";
         if (!isOwn || (failures += 1) > Math.min(failuresMax, names.length / 2)) throw error;
         series.gaps.add(`The series of ${name} are missing. ${error.message}`);
@@ -107,7 +112,8 @@ async function askIfServed(source: RemoteSource, path: string): Promise<Fields> 
 }
 
 /**
- * The same response as {@link askIfServed}, but undefined if the credentials allow queries and not this path.
+ * The same response as {@link askIfServed}, but undefined if the credentials allow queries and not
+ * this path.
  *
  * @throws {@link OperationError}
  */
@@ -145,14 +151,20 @@ async function timeOf(source: RemoteSource): Promise<number> {
   throw failure(source, "it does not evaluate vector(1), expected the API of Prometheus");
 }
 
-/** Prometheus' external labels, which remote write adds but queries do not show. Empty for other servers. */
+/**
+ * Prometheus' external labels, which remote write adds but queries do not show. Empty for other
+ * servers.
+ */
 export async function externalLabelsOf(source: RemoteSource): Promise<readonly Tag[]> {
   return Object.entries(toFields((await globalSettingsOf(source))["external_labels"]))
     .map(([name, value]) => ({ name, value: String(value) }))
     .filter(({ value }) => value !== "");
 }
 
-/** The section `global` of Prometheus' configuration, with strings as values. Empty for other servers. */
+/**
+ * The section `global` of Prometheus' configuration, with strings as values. Empty for other
+ * servers.
+ */
 export async function globalSettingsOf(source: RemoteSource): Promise<Fields> {
   const { yaml } = await statusOf(source, "config");
   const settings =
@@ -170,7 +182,9 @@ function parametersOf(query: string, seconds: number): Parameters {
   return Object.entries({ query: listingComment + query, time: String(seconds) });
 }
 
-/** The query for the selected series in a part of a metric; empty if the selectors exclude its name. */
+/**
+ * The query for the selected series in a part of a metric; empty if the selectors exclude its name.
+ */
 function queryOf(
   name: string,
   alternatives: readonly (readonly LabelMatcher[])[],

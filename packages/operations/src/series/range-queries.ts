@@ -74,7 +74,9 @@ export class RangeQueries {
     return listOf(data).map(String);
   }
 
-  /** The values of a label among the series of a selector, which the server takes from its index. */
+  /**
+   * The values of a label among the series of a selector, which the server takes from its index.
+   */
   async labelValues(label: string, selector: string, range: Allowance): Promise<readonly string[]> {
     const parameters = [["match[]", selector] as const, ...boundsOf(range)];
     const { data } = await ask(this.#source, `label/${label}/values`, parameters);

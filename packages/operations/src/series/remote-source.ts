@@ -63,7 +63,9 @@ export function requestTo(
   return { url, headers, tls, reach, signal, timeoutMillis, ...(ticket ? {} : { onRetry }) };
 }
 
-/** A query that has timed out is likely too heavy for the server, and would load it as much again. */
+/**
+ * A query that has timed out is likely too heavy for the server, and would load it as much again.
+ */
 async function failIfTimedOut(response: HttpResponse, url: URL): Promise<void> {
   const { status, redirection } = response;
   if (status < 500) return;

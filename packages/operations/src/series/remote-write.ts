@@ -28,7 +28,10 @@ export interface RemoteWriteListener {
   readonly onListening: (address: string) => void;
 }
 
-/** Receives series over the aggregator's HTTP protocols, until the time is up or the limit is reached. */
+/**
+ * Receives series over the aggregator's HTTP protocols, until the time is up or the limit is
+ * reached.
+ */
 export async function receiveRemoteWrite(
   { url, listenMillis, signal, onListening }: RemoteWriteListener,
   series: SeriesCollector,

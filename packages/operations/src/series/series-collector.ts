@@ -21,7 +21,9 @@ export interface CollectorOptions {
   readonly selector?: SeriesSelector | undefined;
 }
 
-/** Collects the series of all sources, and hands each distinct series to a visitor, up to a limit. */
+/**
+ * Collects the series of all sources, and hands each distinct series to a visitor, up to a limit.
+ */
 export class SeriesCollector {
   readonly types: FamilyTypes = new FamilyTypes();
   /** Why series are missing. */

@@ -38,7 +38,9 @@ export interface SeriesSummary {
   readonly types: FamilyTypes;
   /** Sentences that say why series are missing. Empty if the list is complete. */
   readonly gaps: readonly string[];
-  /** Measures the scrape intervals of some metrics. The result is empty without a Prometheus source. */
+  /**
+   * Measures the scrape intervals of some metrics. The result is empty without a Prometheus source.
+   */
   cadencesOf(names: Iterable<string>): Promise<ReadonlyMap<string, readonly Cadence[]>>;
 }
 
@@ -48,7 +50,9 @@ const defaultListenMillis = 70_000;
 /** The interval between reports of progress. */
 const progressMillis = 2_000;
 
-/** Returns a function that reports how many metrics are compared, for work in which no timer runs. */
+/**
+ * Returns a function that reports how many metrics are compared, for work in which no timer runs.
+ */
 export function comparisonReporter({ onProgress }: SeriesSources): (metrics: number) => void {
   let reportedMillis = performance.now();
   return (metrics) => {

@@ -6,7 +6,10 @@ export function failingChecks({ node, checks }: Instance): readonly Check[] {
   return [...node.checks, ...checks].filter(({ status }) => status !== "passing");
 }
 
-/** A check's name and output on one line, so that the output cannot pose as further lines of a report. */
+/**
+ * A check's name and output on one line, so that the output cannot pose as further lines of a
+ * report.
+ */
 export function describeCheck(check: Check): string {
   const name = check.name;
   const said = outputOf(check);

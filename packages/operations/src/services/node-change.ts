@@ -1,4 +1,6 @@
-/** An operator's changes to the catalog, including the follow-up writes that an agent would make. */
+/**
+ * An operator's changes to the catalog, including the follow-up writes that an agent would make.
+ */
 import {
   type Catalog,
   CatalogWriter,
@@ -14,8 +16,8 @@ import {
 } from "@quorate/registry/internal";
 
 /**
- * Changes one node. Unless the node's agent runs, this also updates the health history, and the copies
- * of the instances that `Registry` and the exporter read.
+ * Changes one node. Unless the node's agent runs, this also updates the health history, and the
+ * copies of the instances that `Registry` and the exporter read.
  *
  * @returns False if the user may not update those copies, so that they stay outdated until an agent
  *   does.

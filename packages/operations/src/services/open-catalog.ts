@@ -17,8 +17,8 @@ const readMillis = 30_000;
  * Reads the catalog.
  *
  * @param prefix - The key prefix under which `catalog/` and `registry/` are stored.
- * @throws Errors of the store; {@link OperationError} if the user may not read the catalog, or it takes too
- *   long.
+ * @throws Errors of the store; {@link OperationError} if the user may not read the catalog, or it
+ *   takes too long.
  */
 export async function openCatalog(
   client: Client,

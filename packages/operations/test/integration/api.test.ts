@@ -1,4 +1,7 @@
-/** The HTTP API for aggregation rules. Every response is checked against the served OpenAPI description. */
+/**
+ * The HTTP API for aggregation rules. Every response is checked against the served OpenAPI
+ * description.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { connect, prefixEnd } from "@quorate/client";

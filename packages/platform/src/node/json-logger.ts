@@ -24,9 +24,9 @@ export type LogFormat = "json" | "console";
  * Writes structured lines to one or more sinks without waiting for their readers (B23, C51).
  *
  * Lines look like etcd's: `{"level":"info","ts":"2026-11-22T11:00:00.123000Z",
- * "caller":"src/main.js:40","msg":"…",…}`, with 64-bit integers as decimal strings. With a stuck reader `queueBytesMax` bytes are
- * kept and later lines are dropped; one line tells how many as soon as the reader is back. Other
- * sinks do not notice.
+ * "caller":"src/main.js:40","msg":"…",…}`, with 64-bit integers as decimal strings. With a stuck reader `queueBytesMax`
+ * bytes are kept and later lines are dropped; one line tells how many as soon as the reader is
+ * back. Other sinks do not notice.
  *
  * @example
  * ```ts

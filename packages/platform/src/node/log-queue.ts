@@ -140,7 +140,10 @@ export class LogQueue {
     if (this.#isIdle()) this.#wake();
   }
 
-  /** Stops writing for good, after an error that will not pass, such as a reader that closed its end. */
+  /**
+   * Stops writing for good, after an error that will not pass, such as a reader that closed its
+   * end.
+   */
   #giveUp(): void {
     this.#isReaderGone = true;
     this.#droppedLines += this.#lines.length + 1;

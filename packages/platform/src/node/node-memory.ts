@@ -42,8 +42,8 @@ export const nodeMemory: Memory = {
 let liveBytes = 0;
 
 /**
- * Whether the process is near its limit, and garbage may have piled up. The allocator keeps the memory that
- * garbage has once taken, so collecting it only at the limit would free nothing.
+ * Whether the process is near its limit, and garbage may have piled up. The allocator keeps the
+ * memory that garbage has once taken, so collecting it only at the limit would free nothing.
  */
 function mustReuseGarbage(): boolean {
   const bytes = managedBytes();

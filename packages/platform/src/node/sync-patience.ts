@@ -7,8 +7,8 @@ export interface LoopCounts {
 /**
  * Decides who waits for a file to be synced: a thread of Node's pool, or the event loop itself.
  *
- * The pool has to wake two threads, which costs a client that writes alone a quarter of its rate. So
- * the event loop waits in place as long as it has nothing else to do, which means one event in a
+ * The pool has to wake two threads, which costs a client that writes alone a quarter of its rate.
+ * So the event loop waits in place as long as it has nothing else to do, which means one event in a
  * turn, and the disk has been quick. A disk that has been slow once must be quick a hundred times
  * before the event loop relies on it again. Should it hang from one sync to the next, the process
  * stands still as if it were suspended: other members elect a leader without it.

@@ -16,20 +16,23 @@ const nodeMajor = Number.parseInt(process.versions.node);
 const inlining = { flag: "max-inlined-bytecode-size-cumulative", default: 920, tuned: 2_000 };
 
 /**
- * Node 20 has only the costly optimizing compiler, and runs it after a few hundred calls of a function. Under
- * a light load, compiling would take more time than the program itself. So unless the program is busy, this
- * setting makes V8 wait for thousands of calls, as later versions do.
+ * Node 20 has only the costly optimizing compiler, and runs it after a few hundred calls of a
+ * function. Under a light load, compiling would take more time than the program itself. So unless
+ * the program is busy, this setting makes V8 wait for thousands of calls, as later versions do.
  */
 const patience = { flag: "ticks-before-optimization", default: 3, tuned: 3, light: 40 };
 let lastLoad = performance.eventLoopUtilization();
 
 /**
- * Under load V8 doubles its space for new objects now and then. With larger steps a busy member soon
- * collects garbage less often. V8 stops at 32 MiB in Node 20, but only at 128 MiB in Node 24.
+ * Under load V8 doubles its space for new objects now and then. With larger steps a busy member
+ * soon collects garbage less often. V8 stops at 32 MiB in Node 20, but only at 128 MiB in Node 24.
  */
 const growth = { flag: "semi-space-growth-factor", default: 2, tuned: 8 };
 let young = { maxBytes: 32 * 1024 * 1024, maxFactor: growth.tuned };
-/** A collection of new objects takes longer in a large heap, so their space may reach this share of it. */
+/**
+ * A collection of new objects takes longer in a large heap, so their space may reach this share of
+ * it.
+ */
 const youngShare = 1 / 24;
 let oldBytes = 0;
 /** The size from which marking a heap costs more than the memory that it frees is worth. */
@@ -42,14 +45,15 @@ const settings = [
   // The members of a busy cluster make little garbage each, so V8 lets their heaps hardly grow and
   // collects all of it once or twice a second. With three times what is in use, it is seldom due.
   { flag: "heap-growing-percent", default: 0, tuned: 200 },
-  // Once most objects from one place in the code have survived a collection, V8 makes all later ones
-  // as old objects. Log entries would then keep their bytes until it collects all garbage.
+  // Once most objects from one place in the code have survived a collection, V8 makes all later
+  // ones as old objects. Log entries would then keep their bytes until it collects all garbage.
   { flag: "allocation-site-pretenuring", default: true, tuned: false },
-  // Objects that live for one request, such as readers, are often all gone when V8 collects garbage.
-  // It would then forget their shape, and with it the optimized code of all functions that use them.
+  // Objects that live for one request, such as readers, are often all gone when V8 collects
+  // garbage. It would then forget their shape, and with it the optimized code of all functions that
+  // use them.
   { flag: "retain-maps-for-n-gc", default: 2, tuned: 1_000_000 },
-  // When V8 finds a process idle, it gives memory back and forgets those shapes all the same. It may
-  // look once a minute, so that a member whose load comes in bursts keeps its optimized code.
+  // When V8 finds a process idle, it gives memory back and forgets those shapes all the same. It
+  // may look once a minute, so that a member whose load comes in bursts keeps its optimized code.
   ...(nodeMajor >= 26 ? [{ flag: "memory-reducer-delay-ms", default: 8_000, tuned: 60_000 }] : []),
 ] as const;
 
@@ -85,12 +89,14 @@ export function tuneV8(headroomBytes?: number, load: "light" | "varying" = "vary
 }
 
 /**
- * Sets the next step of the space for new objects, because V8 reads its own limit only when the process
- * starts. It is called between turns of the event loop, so a long turn can take the space further.
+ * Sets the next step of the space for new objects, because V8 reads its own limit only when the
+ * process starts. It is called between turns of the event loop, so a long turn can take the space
+ * further.
  */
 function boundYoungSpace(): void {
   const space = getHeapSpaceStatistics().find(({ space_name: name }) => name === "new_space");
-  // The space has two halves. `space_size` leaves out the empty one when V8 has freed it for a moment.
+  // The space has two halves. `space_size` leaves out the empty one when V8 has freed it for a
+  // moment.
   const halfBytes = space === undefined ? 0 : space.space_used_size + space.space_available_size;
   const roomIn = (bytes: number): number => Math.floor(bytes / (2 * halfBytes || 1));
   const own = Math.min(young.maxFactor, roomIn(young.maxBytes));
@@ -111,11 +117,13 @@ function followLoad(): void {
 }
 
 /**
- * Keeps V8's space for new objects small while a program starts. Most objects survive then, so V8 would
- * enlarge it. Call it after {@link tuneV8}, and before most code is loaded.
- * It also takes back the larger limit of inlining, which only lengthens the compilation of a program's long loops.
+ * Keeps V8's space for new objects small while a program starts. Most objects survive then, so V8
+ * would enlarge it. Call it after {@link tuneV8}, and before most code is loaded. It also takes
+ * back the larger limit of inlining, which only lengthens the compilation of a program's long
+ * loops.
  *
- * @returns The function to call after the start. It lets the space double until it has `youngBytes`.
+ * @returns The function to call after the start. It lets the space double until it has
+ *   `youngBytes`.
  */
 export function startWithSmallHeap(youngBytes: number): () => void {
   if (!canUseInternals) return () => undefined;
@@ -130,7 +138,10 @@ export function startWithSmallHeap(youngBytes: number): () => void {
 
 const idleMillis = 15_000;
 
-/** Frees the garbage of a start. That costs optimized code and a pause, so a busy or large heap is left alone. */
+/**
+ * Frees the garbage of a start. That costs optimized code and a pause, so a busy or large heap is
+ * left alone.
+ */
 function shrinkIfIdle(before: NodeJS.CpuUsage): void {
   const isBusy = process.cpuUsage(before).user / 1_000 > idleMillis / 25;
   if (isBusy || process.memoryUsage().heapUsed > 64 * 1024 * 1024) return;
@@ -139,9 +150,11 @@ function shrinkIfIdle(before: NodeJS.CpuUsage): void {
 }
 
 /**
- * Collects all garbage now. The second, minor collection waits until the first has freed its buffers.
+ * Collects all garbage now. The second, minor collection waits until the first has freed its
+ * buffers.
  *
- * @param flavor - `last-resort` takes twice as long. Without it, Node 24 keeps the heap's empty pages.
+ * @param flavor - `last-resort` takes twice as long. Without it, Node 24 keeps the heap's empty
+ *   pages.
  */
 export function collectGarbage(flavor: "regular" | "last-resort"): void {
   if (!canUseInternals) return;

@@ -37,7 +37,9 @@ export function plainAlert(alert: number): Buffer {
   return Buffer.of(alertType, 3, 3, 0, 2, fatal, known);
 }
 
-/** The record of a fatal alert in TLS 1.3; undefined for the CCM suites, which are off by default. */
+/**
+ * The record of a fatal alert in TLS 1.3; undefined for the CCM suites, which are off by default.
+ */
 export function encryptedAlert(alert: number, suite: string, secret: Buffer): Buffer | undefined {
   const hash = suite.endsWith("SHA384") ? "sha384" : "sha256";
   // HKDF-Expand-Label without a context. One block of output is enough for keys and nonces.

@@ -130,7 +130,9 @@ export class Certificates {
     return { alert: Alert.certificateRevoked, reason: `certificate serial ${serial} is revoked` };
   }
 
-  /** Loads the files if they have changed. It runs every two seconds by itself, and never throws. */
+  /**
+   * Loads the files if they have changed. It runs every two seconds by itself, and never throws.
+   */
   reload(): void {
     const seen = this.#look();
     // After a failure, unchanged files are tried again: a certificate may have become valid.

@@ -34,8 +34,8 @@ export function isValidFor({ dnsNames, ipAddresses }: AlternativeNames, host: st
 }
 
 /**
- * Returns an error unless the certificate is for `host`. It fits the option of `tls.connect` with this
- * name.
+ * Returns an error unless the certificate is for `host`. It fits the option of `tls.connect` with
+ * this name.
  */
 export function checkServerIdentity(host: string, certificate: PeerCertificate): Error | undefined {
   try {

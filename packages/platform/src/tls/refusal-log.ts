@@ -12,8 +12,8 @@ const periodMillis = 60_000;
 const linesMax = 20;
 
 /**
- * Logs refused TLS connections at a bounded rate: each host and reason once a minute, and at most 20
- * lines a minute. The next line says how many were left out.
+ * Logs refused TLS connections at a bounded rate: each host and reason once a minute, and at most
+ * 20 lines a minute. The next line says how many were left out.
  */
 export class RefusalLog {
   readonly #clock: RefusalLogDependencies["clock"];

@@ -27,8 +27,8 @@ export class RevocationList {
   }
 
   /**
-   * Finds a revoked certificate in a chain. The first one is compared by its serial number alone, as
-   * in etcd. A CA above it must also be listed by its own issuer: CAs that count from the same
+   * Finds a revoked certificate in a chain. The first one is compared by its serial number alone,
+   * as in etcd. A CA above it must also be listed by its own issuer: CAs that count from the same
    * number would otherwise revoke themselves.
    */
   findRevoked(chain: readonly CertificateFields[]): CertificateFields | undefined {

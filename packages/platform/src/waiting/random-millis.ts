@@ -1,8 +1,8 @@
 import type { Random } from "../random.ts";
 
 /**
- * A random delay in whole milliseconds, from 0 to below a bound. Unlike `nextInt` it takes any bound,
- * as a duration that a user has set may be: a fraction, 0, or more than 49 days.
+ * A random delay in whole milliseconds, from 0 to below a bound. Unlike `nextInt` it takes any
+ * bound, as a duration that a user has set may be: a fraction, 0, or more than 49 days.
  */
 export function randomMillis(random: Pick<Random, "nextInt">, boundMillis: number): number {
   if (!(boundMillis > 0)) return 0;

@@ -26,8 +26,8 @@ interface Target {
 }
 
 /**
- * Lets gRPC clients that are created from now on dial `quorate:///web` or `quorate:///web?tag=v2&zone=a`.
- * Their constructor throws a TypeError for a malformed target.
+ * Lets gRPC clients that are created from now on dial `quorate:///web` or
+ * `quorate:///web?tag=v2&zone=a`. Their constructor throws a TypeError for a malformed target.
  *
  * @param catalog - The caller starts and closes it.
  */
@@ -85,7 +85,9 @@ class CatalogResolver implements experimental.Resolver {
     report();
   }
 
-  /** Stops reporting. grpc-js also calls this when the channel goes idle, and resolves again later. */
+  /**
+   * Stops reporting. grpc-js also calls this when the channel goes idle, and resolves again later.
+   */
   destroy(): void {
     this.#unsubscribe?.();
     this.#unsubscribe = undefined;

@@ -15,8 +15,8 @@ export interface CheckChange {
   /** Who reported the change; empty if that is not known. */
   readonly by: string;
   /**
-   * The revision of the change, which is the same for all observers. A removal has the revision that
-   * created the instance.
+   * The revision of the change, which is the same for all observers. A removal has the revision
+   * that created the instance.
    */
   readonly revision: number;
 }
@@ -26,8 +26,8 @@ const changesPerCheck = 10;
 /** Largest size of one history as JSON. */
 const maxBytes = 16 * 1_024;
 /**
- * A change with a lower revision is a late report if it is at most this much older; otherwise the store
- * was restored.
+ * A change with a lower revision is a late report if it is at most this much older; otherwise the
+ * store was restored.
  */
 const lateMillis = 60_000;
 /** Two consecutive removals within this time are two reports of the same removal. */
@@ -41,8 +41,8 @@ export function statesOf(checks: readonly Check[]): CheckChange[] {
 }
 
 /**
- * The changes between two views of the checks of an instance or a node. A first result that is `passing`
- * is no change, so a registration writes no history.
+ * The changes between two views of the checks of an instance or a node. A first result that is
+ * `passing` is no change, so a registration writes no history.
  *
  * @param revision - The revision of the instance's or node's row in the later view.
  */
@@ -67,7 +67,9 @@ export function changesBetween(
   return changes;
 }
 
-/** Adds the changes that a history lacks, and cuts it to its limits. The oldest change comes first. */
+/**
+ * Adds the changes that a history lacks, and cuts it to its limits. The oldest change comes first.
+ */
 export function withChanges(
   history: readonly CheckChange[],
   changes: readonly CheckChange[],
@@ -88,8 +90,8 @@ export function withChanges(
 }
 
 /**
- * Whether the history has a change already. Several processes may report it, each with the state before
- * it.
+ * Whether the history has a change already. Several processes may report it, each with the state
+ * before it.
  */
 function isKnown(history: readonly CheckChange[], change: CheckChange): boolean {
   const own = history.filter(({ check }) => check === change.check);

@@ -1,6 +1,6 @@
 /**
- * Decides which changes an agent records. Each agent records those of its own node. Dead nodes, external
- * nodes and programs that register themselves have no agent. Both deputies record those.
+ * Decides which changes an agent records. Each agent records those of its own node. Dead nodes,
+ * external nodes and programs that register themselves have no agent. Both deputies record those.
  */
 import { LinkedSignal, sleep } from "@quorate/platform";
 import type { Catalog } from "../catalog.ts";
@@ -11,8 +11,8 @@ import type { HistoryRecorder } from "./history-recorder.ts";
 const expireMillis = 3_600_000;
 
 /**
- * Passes a recorder the changes that the agent of a node is responsible for. Call it before the catalog
- * starts.
+ * Passes a recorder the changes that the agent of a node is responsible for. Call it before the
+ * catalog starts.
  */
 export function followHistory(
   catalog: Catalog,

@@ -1,9 +1,9 @@
 /**
  * Logs the changes of checks, and writes them to the history in the background.
  *
- * Callers only hand over views, and never wait or fail. Changes gather in memory and are written once a
- * second, many rows in one transaction. A row that keeps changing is written once a minute, so a
- * flapping check adds little to the store's revisions.
+ * Callers only hand over views, and never wait or fail. Changes gather in memory and are written
+ * once a second, many rows in one transaction. A row that keeps changing is written once a minute,
+ * so a flapping check adds little to the store's revisions.
  */
 import { type Client, compare, op } from "@quorate/client";
 import { sleep, within } from "@quorate/platform";
@@ -24,7 +24,10 @@ import {
 
 /** The changes of one history row that wait to be written. */
 interface Unsaved {
-  /** The prefix within which rows are counted and trimmed: that of the service, or that of all nodes. */
+  /**
+   * The prefix within which rows are counted and trimmed: that of the service, or that of all
+   * nodes.
+   */
   readonly group: string;
   readonly changes: readonly CheckChange[];
 }
@@ -49,7 +52,9 @@ export class HistoryRecorder implements AsyncDisposable {
   readonly #failures: FailureLog;
   readonly #closed = new AbortController();
   readonly #unsaved = new Map<string, Unsaved>();
-  /** The monotonic time at which each recently written row may have a full burst of writes again. */
+  /**
+   * The monotonic time at which each recently written row may have a full burst of writes again.
+   */
   readonly #restedMillis = new Map<string, number>();
   /** Groups that have got new rows since they were trimmed. */
   readonly #grown = new Set<string>();
@@ -76,7 +81,9 @@ export class HistoryRecorder implements AsyncDisposable {
     return this.#droppedCount;
   }
 
-  /** Records the changes between two views of an instance; `next` is undefined if it was removed. */
+  /**
+   * Records the changes between two views of an instance; `next` is undefined if it was removed.
+   */
   // Hot: once for every registration.
   recordInstance(previous: Instance | undefined, next: Instance | undefined): void {
     if (previous === undefined) return;
@@ -204,7 +211,10 @@ export class HistoryRecorder implements AsyncDisposable {
       await this.#saveBatch(keys.slice(first, first + rowsPerTransaction), signal);
   }
 
-  /** Writes rows in one transaction. After a conflict with another writer, their changes keep waiting. */
+  /**
+   * Writes rows in one transaction. After a conflict with another writer, their changes keep
+   * waiting.
+   */
   async #saveBatch(keys: readonly string[], signal: AbortSignal): Promise<void> {
     const stored = await readRows(this.#client, keys, { signal });
     const rows = keys.map((key, at) => {

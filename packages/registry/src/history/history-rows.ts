@@ -21,7 +21,10 @@ export const defaultHistoryRoot = "/quorate/history/";
 /** How many rows one transaction reads, writes or deletes. */
 export const rowsPerTransaction = 50;
 
-/** Makes the keys of the history. They have the shape of the catalog's, so permissions work the same way. */
+/**
+ * Makes the keys of the history. They have the shape of the catalog's, so permissions work the same
+ * way.
+ */
 export class HistoryKeys extends CatalogKeys {
   override service(service: string): string {
     return super.service(service.toLowerCase());
@@ -81,7 +84,9 @@ export async function listRows(
   return rows.sort((one, other) => one.modRevision - other.modRevision);
 }
 
-/** If a prefix has more than `maxRows`, deletes the oldest rows until 90 % of that number are left. */
+/**
+ * If a prefix has more than `maxRows`, deletes the oldest rows until 90 % of that number are left.
+ */
 export async function trimRows(
   client: Client,
   { prefix, maxRows }: { readonly prefix: string; readonly maxRows: number },
@@ -112,7 +117,10 @@ export async function expireRows(
   }
 }
 
-/** Deletes rows in one transaction. If one of them was written meanwhile, all stay until the next time. */
+/**
+ * Deletes rows in one transaction. If one of them was written meanwhile, all stay until the next
+ * time.
+ */
 async function deleteRows(
   client: Client,
   rows: readonly KeyValue[],

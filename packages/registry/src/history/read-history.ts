@@ -39,8 +39,9 @@ interface Owner {
 }
 
 /**
- * The last changes of a service's instances and of their nodes, the newest first. Those of nodes are left
- * out if the user may not read them. It reads the keys of all rows, and the values of `2 * limit`.
+ * The last changes of a service's instances and of their nodes, the newest first. Those of nodes
+ * are left out if the user may not read them. It reads the keys of all rows, and the values of
+ * `2 * limit`.
  *
  * @returns Undefined if the user may not read the history of this service.
  * @throws Errors of the store.
@@ -74,7 +75,8 @@ export async function readHistory(
     });
   }
   const own = await readEntries(client, instances, instanceKeys, limit);
-  // Changes of a node that the service has left are shown only up to the service's last change there.
+  // Changes of a node that the service has left are shown only up to the service's last change
+  // there.
   const leftMillis = new Map<string, number>();
   for (const { node, atMillis } of own)
     if (!nodes.has(keys.node(node)))
@@ -109,7 +111,10 @@ async function readEntries(
   });
 }
 
-/** The keys below a prefix, the least recently written first; undefined if the user may not read them. */
+/**
+ * The keys below a prefix, the least recently written first; undefined if the user may not read
+ * them.
+ */
 async function listKeys(client: Client, prefix: string): Promise<readonly string[] | undefined> {
   try {
     return (await listRows(client, prefix)).map((kv) => kv.keyText());

@@ -30,7 +30,9 @@ const savedResult = z.object({
   by: z.string(),
   untilMillis: z.number(),
 });
-/** Largest row. The store accepts requests of 1.5 MiB, and every row that is accepted here must fit. */
+/**
+ * Largest row. The store accepts requests of 1.5 MiB, and every row that is accepted here must fit.
+ */
 const maxRowBytes = 1024 * 1024;
 const stamp = { createRevision: 0, modRevision: 0 };
 
@@ -42,11 +44,16 @@ const noJournal: DesiredJournal = {
   flush: () => Promise.resolve(),
 };
 
-/** The definitions of a node, in memory and in its journal if it has one. Their views have no check states. */
+/**
+ * The definitions of a node, in memory and in its journal if it has one. Their views have no check
+ * states.
+ */
 export class DesiredState {
   readonly journal: DesiredJournal;
   readonly results: Map<string, SavedResult> = new Map();
-  /** Whether the directory has all of this host's registrations. A new or damaged one may lack some. */
+  /**
+   * Whether the directory has all of this host's registrations. A new or damaged one may lack some.
+   */
   isComplete: boolean;
   /** How many lines of the journal could not be read when it was opened. */
   readonly skippedLines: number;

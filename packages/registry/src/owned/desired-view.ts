@@ -28,8 +28,8 @@ export interface Edit {
 }
 
 /**
- * A node's desired state with its check results. It also plans changes to that state, which may throw
- * `CatalogError`.
+ * A node's desired state with its check results. It also plans changes to that state, which may
+ * throw `CatalogError`.
  */
 export class DesiredView {
   readonly #name: string;
@@ -113,7 +113,8 @@ export class DesiredView {
   }
 
   /**
-   * Changes the desired state. @returns The ids of the checks that may have been added, removed or changed.
+   * Changes the desired state.
+   * @returns The ids of the checks that may have been added, removed or changed.
    */
   apply({ id, row, results }: Edit): readonly string[] {
     const before = this.rowOf(id)?.checks ?? [];
@@ -157,7 +158,8 @@ export class DesiredView {
   }
 
   /**
-   * A check with this agent's last result, or else with the catalog's state from before the agent started.
+   * A check with this agent's last result, or else with the catalog's state from before the agent
+   * started.
    */
   #withState(check: Check): Check {
     const { id, name, notes, definition } = check;

@@ -9,8 +9,8 @@ export interface NodeDirectory {
   /** A UUID that stays when the node is renamed. */
   readonly id: string;
   /**
-   * Identifies this directory on this running machine. Only one process at a time can lock it, so an
-   * agent that finds its own value in the store knows that its predecessor has ended.
+   * Identifies this directory on this running machine. Only one process at a time can lock it, so
+   * an agent that finds its own value in the store knows that its predecessor has ended.
    */
   readonly place: string;
   readonly journal: Journal;

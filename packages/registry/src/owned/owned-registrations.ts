@@ -1,11 +1,12 @@
 /**
  * The registrations of an agent with a data directory, which is their source of truth.
  *
- * A change is acknowledged when it is on disk. While the store responds, it also waits until the catalog
- * shows it. The directory overrules the catalog, with three exceptions:
+ * A change is acknowledged when it is on disk. While the store responds, it also waits until the
+ * catalog shows it. The directory overrules the catalog, with three exceptions:
  *
  * - A new or damaged directory first adopts what the catalog has of this host.
- * - A row that was changed on purpose, as by `quoratectl`, comes with a _request_ row, and is adopted.
+ * - A row that was changed on purpose, as by `quoratectl`, comes with a _request_ row, and is
+ *   adopted.
  * - Tags are adopted if the instance has `enableTagOverride`.
  */
 import { isDeepStrictEqual } from "node:util";
@@ -46,7 +47,10 @@ export class OwnedRegistrations implements Registrations {
   readonly #changed = new Set<OwnerId>();
   /** The rows that an operator has changed, and whether that change has been adopted. */
   readonly #requests = new Map<OwnerId, "pending" | "adopted">();
-  /** Whether the first repair has run. Until then another host may hold the node, so nothing is written. */
+  /**
+   * Whether the first repair has run. Until then another host may hold the node, so nothing is
+   * written.
+   */
   #hasBegun = false;
 
   constructor(name: string, parts: ReconcilerParts & { readonly claim: NodeClaim }) {
@@ -132,8 +136,8 @@ export class OwnedRegistrations implements Registrations {
   }
 
   /**
-   * Removes an instance that stayed critical, unless the catalog still shows an earlier registration of
-   * it.
+   * Removes an instance that stayed critical, unless the catalog still shows an earlier
+   * registration of it.
    */
   async reap(id: string): Promise<void> {
     if (!this.#changed.has(id) && this.#reconciler.isEqual(id)) await this.deregister(id);
@@ -209,7 +213,10 @@ export class OwnedRegistrations implements Registrations {
     this.#desired.markComplete();
   }
 
-  /** Adopts the changes that an operator made under the host's former name while the agent was stopped. */
+  /**
+   * Adopts the changes that an operator made under the host's former name while the agent was
+   * stopped.
+   */
   #inheritRequests(former: string): void {
     const stored = this.#catalog.instancesOf(former);
     for (const id of new Set([nodeItself, ...this.#desired.instances.keys(), ...stored.keys()])) {
@@ -219,7 +226,10 @@ export class OwnedRegistrations implements Registrations {
     }
   }
 
-  /** Checks whose rows go, as those of a renamed host do, keep their statuses until their next results. */
+  /**
+   * Checks whose rows go, as those of a renamed host do, keep their statuses until their next
+   * results.
+   */
   #keepResults(checks: readonly Check[]): void {
     for (const { id, status, output, by } of checks) {
       const definition = this.#desired.check(id)?.check.definition;
@@ -323,7 +333,10 @@ export class OwnedRegistrations implements Registrations {
     if (this.#noteResult(definition)) await this.#desired.journal.flush();
   }
 
-  /** Keeps a heartbeat in the journal while the store lacks it. @returns Whether the journal has changed. */
+  /**
+   * Keeps a heartbeat in the journal while the store lacks it.
+   * @returns Whether the journal has changed.
+   */
   #noteResult({ id, probe, intervalMillis }: CheckDefinition): boolean {
     const last =
       probe.kind !== "ttl" || this.#isResultStored(id) ? undefined : this.#reports.lastOf(id);

@@ -60,7 +60,9 @@ export class Reconciler {
       ?.definition;
   }
 
-  /** Resolves when the row is as desired. @throws Errors of the store; the row stays out of sync. */
+  /**
+   * Resolves when the row is as desired. @throws Errors of the store; the row stays out of sync.
+   */
   async write(id: OwnerId): Promise<void> {
     // A row that a restore has lost would seem removed already, and the repair would bring it back.
     const earlier = () => this.#writing.get(id) ?? this.#parts.repairs?.write();
@@ -74,8 +76,8 @@ export class Reconciler {
   }
 
   /**
-   * Writes all rows that are out of sync. A row that the store rejects holds up no other. @throws The
-   * first error.
+   * Writes all rows that are out of sync. A row that the store rejects holds up no other.
+   * @throws The first error.
    */
   async writeAll(): Promise<void> {
     const ids = [...this.outOfSync];
@@ -105,8 +107,8 @@ export class Reconciler {
   }
 
   /**
-   * The states of new checks. They are written with the registration, so a healthy instance never shows
-   * as critical.
+   * The states of new checks. They are written with the registration, so a healthy instance never
+   * shows as critical.
    */
   async #firstStates(checks: readonly CheckDefinition[]): Promise<Map<string, LeasedState>> {
     const { catalog, reports } = this.#parts;

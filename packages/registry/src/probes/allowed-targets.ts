@@ -17,7 +17,8 @@ export class AllowedTargets {
   readonly #isInverted: boolean;
 
   /**
-   * @param networks - Addresses and CIDR ranges. None: all but the link-local and metadata addresses.
+   * @param networks - Addresses and CIDR ranges. None: all but the link-local and metadata
+   *   addresses.
    * @throws RangeError for one that is neither.
    */
   constructor(networks: readonly string[]) {

@@ -20,7 +20,9 @@ export interface Attempt {
   readonly resolve: (host: string) => Promise<readonly { readonly address: string }[]>;
   /** Aborts when the probe has ended, which closes all its connections. */
   readonly signal: AbortSignal;
-  /** The probe's result if its deadline passes now. If this is undefined, the deadline is a failure. */
+  /**
+   * The probe's result if its deadline passes now. If this is undefined, the deadline is a failure.
+   */
   atDeadline?: (() => ProbeResult) | undefined;
 }
 
@@ -43,8 +45,8 @@ const secureOptions = constants.SSL_OP_LEGACY_SERVER_CONNECT;
 const contexts: { node?: SecureContext; system?: SecureContext | undefined } = {};
 
 /**
- * Opens a TCP connection. The host's addresses are tried in a staggered race, and the first to accept
- * wins.
+ * Opens a TCP connection. The host's addresses are tried in a staggered race, and the first to
+ * accept wins.
  */
 export async function openTcp({ host, port }: Endpoint, attempt: Attempt): Promise<Socket> {
   const addresses = await attempt.resolve(host);

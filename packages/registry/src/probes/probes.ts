@@ -19,7 +19,10 @@ export type NetworkProbe = ActiveProbe | Extract<AgentProbe, { kind: "udp" | "h2
 
 const titles = { tcp: "TCP connect", grpc: "gRPC check", udp: "UDP", h2ping: "H2PING" } as const;
 
-/** Runs a probe. It never rejects; if the signal aborts before there is a result, the result is critical. */
+/**
+ * Runs a probe. It never rejects; if the signal aborts before there is a result, the result is
+ * critical.
+ */
 export async function runProbe(
   probe: NetworkProbe,
   targets: AllowedTargets,

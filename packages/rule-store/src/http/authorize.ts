@@ -51,8 +51,8 @@ export function authorize(
 }
 
 /**
- * The user that a token names: a JWT in its claims, and Quorate's simple token after a `~`. The store
- * has verified the whole token. etcd's simple tokens name nobody.
+ * The user that a token names: a JWT in its claims, and Quorate's simple token after a `~`. The
+ * store has verified the whole token. etcd's simple tokens name nobody.
  */
 function userOfToken(token: string): string {
   const decode = (text: string): string => Buffer.from(text, "base64url").toString();

@@ -53,8 +53,8 @@ export type RequestHandler = (
  * The HTTP API of M3's rule service, for tools that are made for it. Besides, `GET /health`.
  *
  * A request acts with the credentials in its `Authorization` header, not with those of the store's
- * client. Every write accepts `?reason=…` for the history. Where M3 takes a rule or a namespace from the
- * body although the path names one as well, both must be the same.
+ * client. Every write accepts `?reason=…` for the history. Where M3 takes a rule or a namespace
+ * from the body although the path names one as well, both must be the same.
  *
  * @returns A handler for `node:http` or Express. In Express, do not parse bodies before it.
  * @example

@@ -16,7 +16,10 @@ export interface ExpressionDelay extends Pick<
   readonly kind: "alert" | "record" | "panel";
   /** The name of the alert, or of the recorded metric. */
   readonly name?: string;
-  /** Whether it stays true under the settings in force. A panel's verdict is that of its newest point. */
+  /**
+   * Whether it stays true under the settings in force. A panel's verdict is that of its newest
+   * point.
+   */
   readonly verdict: "holds" | "needs-offset" | "needs-range" | "breaks";
   /** The most by which it follows the inputs later than over raw data without a query offset. */
   readonly delaySeconds: number;
@@ -24,7 +27,9 @@ export interface ExpressionDelay extends Pick<
   readonly errorPercent: number;
   /** The query offset with which it holds, if it needs one. */
   readonly queryOffsetSeconds?: number;
-  /** The range with which it holds, if it needs a longer one or can take one in place of the offset. */
+  /**
+   * The range with which it holds, if it needs a longer one or can take one in place of the offset.
+   */
   readonly rangeSeconds?: number;
   readonly reasons: readonly string[];
 }

@@ -1,8 +1,9 @@
 /**
  * An estimate of how far a part of an expression can be off, and the arithmetic on such estimates.
  *
- * A part's value is taken as `factor * core + added`, where only the core depends on series. The core is
- * off by a product of {@link Bias}es, so that equal biases above and below a fraction bar cancel.
+ * A part's value is taken as `factor * core + added`, where only the core depends on series. The
+ * core is off by a product of {@link Bias}es, so that equal biases above and below a fraction bar
+ * cancel.
  */
 import type { Stream } from "./result-age.ts";
 

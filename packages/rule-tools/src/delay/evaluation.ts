@@ -1,6 +1,6 @@
 /**
- * Walks an expression from the inside out, estimates how far each part can be off at the time of asking,
- * and notes the faults: the places where that error would change what an alert does.
+ * Walks an expression from the inside out, estimates how far each part can be off at the time of
+ * asking, and notes the faults: the places where that error would change what an alert does.
  */
 import { formatMillis } from "@quorate/rules";
 import { childrenOf, type Syntax, type SyntaxNode } from "../expressions/syntax.ts";
@@ -30,7 +30,9 @@ export interface Fault {
   readonly streams: readonly Stream[];
   /** The range from which on the fault is gone; absent if no range mends it. */
   readonly rangeMillis?: number;
-  /** How long the fault lasts after a change of the inputs; absent if it lasts on steady traffic. */
+  /**
+   * How long the fault lasts after a change of the inputs; absent if it lasts on steady traffic.
+   */
   readonly lastsMillis?: number;
 }
 

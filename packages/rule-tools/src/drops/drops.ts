@@ -30,7 +30,10 @@ export interface Drops {
 export interface DropInput {
   readonly table: SeriesTable;
   readonly readers: Readers;
-  /** Whether the table shows a label's values as the receiver gets them. An external label is not shown. */
+  /**
+   * Whether the table shows a label's values as the receiver gets them. An external label is not
+   * shown.
+   */
   readonly knowsLabel: (label: string) => boolean;
 }
 
@@ -57,7 +60,9 @@ export function findDrops({ suggestions }: Advice, input: DropInput): Drops {
   return { metrics, keptFor: keptFor.sort((one, other) => other.series - one.series) };
 }
 
-/** Whether a selector that accepts a metric's name could give another result without that metric. */
+/**
+ * Whether a selector that accepts a metric's name could give another result without that metric.
+ */
 function canNeed({ use, waiver }: Reader, metric: MetricSeries, input: DropInput): boolean {
   if (waiver !== "nameless") return true;
   const { table, knowsLabel } = input;

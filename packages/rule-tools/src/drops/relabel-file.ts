@@ -3,7 +3,9 @@ import { comment } from "../suggest/advice-file.ts";
 import { literalPattern } from "../verify/query-parts.ts";
 import type { Counted } from "./drops.ts";
 
-/** The names of the fields, and the indentation that they have below the `url` of a remote write. */
+/**
+ * The names of the fields, and the indentation that they have below the `url` of a remote write.
+ */
 const spellings = {
   prometheus: { list: "write_relabel_configs", source: "source_labels", indent: "    " },
   operator: { list: "writeRelabelConfigs", source: "sourceLabels", indent: "      " },
@@ -41,7 +43,10 @@ export function seriesOf(metrics: readonly Counted[]): number {
   return metrics.reduce((sum, { series }) => sum + series, 0);
 }
 
-/** Groups metrics by their first word, the greatest saving first. Words with less than 1 % share a group. */
+/**
+ * Groups metrics by their first word, the greatest saving first. Words with less than 1 % share a
+ * group.
+ */
 function entriesOf(metrics: readonly Counted[]): readonly (readonly Counted[])[] {
   const least = seriesOf(metrics) / 100;
   const byWord = [...groupBy(metrics, ({ name }) => name.split(/[_.:]/)[0]).values()];
@@ -65,7 +70,10 @@ function savingText(entry: readonly Counted[]): string {
   return `Saves ${seriesOf(entry)} series: ${largest.join(", ")}${more}.`;
 }
 
-/** Builds a pattern for exactly these names, each given as its words. A shared start is written once. */
+/**
+ * Builds a pattern for exactly these names, each given as its words. A shared start is written
+ * once.
+ */
 function patternOf(names: readonly (readonly string[])[]): string {
   const branches = Array.from(
     groupBy(names, ([first]) => first),

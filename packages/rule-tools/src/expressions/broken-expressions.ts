@@ -1,8 +1,8 @@
 /**
  * Finds the PromQL expressions that a change of rules would break.
  *
- * A selector sees each input series either directly, through output series, or not at all. The check
- * compares that before and after the change:
+ * A selector sees each input series either directly, through output series, or not at all. The
+ * check compares that before and after the change:
  *
  * ```text
  * before       after
@@ -51,8 +51,8 @@ export interface ExpressionReport {
   readonly affected: number;
   /**
    * What the delay of results means for each expression that reads some after the change, and that
-   * keeps its value in hindsight. An alert or recording rule that the change keeps from holding is also
-   * in `broken`.
+   * keeps its value in hindsight. An alert or recording rule that the change keeps from holding is
+   * also in `broken`.
    */
   readonly delays?: readonly ExpressionDelay[];
   /** The expressions that could not be parsed as PromQL. */
@@ -64,8 +64,8 @@ export interface CheckOptions extends Pick<Replacement, "scrapeIntervalMillis"> 
   /** Prometheus' `rule_query_offset`. @default 0 */
   readonly queryOffsetMillis?: number | undefined;
   /**
-   * Whether input series pass through the aggregator. If not, the check assumes that the receiver gets
-   * all of them by another path.
+   * Whether input series pass through the aggregator. If not, the check assumes that the receiver
+   * gets all of them by another path.
    */
   readonly passesOriginals: boolean;
   /** The aggregation rules of the change that is being checked. */
@@ -81,8 +81,8 @@ export interface Findings extends Pick<Effect, "before" | "after"> {
 }
 
 /**
- * Checks expressions against a change of rules. Series are added one at a time, and only the distinct
- * ways in which they affect each selector are kept.
+ * Checks expressions against a change of rules. Series are added one at a time, and only the
+ * distinct ways in which they affect each selector are kept.
  */
 export class ExpressionCheck {
   readonly #options: CheckOptions;
@@ -174,8 +174,8 @@ export class ExpressionCheck {
   }
 
   /**
-   * Returns a function that judges an expression's delay. `isNew` means that it is an alert or recording
-   * rule that fails because of results that this change puts in place of other series.
+   * Returns a function that judges an expression's delay. `isNew` means that it is an alert or
+   * recording rule that fails because of results that this change puts in place of other series.
    */
   #judgeOf(bySelector: ReadonlyMap<string, Selection>) {
     const { queryOffsetMillis = 0, scrapeIntervalMillis = 15_000 } = this.#options;
@@ -226,8 +226,8 @@ export class ExpressionCheck {
     const selection = selectionOf(use, new Map());
     const labels = use.labels.kind === "only" ? [...use.labels.names] : [];
     for (const input of this.#supposed.of({ matchers, labels })) {
-      // If no value could be guessed for a label's matcher, the input's placeholder value counts as a
-      // match.
+      // If no value could be guessed for a label's matcher, the input's placeholder value counts as
+      // a match.
       const isSelected = ({ metric }: Item): boolean =>
         matchers.every((each) => {
           const value = labelOf(metric, each.label);
@@ -393,8 +393,8 @@ export class ExpressionCheck {
   }
 
   /**
-   * Explains why an expression gives a different value for an output series than for its inputs; else
-   * undefined.
+   * Explains why an expression gives a different value for an output series than for its inputs;
+   * else undefined.
    */
   #whyUnlikeInput(
     use: Use,
@@ -426,7 +426,10 @@ export class ExpressionCheck {
   }
 }
 
-/** Tracks how the change affects the series of one selector. Selectors with equal matchers share an entry. */
+/**
+ * Tracks how the change affects the series of one selector. Selectors with equal matchers share an
+ * entry.
+ */
 interface Selection {
   readonly matchers: readonly LabelMatcher[];
   /**
@@ -447,11 +450,13 @@ interface Selection {
   gained: number;
   gainsSumOfGauges: boolean;
   hasAny: boolean;
-  /** A label that the selector matches on, but that the output series of a lost input no longer has. */
+  /**
+   * A label that the selector matches on, but that the output series of a lost input no longer has.
+   */
   goneLabel: string | undefined;
   /**
-   * A label by which the selector excludes an input series, but that the input's output series no longer
-   * has.
+   * A label by which the selector excludes an input series, but that the input's output series no
+   * longer has.
    */
   excludingLabel: string | undefined;
   /** The metric names that the selector selects after the change. */
@@ -460,7 +465,9 @@ interface Selection {
   readonly streams: Map<string, Stream>;
 }
 
-/** The forms of one input series that a selector stops reading (`gone`) and starts reading (`come`). */
+/**
+ * The forms of one input series that a selector stops reading (`gone`) and starts reading (`come`).
+ */
 interface Change {
   readonly gone: readonly Form[];
   readonly come: readonly Form[];
@@ -481,15 +488,18 @@ interface Item {
 }
 
 /**
- * The properties of an `Item` that decide whether an expression breaks. Most series of a metric share
- * one form.
+ * The properties of an `Item` that decide whether an expression breaks. Most series of a metric
+ * share one form.
  */
 interface Form extends Pick<Replacement, "removedLabels" | "keptLabels"> {
   readonly id: number;
   readonly inputName: string;
   /** The removed labels that the output series has with another value. */
   readonly foldedLabels: readonly string[];
-  /** An example of an output series with this form; undefined if the form is the input series itself. */
+  /**
+   * An example of an output series with this form; undefined if the form is the input series
+   * itself.
+   */
   readonly result: SentResult | undefined;
 }
 

@@ -1,9 +1,10 @@
 /**
- * Finds the expressions that need a label which an aggregation rule removes, series which it drops, or more
- * samples than it sends.
+ * Finds the expressions that need a label which an aggregation rule removes, series which it drops,
+ * or more samples than it sends.
  *
- * No real series are needed: a selector and a rule meet if a hypothetical series can be made that both
- * match. Delays and the accuracy of rates are left to `broken-expressions.ts`, since they depend on real samples.
+ * No real series are needed: a selector and a rule meet if a hypothetical series can be made that
+ * both match. Delays and the accuracy of rates are left to `broken-expressions.ts`, since they
+ * depend on real samples.
  */
 import {
   type AggregationDefinition,
@@ -43,14 +44,18 @@ export interface Conflict {
   /** The metric's name, or a regular expression if neither the rule nor the readers list names. */
   readonly metric: string;
   /**
-   * `metric`: the readers select nothing. `series`: they miss some series. `labels`: they miss labels.
-   * `samples`: their ranges hold too few samples to have a value.
+   * `metric`: the readers select nothing. `series`: they miss some series. `labels`: they miss
+   * labels. `samples`: their ranges hold too few samples to have a value.
    */
   readonly loss: "metric" | "series" | "labels" | "samples";
-  /** The removed labels that the readers need. Empty if they need whatever a rule with `by` removes. */
+  /**
+   * The removed labels that the readers need. Empty if they need whatever a rule with `by` removes.
+   */
   readonly labels: readonly string[];
   readonly readers: readonly PlacedExpression[];
-  /** The names of the alerts among the readers, and of those that read a recording rule among them. */
+  /**
+   * The names of the alerts among the readers, and of those that read a recording rule among them.
+   */
   readonly alerts: readonly string[];
   /** The change that ends all conflicts of this rule. */
   readonly mend: Mend;
@@ -94,7 +99,10 @@ export class ConflictCheck {
     this.#byText = grouped(counting, ({ text }) => text);
   }
 
-  /** The expressions that a rule could break although {@link find} does not list them, each as `place: reason`. */
+  /**
+   * The expressions that a rule could break although {@link find} does not list them, each as
+   * `place: reason`.
+   */
   get unchecked(): readonly string[] {
     const unreadable = this.#readers.unreadable.filter(({ isLoggedOnce }) => !isLoggedOnce);
     return [
@@ -103,7 +111,10 @@ export class ConflictCheck {
     ];
   }
 
-  /** Returns those of {@link unchecked} that may read the inputs of a rule which does not pass them on. */
+  /**
+   * Returns those of {@link unchecked} that may read the inputs of a rule which does not pass them
+   * on.
+   */
   uncheckedOf({ filter, aggregate }: AggregationDefinition): readonly string[] {
     const places = (aggregate.dropsInputs ? parseSelector(filter).alternatives : []).flatMap(
       (matchers) => [
@@ -145,7 +156,10 @@ export class ConflictCheck {
     });
   }
 
-  /** A selector that only lists label values, as Grafana's `label_values(job)` does, needs no metric in particular. */
+  /**
+   * A selector that only lists label values, as Grafana's `label_values(job)` does, needs no metric
+   * in particular.
+   */
   #nameless(): readonly Reader[] {
     return this.#readers.all.filter(
       ({ waiver, use }) => waiver === "nameless" && use.merge !== "presence",
@@ -182,8 +196,8 @@ export class ConflictCheck {
         .flatMap(([reader, name]) => missesOfReader(placed, matchers, reader, name))
         .filter(({ loss, series, reader }) => {
           if (loss === "labels" || loss === "samples") return true;
-          // Beside a drop, another rule may send results under the same name. If the reader has no use for
-          // those, the mend of that rule ends them, so the drop must be mended too.
+          // Beside a drop, another rule may send results under the same name. If the reader has no
+          // use for those, the mend of that rule ends them, so the drop must be mended too.
           return !replacing.some(
             ({ namespace, rule, selector }) =>
               [defaultNamespace, placed.namespace].includes(namespace) &&
@@ -196,7 +210,10 @@ export class ConflictCheck {
     );
   }
 
-  /** The selectors that may meet one alternative of a rule, each with the metric's name if it is known. */
+  /**
+   * The selectors that may meet one alternative of a rule, each with the metric's name if it is
+   * known.
+   */
   #readersOf(
     matchers: readonly LabelMatcher[],
     rules: readonly PlacedRule[],
@@ -246,7 +263,8 @@ function missesOfReader(
     !selector.matches(other) || scope.some((each) => !each.matches(labelOf(other, each.label)));
   const loss = keepsName(rule) ? "labels" : isSpared ? "series" : "metric";
   const operator = name === undefined ? "!~" : "!=";
-  // An alert without a metric name selects by another label, so a mend leaves out that label's values.
+  // An alert without a metric name selects by another label, so a mend leaves out that label's
+  // values.
   const [narrowing] = pattern || namesOf(use) ? [] : narrowingMatchers(use);
   const exclusion = narrowing
     ? negationOf(narrowing)
@@ -258,7 +276,10 @@ function missesOfReader(
   ];
 }
 
-/** Whether a range is too short for a value: `*_over_time()` needs one sample, and the other functions two. */
+/**
+ * Whether a range is too short for a value: `*_over_time()` needs one sample, and the other
+ * functions two.
+ */
 function lacksSamples({ reading }: Use, intervalMillis: number): boolean {
   const samples = reading.function?.endsWith("_over_time") === false ? 2 : 1;
   return typeof reading.range === "number" && reading.range < samples * intervalMillis;
@@ -278,7 +299,10 @@ function records({ rule: { aggregate }, selector }: PlacedRule, name: string): b
   });
 }
 
-/** The labels that a rule's results lack. The replica label tells no series apart, and does not count. */
+/**
+ * The labels that a rule's results lack. The replica label tells no series apart, and does not
+ * count.
+ */
 function removedBy(rule: AggregationDefinition): LabelSet {
   const { aggregate } = rule;
   const tags = rule.tags.filter(({ name }) => !isFolded(rule, name));
@@ -297,7 +321,10 @@ function isFolded({ filter }: AggregationDefinition, label: string): boolean {
     .some((each) => each.label === label && each.operator === "=~");
 }
 
-/** The removed labels that a selector needs: all, if it merges in another way, as `max()` of a sum does. */
+/**
+ * The removed labels that a selector needs: all, if it merges in another way, as `max()` of a sum
+ * does.
+ */
 function neededOf(rule: AggregationDefinition, { use, expression }: Reader): LabelSet {
   const { labels, merge } = rule.tags.reduce((rest, { name, value }) => {
     const isOld = (old: string): boolean =>
@@ -316,7 +343,10 @@ function needsAll(rule: AggregationDefinition, needed: LabelSet): boolean {
   return !isEmpty(needed) && isEmpty(difference(removedBy(rule), needed));
 }
 
-/** Takes the metrics that need everything out of the rule, and keeps the labels and samples that the others need. */
+/**
+ * Takes the metrics that need everything out of the rule, and keeps the labels and samples that the
+ * others need.
+ */
 function mendOf({ rule, selector }: PlacedRule, misses: readonly Miss[]): Mend {
   const { aggregate } = rule;
   const title = `the rule ${JSON.stringify(rule.name)}`;

@@ -33,8 +33,8 @@ export interface PlacedExpression {
   readonly file: string;
   readonly line: number;
   /**
-   * The titles of the enclosing objects, outermost first, such as `Web, Latency` for a dashboard and
-   * panel.
+   * The titles of the enclosing objects, outermost first, such as `Web, Latency` for a dashboard
+   * and panel.
    */
   readonly place: string;
   readonly text: string;
@@ -56,7 +56,10 @@ export interface EvaluatedRule {
   readonly name: string;
   /** The query offset of the rule's group, which overrides Prometheus' `rule_query_offset`. */
   readonly queryOffsetMillis?: number;
-  /** Who evaluates it, if not Prometheus. The query of a controller, such as an autoscaler, counts as an alert. */
+  /**
+   * Who evaluates it, if not Prometheus. The query of a controller, such as an autoscaler, counts
+   * as an alert.
+   */
   readonly evaluator?: "grafana" | "controller";
 }
 
@@ -67,8 +70,8 @@ export class ExpressionFinder {
   readonly fragments: PlacedExpression[] = [];
   readonly #problems: string[] = [];
   /**
-   * The library panels and ConfigMaps that the files define (`#defined`) and refer to (`#wanted`, with
-   * the location).
+   * The library panels and ConfigMaps that the files define (`#defined`) and refer to (`#wanted`,
+   * with the location).
    */
   readonly #defined = new Set<string>();
   readonly #wanted = new Map<string, string>();
@@ -76,8 +79,8 @@ export class ExpressionFinder {
   readonly #sourceTypes: ReadonlyMap<string, string>;
 
   /**
-   * @param unpack - Decodes Base64 and gzip into text, or throws. Without it, compressed dashboards are
-   *   reported in `problems`.
+   * @param unpack - Decodes Base64 and gzip into text, or throws. Without it, compressed dashboards
+   *   are reported in `problems`.
    * @param sourceTypes - The types of Grafana's data sources, by uid and by name.
    */
   constructor(
@@ -104,7 +107,10 @@ export class ExpressionFinder {
     this.#readText(text, (line) => line, { ...outside, file });
   }
 
-  /** Collects the expressions of parsed JSON, which is much faster than {@link read}. They have no lines. */
+  /**
+   * Collects the expressions of parsed JSON, which is much faster than {@link read}. They have no
+   * lines.
+   */
   readValue(file: string, value: unknown): void {
     const { contents } = new Document(value, { aliasDuplicateObjects: false });
     this.#walk("", contents, { ...outside, file, lineOf: () => 0, anchors: new Map() });
@@ -232,7 +238,10 @@ export function findExpressions(file: string, text: string): readonly PlacedExpr
   return finder.expressions;
 }
 
-/** The deepest nesting of files within files, such as a dashboard in a ConfigMap in a Helm chart's values. */
+/**
+ * The deepest nesting of files within files, such as a dashboard in a ConfigMap in a Helm chart's
+ * values.
+ */
 const maxEmbeddings = 3;
 const maxWordLength = 200;
 const remoteContents = ["url", "grafanaCom", "jsonnet", "jsonnetLib", "oci"];
@@ -319,7 +328,10 @@ function controllerAt(key: string, node: YAMLMap, name = "autoscaler"): Evaluate
   return { kind: "alert", name: shortened(name), evaluator: "controller", queryOffsetMillis: 0 };
 }
 
-/** Reads a group's offset as Prometheus, Mimir or vmalert spell it, or the end of a Grafana alert's range. */
+/**
+ * Reads a group's offset as Prometheus, Mimir or vmalert spell it, or the end of a Grafana alert's
+ * range.
+ */
 function queryOffsetAt(node: YAMLMap): number | undefined {
   if (node.has("relativeTimeRange"))
     return 1000 * (Number(node.getIn(["relativeTimeRange", "to"])) || 0);
@@ -355,8 +367,8 @@ function timingOf(
 }
 
 /**
- * Extracts the queries in an alert's template: `{{ query "up" }}`, `{{ printf "up{a='%s'}" $a | query
- * }}`.
+ * Extracts the queries in an alert's template: `{{ query "up" }}`,
+ * `{{ printf "up{a='%s'}" $a | query }}`.
  */
 function templateQueries(template: string): readonly string[] {
   return template

@@ -25,7 +25,10 @@ const otherSources = new RegExp(
 const labelPicker =
   /^\/?(?:\.[*+]\??)?\w+=\\?"\((?:\[\^\\?"\][*+]\)(?:\\?")?|\.[*+]\?\)\\?")(?:\.[*+])?\/?$/;
 const maxValueLength = 200;
-/** The most variants generated for one expression. A variable that would exceed this is not substituted. */
+/**
+ * The most variants generated for one expression. A variable that would exceed this is not
+ * substituted.
+ */
 const maxVariants = 16;
 const unitSeconds = new Map(Object.entries({ s: 1, m: 60, h: 3600, d: 86400, w: 604800 }));
 
@@ -66,7 +69,10 @@ export function definitionsOf(node: YAMLMap): Definitions | undefined {
   return { sources, values, filtered };
 }
 
-/** Whether the queries below a node can be PromQL, judging by its data source; undefined if it names none. */
+/**
+ * Whether the queries below a node can be PromQL, judging by its data source; undefined if it names
+ * none.
+ */
 export function mayBePromql(
   node: YAMLMap,
   { sources }: Definitions,
@@ -89,12 +95,17 @@ export function mayBePromql(
   return !otherSources.test(type ?? "");
 }
 
-/** Whether a query has a pipeline of Loki's LogQL. A data source that has only a uid does not tell. */
+/**
+ * Whether a query has a pipeline of Loki's LogQL. A data source that has only a uid does not tell.
+ */
 export function isLogQuery(expression: string): boolean {
   return /\}\s*(?:\||![=~]\s*")/.test(withoutStrings(expression));
 }
 
-/** Whether an alert's query has a data source of unknown type, and counts over ranges without any metric name, as LogQL does. */
+/**
+ * Whether an alert's query has a data source of unknown type, and counts over ranges without any
+ * metric name, as LogQL does.
+ */
 export function seemsToCountLogs(query: YAMLMap, types: ReadonlyMap<string, string>): boolean {
   const uid = textAt(query, "datasourceUid");
   if (uid === undefined || types.has(uid) || textAt(query, "model", "datasource", "type"))
@@ -106,7 +117,10 @@ export function seemsToCountLogs(query: YAMLMap, types: ReadonlyMap<string, stri
   return text.search(streams) >= 0 && "uses" in rest && rest.uses.size === 0;
 }
 
-/** Expands an expression for each combination of its variables' values. Variables inside strings are kept. */
+/**
+ * Expands an expression for each combination of its variables' values. Variables inside strings are
+ * kept.
+ */
 export function variantsOf(expression: string, { values }: Definitions): readonly string[] {
   let choices = [new Map<string, string>()];
   substituteVariables(expression, (name) => {
@@ -126,7 +140,8 @@ export function variantsOf(expression: string, { values }: Definitions): readonl
  * Translates a variable's query, such as `label_values(up, job)`, into PromQL that reads the same
  * series. Returns undefined if the query reads no series.
  *
- * @param regex - The variable's "Regex". If it picks a label from `query_result()`, values do not matter.
+ * @param regex - The variable's "Regex". If it picks a label from `query_result()`, values do not
+ *   matter.
  */
 export function variableExpression(query: string, regex = ""): string | undefined {
   const text = query.trim();
@@ -152,8 +167,8 @@ export function variableExpression(query: string, regex = ""): string | undefine
 }
 
 /**
- * Picks the values of a variable that are worth checking: only the smallest among numbers or durations,
- * and none if any value is empty, too long or contains a variable.
+ * Picks the values of a variable that are worth checking: only the smallest among numbers or
+ * durations, and none if any value is empty, too long or contains a variable.
  */
 function usable(given: readonly string[]): readonly string[] {
   const values = given.map((value) => value.trim());

@@ -1,8 +1,8 @@
 /**
  * Decides who may prevent a rule. `suggest`, the dry run and the check for conflicts all ask here.
  *
- * Every selector may, for the series that it can select, unless it has a {@link Waiver}. An expression that
- * cannot be parsed protects the metrics that it mentions.
+ * Every selector may, for the series that it can select, unless it has a {@link Waiver}. An
+ * expression that cannot be parsed protects the metrics that it mentions.
  */
 import { DelayCheck } from "../delay/delay-check.ts";
 import type { PlacedExpression } from "./find-expressions.ts";
@@ -53,7 +53,10 @@ export function waiverOfWhole({ setAside, isLoggedOnce }: PlacedExpression): Wai
   return setAside ? "set-aside" : isLoggedOnce ? "once" : undefined;
 }
 
-/** The name by which an operator sets a reader aside: that of a rule, a dashboard's file or URL, or a logged query. */
+/**
+ * The name by which an operator sets a reader aside: that of a rule, a dashboard's file or URL, or
+ * a logged query.
+ */
 export function readerNameOf({ rule, file, place, text }: PlacedExpression): string {
   return rule?.name ?? (place === loggedPlace ? text : file);
 }

@@ -2,8 +2,9 @@
  * Decides whether a PromQL expression keeps its value when aggregated series replace the series it
  * reads.
  *
- * Values are compared at the aggregate's resolution: at the end of each window, and for `rate()` within
- * the error of Prometheus' extrapolation. Anything not known to stay the same counts as a change.
+ * Values are compared at the aggregate's resolution: at the end of each window, and for `rate()`
+ * within the error of Prometheus' extrapolation. Anything not known to stay the same counts as a
+ * change.
  */
 import type { AggregateOutput, Quantity } from "@quorate/rules";
 import { offsetFor } from "../delay/result-age.ts";
@@ -25,7 +26,9 @@ export interface Replacement {
   readonly intervalMillis: number;
   /** The delay between the end of a window and the sending of its result. @default 15 s */
   readonly latenessMillis?: number;
-  /** The scrape interval set in Grafana's data source; used for `$__rate_interval`. @default 15 s */
+  /**
+   * The scrape interval set in Grafana's data source; used for `$__rate_interval`. @default 15 s
+   */
   readonly scrapeIntervalMillis?: number;
   /** The timing of the input series' samples, as far as it is known. @default none */
   readonly cadences?: readonly Cadence[] | undefined;
@@ -43,16 +46,23 @@ export interface Cadence {
 /** The advice for a counter that neither its name nor its metadata identifies as one. */
 export const counterAdvice = 'counters need "type: counter" in their rule';
 
-/** Five minutes is both Prometheus' lookback delta and the shortest time range that Grafana offers. */
+/**
+ * Five minutes is both Prometheus' lookback delta and the shortest time range that Grafana offers.
+ */
 const fiveMinutes = 300_000;
-/** The samples that a `rate()` range should hold: the usual advice, which `$__rate_interval` also follows. */
+/**
+ * The samples that a `rate()` range should hold: the usual advice, which `$__rate_interval` also
+ * follows.
+ */
 export const samplesPerRange = 4;
-/** The largest relative error in a rate that is tolerated when a window has one scrape more or less. */
+/**
+ * The largest relative error in a rate that is tolerated when a window has one scrape more or less.
+ */
 const rateTolerance = 0.1;
 
 /**
- * Explains why an expression's value changes, as a phrase to follow the selector; undefined if it stays
- * the same.
+ * Explains why an expression's value changes, as a phrase to follow the selector; undefined if it
+ * stays the same.
  */
 export function whyValueChanges(use: Use, replacement: Replacement): string | undefined {
   return (
@@ -65,8 +75,8 @@ export function whyValueChanges(use: Use, replacement: Replacement): string | un
 }
 
 /**
- * Explains why samples would arrive too late for their windows, as a phrase to follow a metric name.
- * Returns undefined if they arrive in time.
+ * Explains why samples would arrive too late for their windows, as a phrase to follow a metric
+ * name. Returns undefined if they arrive in time.
  */
 export function whyTooLate({
   cadences = [],
@@ -123,8 +133,8 @@ function whyValuesDiffer(use: Use, replacement: Replacement): string | undefined
 }
 
 /**
- * Objects unless each window holds exactly one scrape. Only then do the last two results span the same
- * increases as the last two samples of each input series, which is all that `irate()` reads.
+ * Objects unless each window holds exactly one scrape. Only then do the last two results span the
+ * same increases as the last two samples of each input series, which is all that `irate()` reads.
  */
 function whyIrateDiffers(use: Use, replacement: Replacement): string | undefined {
   const { intervalMillis, scrapeIntervalMillis = 15_000 } = replacement;
@@ -145,8 +155,8 @@ function cadencesOf({ matchers }: Use, { cadences = [] }: Replacement): readonly
 }
 
 /**
- * Whether a selector has just the offset that is advised in place of `rule_query_offset`. It asks for the
- * newest result that has surely arrived, not for a certain instant.
+ * Whether a selector has just the offset that is advised in place of `rule_query_offset`. It asks
+ * for the newest result that has surely arrived, not for a certain instant.
  */
 export function waitsForResults({ reading }: Use, latenessMillis = 15_000): boolean {
   return (
@@ -157,8 +167,8 @@ export function waitsForResults({ reading }: Use, latenessMillis = 15_000): bool
 }
 
 /**
- * Objects to an offset, step or range that is not a multiple of the interval. Rates are exempt, because
- * a rate barely changes when it is read slightly earlier.
+ * Objects to an offset, step or range that is not a multiple of the interval. Rates are exempt,
+ * because a rate barely changes when it is read slightly earlier.
  */
 function whyBetweenWindows(
   use: Use,
@@ -176,8 +186,8 @@ function whyBetweenWindows(
 }
 
 /**
- * Objects if the interval is not a multiple of the scrape interval. Windows then hold different numbers
- * of scrapes, and a steady rate appears to fluctuate.
+ * Objects if the interval is not a multiple of the scrape interval. Windows then hold different
+ * numbers of scrapes, and a steady rate appears to fluctuate.
  */
 function whyOutOfStep(use: Use, replacement: Replacement): string | undefined {
   const { intervalMillis } = replacement;
@@ -195,7 +205,10 @@ function whyOutOfStep(use: Use, replacement: Replacement): string | undefined {
     : `has a sample every ${odd / 1000}s, so its rate would rise and fall unless the interval is a multiple of that`;
 }
 
-/** Converts a duration to milliseconds. A Grafana variable gives the smallest value that it can have. */
+/**
+ * Converts a duration to milliseconds. A Grafana variable gives the smallest value that it can
+ * have.
+ */
 export function durationMillis(
   duration: Duration,
   timing: Timing = {},

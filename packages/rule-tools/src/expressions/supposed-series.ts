@@ -1,7 +1,7 @@
 /**
- * Generates hypothetical series for selectors that match nothing now. An alert on `code=~"5.."` selects
- * nothing on a good day, but must still be checked. Each hypothetical series is a copy of an existing
- * one, with the label values that the selector, or a rule for that metric, requires.
+ * Generates hypothetical series for selectors that match nothing now. An alert on `code=~"5.."`
+ * selects nothing on a good day, but must still be checked. Each hypothetical series is a copy of
+ * an existing one, with the label values that the selector, or a rule for that metric, requires.
  */
 import {
   type AggregationDefinition,
@@ -96,8 +96,8 @@ function bare(name: string, labels: Iterable<string>): Metric {
 }
 
 /**
- * Copies `model` with label values that satisfy the matchers. A label is kept if it matches or no guess
- * does.
+ * Copies `model` with label values that satisfy the matchers. A label is kept if it matches or no
+ * guess does.
  */
 function satisfying(matchers: readonly LabelMatcher[], model: Metric): Metric {
   const values = new Map(model.labels.map(({ name, value }) => [name, value]));

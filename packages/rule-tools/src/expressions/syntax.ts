@@ -13,13 +13,17 @@ const tooDeep = `nested more than ${maxExpressionDepth} levels deep`;
 const modifierNodes = new Set(["OffsetExpr", "StepInvariantExpr", "AnchoredExpr", "SmoothedExpr"]);
 
 /**
- * A parsed PromQL expression. The modifiers `offset`, `@`, `anchored` and `smoothed` are removed and
- * kept separately, because the grammar misreads `a and b offset 1h > 0` as `(a and b) offset 1h > 0`.
+ * A parsed PromQL expression. The modifiers `offset`, `@`, `anchored` and `smoothed` are removed
+ * and kept separately, because the grammar misreads `a and b offset 1h > 0` as
+ * `(a and b) offset 1h > 0`.
  */
 export class Syntax {
   readonly root: SyntaxNode;
   readonly #text: string;
-  /** The text of the removed modifiers, keyed by the end position of the expression that they modify. */
+  /**
+   * The text of the removed modifiers, keyed by the end position of the expression that they
+   * modify.
+   */
   readonly #modifiers = new Map<number, string>();
 
   /**
@@ -59,7 +63,9 @@ export class Syntax {
     return parseSelector(`{a=${text}}`).alternatives[0]?.[0]?.value ?? "";
   }
 
-  /** Returns the label names in the parentheses after `by`, `without`, `on`, `group_left` and so on. */
+  /**
+   * Returns the label names in the parentheses after `by`, `without`, `on`, `group_left` and so on.
+   */
   labelsOf(list: SyntaxNode | null | undefined): readonly string[] {
     return childrenOf(list).map((label) => this.valueOf(label));
   }
@@ -73,7 +79,10 @@ export function childrenOf(node: SyntaxNode | null | undefined): readonly Syntax
   return children;
 }
 
-/** Parses PromQL and stops at the first error, because error recovery can take more than linear time. */
+/**
+ * Parses PromQL and stops at the first error, because error recovery can take more than linear
+ * time.
+ */
 function parse(text: string): SyntaxNode {
   try {
     return strictParser.parse(text).topNode;

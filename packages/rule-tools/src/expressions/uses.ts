@@ -1,10 +1,11 @@
 /**
  * Says what an expression needs of the series that each of its selectors reads.
  *
- * The walk goes from the outside in and carries a demand: "all that matters of this part is its `merge`
- * by these `labels`". At the top, each series and each label matters, which covers legends and the
- * templates of alerts. An operation passes the demand on if merging before it gives the same as merging
- * after it. Otherwise each series matters again, until an aggregation further in merges them:
+ * The walk goes from the outside in and carries a demand: "all that matters of this part is its
+ * `merge` by these `labels`". At the top, each series and each label matters, which covers legends
+ * and the templates of alerts. An operation passes the demand on if merging before it gives the
+ * same as merging after it. Otherwise each series matters again, until an aggregation further in
+ * merges them:
  *
  * ```text
  * sum by (job) (                     sum by job
@@ -35,39 +36,59 @@ import {
   withWildcards,
 } from "./variables.ts";
 
-/** Describes how an expression uses the series of one selector: which labels and values it depends on. */
+/**
+ * Describes how an expression uses the series of one selector: which labels and values it depends
+ * on.
+ */
 export interface Use {
   /** The selector's text, for messages. */
   readonly text: string;
   /**
-   * The selector's matchers, including the metric name. A matcher that contains a dashboard variable is
-   * left out, and a name that contains one becomes a regular expression.
+   * The selector's matchers, including the metric name. A matcher that contains a dashboard
+   * variable is left out, and a name that contains one becomes a regular expression.
    */
   readonly matchers: readonly LabelMatcher[];
-  /** The labels that the expression's value depends on, through matchers, grouping, joins or its result. */
+  /**
+   * The labels that the expression's value depends on, through matchers, grouping, joins or its
+   * result.
+   */
   readonly labels: LabelSet;
   readonly reading: Reading;
-  /** The operation by which the expression merges series that differ only in labels outside `labels`. */
+  /**
+   * The operation by which the expression merges series that differ only in labels outside
+   * `labels`.
+   */
   readonly merge: Merge;
-  /** An operation that is applied to each series before they are aggregated, such as `>` or `abs()`. */
+  /**
+   * An operation that is applied to each series before they are aggregated, such as `>` or `abs()`.
+   */
   readonly obstacle: string | undefined;
-  /** Labels that the expression sets or removes before merging. Series that differ only in them collide. */
+  /**
+   * Labels that the expression sets or removes before merging. Series that differ only in them
+   * collide.
+   */
   readonly overwrittenLabels: readonly string[];
   readonly timing?: Timing;
   /**
-   * Two kinds of `labels`: the `shown` ones only name the lines of the result, and the values of the
-   * `bound` ones decide more, apart from what `matchers` say. @default all are bound
+   * Two kinds of `labels`: the `shown` ones only name the lines of the result, and the values of
+   * the `bound` ones decide more, apart from what `matchers` say.
+   * @default all are bound
    */
   readonly folding?: { readonly shown: LabelSet; readonly bound: LabelSet };
 }
 
-/** The settings of the alert or panel around an expression that determine the time resolution it needs. */
+/**
+ * The settings of the alert or panel around an expression that determine the time resolution it
+ * needs.
+ */
 export interface Timing {
   /** The duration in an alert's `for`. */
   readonly pendingMillis?: number;
   /** The "Min step" of a Grafana query, which overrides the data source's scrape interval. */
   readonly minIntervalMillis?: number;
-  /** The "Min interval" of a Grafana panel, which bounds `$__interval` but not `$__rate_interval`. */
+  /**
+   * The "Min interval" of a Grafana panel, which bounds `$__interval` but not `$__rate_interval`.
+   */
   readonly panelIntervalMillis?: number;
   /** The "Relative time" of a Grafana panel, which overrides the dashboard's time range. */
   readonly rangeMillis?: number;
@@ -77,7 +98,8 @@ export interface Timing {
  * The way an expression merges series: a PromQL aggregation operator, or one of these:
  *
  * - `none`: series are not merged.
- * - `presence`: only their existence matters, as in `group`, `absent` or the right side of `unless`.
+ * - `presence`: only their existence matters, as in `group`, `absent` or the right side of
+ *   `unless`.
  */
 export type Merge = (typeof operators)[number] | "none" | "presence";
 
@@ -92,13 +114,16 @@ export interface Reading {
   /** The step of the subquery that contains the selector. */
   readonly subqueryStep?: Duration;
   /**
-   * The offsets and steps that shift the times at which the series is read, including those of outer
-   * subqueries.
+   * The offsets and steps that shift the times at which the series is read, including those of
+   * outer subqueries.
    */
   readonly shifts?: readonly Duration[];
 }
 
-/** A duration in milliseconds, or a placeholder for `$__rate_interval`, `$__range` or an unknown value. */
+/**
+ * A duration in milliseconds, or a placeholder for `$__rate_interval`, `$__range` or an unknown
+ * value.
+ */
 export type Duration = number | keyof typeof variableDurations;
 
 /** The uses of all selectors in an expression, or the reason it cannot be parsed. */
@@ -107,8 +132,9 @@ export type Analysis = { readonly uses: readonly Use[] } | { readonly problem: s
 /**
  * Finds how an expression uses each of its selectors, in the order they appear.
  *
- * @param expression - PromQL, which may contain Grafana variables. A variable that is a whole parameter,
- *   or an operand next to series, counts as a number. Elsewhere it can be any metric name.
+ * @param expression - PromQL, which may contain Grafana variables. A variable that is a whole
+ *   parameter, or an operand next to series, counts as a number. Elsewhere it can be any metric
+ *   name.
  */
 export function analyzeExpression(expression: string, timing?: Timing): Analysis {
   const parsed = parseExpression(expression);
@@ -144,7 +170,10 @@ export function admitsName({ matchers }: Pick<Use, "matchers">, name: string): b
   return matchers.every((each) => each.label !== nameLabel || each.matches(name));
 }
 
-/** Returns all metric names that a selector can match; undefined if they cannot be listed, as for `.*`. */
+/**
+ * Returns all metric names that a selector can match; undefined if they cannot be listed, as for
+ * `.*`.
+ */
 export function namesOf(use: Pick<Use, "matchers">): readonly string[] | undefined {
   const listed = use.matchers.find((each) => each.label === nameLabel && each.literals());
   return listed?.literals()?.values.filter((name) => admitsName(use, name));
@@ -214,7 +243,8 @@ class Walk {
           reading: { ...demand.reading, range: durationOf(this.#syntax.textOf(second)) },
         });
       case "SubqueryExpr": {
-        // A subquery without a step uses the server's `evaluation_interval`, which is not known here.
+        // A subquery without a step uses the server's `evaluation_interval`, which is not known
+        // here.
         const subqueryStep =
           third === undefined ? "unknown" : durationOf(this.#syntax.textOf(third));
         const { modifiers: all, shifts = [] } = demand.reading;
@@ -464,8 +494,8 @@ function demandOfCall(
 ): Demand {
   if (name.startsWith("absent"))
     return { ...whole(demand.reading), merge: "presence", labels: only([]) };
-  // Pass the demand on unchanged: `replacement.ts` decides later whether a range function survives the
-  // merge.
+  // Pass the demand on unchanged: `replacement.ts` decides later whether a range function survives
+  // the merge.
   if (isOfRange || name === "sort" || name === "sort_desc") return demand;
   if (name === "label_replace" || name === "label_join") {
     const [made = ""] = labels;
@@ -544,7 +574,10 @@ function nameMatcher(name: string): LabelMatcher {
     : new LabelMatcher(nameLabel, "=", name);
 }
 
-/** The matcher for a regular expression on names in which variables stand for anything; none if it is invalid. */
+/**
+ * The matcher for a regular expression on names in which variables stand for anything; none if it
+ * is invalid.
+ */
 function namePattern(pattern: string): readonly LabelMatcher[] {
   try {
     return [new LabelMatcher(nameLabel, "=~", withWildcards(pattern))];

@@ -1,10 +1,15 @@
-/** The placeholder that replaces a Grafana variable of unknown value, so that the expression parses. */
+/**
+ * The placeholder that replaces a Grafana variable of unknown value, so that the expression parses.
+ */
 export const variableName = "__variable";
 
 /** The placeholder for Grafana's built-in numeric variables, such as `$__range_s`. */
 export const numberName = "__number";
 
-/** The placeholders for Grafana variables that are durations. They are values that nobody would write. */
+/**
+ * The placeholders for Grafana variables that are durations. They are values that nobody would
+ * write.
+ */
 export const variableDurations = {
   rateInterval: "99991y",
   dashboardRange: "99992y",
@@ -19,16 +24,16 @@ const tokens = new RegExp(
 );
 
 /**
- * Replaces Grafana variables with placeholders, so that the expression is valid PromQL. Variables inside
- * strings are kept: see {@link hasVariable}.
+ * Replaces Grafana variables with placeholders, so that the expression is valid PromQL. Variables
+ * inside strings are kept: see {@link hasVariable}.
  *
  * ```text
  * rate(x[$interval])   rate(x[99993y])         x{job=$job}   x{job="$_"}
  * by ($label)          by (__variable)         x{$filter}    x{__variable="$_"}
  * ```
  *
- * @param onReplace - Gets the position of each variable in {@link withModernVariables}' text, its length,
- *   and the length of its placeholder.
+ * @param onReplace - Gets the position of each variable in {@link withModernVariables}' text, its
+ *   length, and the length of its placeholder.
  */
 export function replaceVariables(
   expression: string,
@@ -83,7 +88,10 @@ export function hasVariable(text: string): boolean {
   return new RegExp(variable).test(text);
 }
 
-/** Turns a metric name that contains variables into a regular expression for all names it can stand for. */
+/**
+ * Turns a metric name that contains variables into a regular expression for all names it can stand
+ * for.
+ */
 export function patternOfName(name: string): string {
   return name
     .split(new RegExp(`${variable}|${variableName}`))

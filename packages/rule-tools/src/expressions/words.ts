@@ -1,6 +1,9 @@
 /** Finds the metrics that a text mentions, without parsing it. */
 
-/** The distinct words of a text that could be metric names. A word before a wildcard or variable ends in `*`. */
+/**
+ * The distinct words of a text that could be metric names. A word before a wildcard or variable
+ * ends in `*`.
+ */
 export function wordsOf(text: string): ReadonlySet<string> {
   const words = text.replace(/\\[nrt]/g, " ").matchAll(/([a-zA-Z_:][\w:]*)(\.?[*+]|\$|(?<=_)\()?/g);
   return new Set(Array.from(words, ([, word = "", open]) => (open ? `${word}*` : word)));
@@ -13,7 +16,10 @@ export function mentions(words: ReadonlySet<string>, name: string): boolean {
   return Array.from(name, (_, at) => `${name.slice(0, at + 1)}*`).some((each) => words.has(each));
 }
 
-/** Whether an expression may select a metric that `isWanted` accepts. It errs towards yes, and is much faster than parsing. */
+/**
+ * Whether an expression may select a metric that `isWanted` accepts. It errs towards yes, and is
+ * much faster than parsing.
+ */
 export function maySelect(expression: string, isWanted: (name: string) => boolean): boolean {
   const bare = withoutStrings(expression);
   const hasNoName =

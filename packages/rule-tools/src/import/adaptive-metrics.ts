@@ -1,6 +1,6 @@
 /**
- * Converts the rules of Grafana's Adaptive Metrics. There, one rule applies to each metric: the one with
- * its exact name, or else the first whose prefix or suffix matches.
+ * Converts the rules of Grafana's Adaptive Metrics. There, one rule applies to each metric: the one
+ * with its exact name, or else the first whose prefix or suffix matches.
  *
  * Grafana stores all aggregations under the metric's name and picks one at query time. Here the sum
  * keeps the name, and the other aggregations get names such as `requests:max`.
@@ -160,8 +160,8 @@ function rulesOf(rule: Fields, name: string, match: string): readonly PlainRule[
     ...common,
     name,
     record: dropInputs ? sameName : renamed,
-    // If the rule has both `sum` and `sum:counter`, set no type, so that each series is summed as its
-    // own type.
+    // If the rule has both `sum` and `sum:counter`, set no type, so that each series is summed as
+    // its own type.
     type: secondType === undefined ? type : undefined,
   };
   const others = { ...common, name: `${name}: ${outputs.join(", ")}`, outputs, record: renamed };

@@ -8,7 +8,10 @@ import {
   validateRules,
 } from "@quorate/rules";
 
-/** A note for the user about an import: a rule that was not converted, or a caveat about one that was. */
+/**
+ * A note for the user about an import: a rule that was not converted, or a caveat about one that
+ * was.
+ */
 export interface Remark {
   /** The part of the imported file that the remark is about, such as `rollup rule "latency"`. */
   readonly place: string;
@@ -18,12 +21,18 @@ export interface Remark {
   readonly isRefusal: boolean;
 }
 
-/** A rule cannot be converted, because no rule here gives the same numbers. The message becomes a remark. */
+/**
+ * A rule cannot be converted, because no rule here gives the same numbers. The message becomes a
+ * remark.
+ */
 export class Refusal extends Error {
   override readonly name = "Refusal";
 }
 
-/** An aggregation rule with the same keys as in a rule file. Keys whose value is undefined are left out. */
+/**
+ * An aggregation rule with the same keys as in a rule file. Keys whose value is undefined are left
+ * out.
+ */
 export type PlainRule = Readonly<Record<string, unknown>>;
 
 /** Collects the rules converted from another program's file, and the remarks about them. */
@@ -41,7 +50,10 @@ export class Conversion {
     if (this.#isNew([place, problem])) this.remarks.push({ place, problem, isRefusal: false });
   }
 
-  /** Runs the conversion of one rule, and records a remark if it fails. @returns Whether it succeeded. */
+  /**
+   * Runs the conversion of one rule, and records a remark if it fails.
+   * @returns Whether it succeeded.
+   */
   attempt(place: string, convert: () => void): boolean {
     const problem = problemOf(convert);
     if (problem !== undefined) this.remarks.push({ place, problem, isRefusal: true });
@@ -49,8 +61,8 @@ export class Conversion {
   }
 
   /**
-   * Validates and adds rules, all or none. A duplicate of an earlier rule is skipped, because it would
-   * count samples twice.
+   * Validates and adds rules, all or none. A duplicate of an earlier rule is skipped, because it
+   * would count samples twice.
    *
    * @throws {@link Refusal} if a rule is invalid.
    */
@@ -74,7 +86,10 @@ export class Conversion {
   }
 }
 
-/** Parses and validates rules as `quoratectl rules apply` does. @throws {@link Refusal} if one is invalid. */
+/**
+ * Parses and validates rules as `quoratectl rules apply` does.
+ * @throws {@link Refusal} if one is invalid.
+ */
 export function readRules(rules: readonly PlainRule[]): readonly AggregationDefinition[] {
   return rules.flatMap((rule) => {
     const aggregationRules =

@@ -6,8 +6,9 @@ import { convertRecordingRules } from "./recording-rules.ts";
 import { convertStreamAggregation } from "./stream-aggregation.ts";
 
 /**
- * Converts the rules in a file of vmagent, Prometheus, Grafana's Adaptive Metrics or M3's coordinator. A
- * rule that would give different results here is left out, with a remark that says why.
+ * Converts the rules in a file of vmagent, Prometheus, Grafana's Adaptive Metrics or M3's
+ * coordinator. A rule that would give different results here is left out, with a remark that says
+ * why.
  *
  * @throws {@link ImportError} if the file contains no rules in any of these formats.
  */

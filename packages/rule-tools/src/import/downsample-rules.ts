@@ -30,7 +30,10 @@ const coordinatorKeys = [
 ];
 const stepKinds = ["rollup", "transform", "aggregate"];
 
-/** Converts the `downsample` sections of an M3 coordinator's configuration into mapping and rollup rules. */
+/**
+ * Converts the `downsample` sections of an M3 coordinator's configuration into mapping and rollup
+ * rules.
+ */
 export function convertDownsampleRules(sections: readonly Section[], conversion: Conversion): void {
   let isWhole = true;
   for (const downsample of sections.map(({ value }) => fieldsOf(value))) {

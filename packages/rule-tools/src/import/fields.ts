@@ -9,15 +9,18 @@ export function fieldsOf(value: unknown): Fields {
   return isFields(value) ? value : {};
 }
 
-/** Returns the value as a list: a single value becomes a list of one, and a missing value an empty list. */
+/**
+ * Returns the value as a list: a single value becomes a list of one, and a missing value an empty
+ * list.
+ */
 export function listOf(value: unknown): readonly unknown[] {
   if (value === undefined || value === null) return [];
   return Array.isArray(value) ? value : [value];
 }
 
 /**
- * Returns a field's string or strings as a list. @throws {@link Refusal} if the field holds anything
- * else.
+ * Returns a field's string or strings as a list.
+ * @throws {@link Refusal} if the field holds anything else.
  */
 export function textsOf(fields: Fields, key: string): readonly string[] {
   return listOf(fields[key]).map((value) => {
@@ -32,8 +35,8 @@ export function textOf(value: unknown): string {
 }
 
 /**
- * Reads a YAML 1.1 boolean such as `yes` or `off`, as Go programs do. @throws {@link Refusal} for other
- * values.
+ * Reads a YAML 1.1 boolean such as `yes` or `off`, as Go programs do.
+ * @throws {@link Refusal} for other values.
  */
 export function flagOf(fields: Fields, key: string): boolean {
   const value = fields[key] ?? "false";

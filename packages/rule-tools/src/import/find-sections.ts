@@ -1,6 +1,6 @@
 /**
- * Finds rules by their shape, anywhere in a file. Kubernetes resources, lists of them and Helm values
- * therefore need no special code.
+ * Finds rules by their shape, anywhere in a file. Kubernetes resources, lists of them and Helm
+ * values therefore need no special code.
  */
 import { parseText, RuleDocumentError, type Tree } from "@quorate/rules";
 import { type Fields, fieldsOf, isFields, listOf, textOf } from "./fields.ts";
@@ -25,8 +25,8 @@ const embeddedRules =
   /^[ -]*(record|outputs|downsample):|"(record|outputs|drop_labels|keep_labels|drop)" *:/m;
 
 /**
- * Finds the sections with rules. @throws {@link ImportError} if the file, or an embedded one, is not
- * YAML or JSON.
+ * Finds the sections with rules.
+ * @throws {@link ImportError} if the file, or an embedded one, is not YAML or JSON.
  */
 export function findSections(name: string, text: string): readonly Section[] {
   const sections: Section[] = [];
@@ -47,7 +47,8 @@ export function findSections(name: string, text: string): readonly Section[] {
 }
 
 function isEmbedded(key: string, text: string): boolean {
-  // Skip kubectl's copy of the resource, and Grafana dashboards, which have keys that look like rules.
+  // Skip kubectl's copy of the resource, and Grafana dashboards, which have keys that look like
+  // rules.
   if (key.endsWith("/last-applied-configuration") || text.includes('"panels"')) return false;
   return embeddedRules.test(text);
 }
@@ -63,7 +64,8 @@ function formatOf(
   // Where the place shows the format, rules with misspelt keys are found too, and so are reported.
   if (key === "downsample" && Object.keys(fieldsOf(rules)).length > 0) return "coordinator";
   if (key === "rules" && isStreamAggrConfig(owners) && listOf(value).length > 0) return "vmagent";
-  // A `streamAggrConfig` without rules still matters: it may refer to a ConfigMap, or only deduplicate.
+  // A `streamAggrConfig` without rules still matters: it may refer to a ConfigMap, or only
+  // deduplicate.
   if (key === "streamAggrConfig" && isFields(value) && !Array.isArray(rules)) return "vmagent";
   if (!Array.isArray(value)) return undefined;
   const items = value.map(fieldsOf);
@@ -71,7 +73,8 @@ function formatOf(
     items.some((item) => keys.some((each) => Object.hasOwn(item, each)));
   if (key === "groups" && has("rules")) return "prometheus";
   if (has("metric") && has("aggregations", "drop", "drop_labels", "keep_labels")) return "adaptive";
-  // A top-level `rules` list is Quorate's own format, which also has the keys `outputs` and `match`.
+  // A top-level `rules` list is Quorate's own format, which also has the keys `outputs` and
+  // `match`.
   if (key === "rules" && owners.length === 1 && !has("keep_metric_names")) return undefined;
   return has("outputs") && has("interval", "match") ? "vmagent" : undefined;
 }

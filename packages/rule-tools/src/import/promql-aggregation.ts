@@ -2,7 +2,10 @@ import { parser } from "@prometheus-io/lezer-promql";
 import { type LabelMatcher, operators, parseSelector, rangeFunctions } from "@quorate/rules";
 import { Refusal } from "./conversion.ts";
 
-/** A parsed expression of the form `sum by (job) (rate(requests{code="500"}[5m]))`, plus labels to add. */
+/**
+ * A parsed expression of the form `sum by (job) (rate(requests{code="500"}[5m]))`, plus labels to
+ * add.
+ */
 export interface Aggregation {
   /** The aggregation operator, such as `sum`; undefined if series are not merged. */
   readonly operator: string | undefined;
@@ -17,7 +20,9 @@ export interface Aggregation {
 
 type SyntaxNode = ReturnType<typeof parser.parse>["topNode"];
 
-/** A parser that stops at the first error, because error recovery can take more than linear time. */
+/**
+ * A parser that stops at the first error, because error recovery can take more than linear time.
+ */
 const strictParser = parser.configure({ strict: true });
 const maxExpressionLength = 100_000;
 const maxDepth = 100;
@@ -87,7 +92,9 @@ function keeps({ grouping, labels }: Aggregation, label: string): boolean {
   return label !== "__name__" && labels.includes(label) === (grouping === "by");
 }
 
-/** Whether an aggregation's output series keep this label with the value from their input series. */
+/**
+ * Whether an aggregation's output series keep this label with the value from their input series.
+ */
 function passes(aggregation: Aggregation, label: string): boolean {
   return keeps(aggregation, label) && !aggregation.added.has(label);
 }

@@ -1,6 +1,6 @@
 /**
- * Converts Prometheus recording rules. The aggregator never ingests its own output series, so a rule B
- * that reads the output of a rule A is imported in one of two ways:
+ * Converts Prometheus recording rules. The aggregator never ingests its own output series, so a
+ * rule B that reads the output of a rule A is imported in one of two ways:
  *
  * ```text
  * A stays in Prometheus    B is imported unchanged, and Prometheus keeps sending A's output
@@ -88,7 +88,10 @@ export function convertRecordingRules(sections: readonly Section[], conversion: 
   }
 }
 
-/** Resolves chains of recording rules, so that each rule reads only series that the aggregator ingests. */
+/**
+ * Resolves chains of recording rules, so that each rule reads only series that the aggregator
+ * ingests.
+ */
 class Resolver {
   readonly #byRecord = new Map<string, Recording[]>();
   /** Each rule's resolved aggregation, or a string with the reason it cannot be imported. */
@@ -111,7 +114,9 @@ class Resolver {
     return typeof this.#outcomeOf(recording) !== "string";
   }
 
-  /** Returns a rule's resolved aggregation. @throws {@link Refusal} if the rule cannot be imported. */
+  /**
+   * Returns a rule's resolved aggregation. @throws {@link Refusal} if the rule cannot be imported.
+   */
   resolve(recording: Recording): Aggregation {
     const outcome = this.#outcomeOf(recording);
     if (typeof outcome === "string") throw new Refusal(outcome);
@@ -195,8 +200,8 @@ function plainRuleOf(
     record,
     dropInputs: false,
     labels: Object.fromEntries(added),
-    // PromQL's `sum` adds the current values of counters, not their increases, so treat the inputs as
-    // gauges.
+    // PromQL's `sum` adds the current values of counters, not their increases, so treat the inputs
+    // as gauges.
     type: operator === "sum" && over === undefined ? "gauge" : undefined,
     lateness: durationOf(group["query_offset"] ?? group["eval_delay"]),
   };

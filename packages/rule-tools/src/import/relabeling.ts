@@ -102,7 +102,10 @@ function checkIsIndependent(fold: Fold, earlier: readonly Fold[], index: number)
   }
 }
 
-/** The combined effect of `output_relabel_configs`: the name of the output series, and the labels added. */
+/**
+ * The combined effect of `output_relabel_configs`: the name of the output series, and the labels
+ * added.
+ */
 export interface OutputRelabeling {
   readonly record: string;
   readonly labels: Readonly<Record<string, string>>;
@@ -145,8 +148,8 @@ export function readOutputRelabeling(entry: Fields, given: string): OutputRelabe
 }
 
 /**
- * Returns the part of a `record` template that the regex's first group captures; undefined if that is
- * uncertain.
+ * Returns the part of a `record` template that the regex's first group captures; undefined if that
+ * is uncertain.
  */
 function groupOf(regex: string, record: string): string | undefined {
   if (/^\(\.[*+]\)$/.test(regex)) return record;

@@ -22,12 +22,17 @@ import {
 import { isStreamAggrConfig, type Section } from "./find-sections.ts";
 import { type Fold, readInputRelabeling, readOutputRelabeling } from "./relabeling.ts";
 
-/** The outputs that vmagent computes over all samples of a window. Here they need `over: samples`. */
+/**
+ * The outputs that vmagent computes over all samples of a window. Here they need `over: samples`.
+ */
 const sampleOperators = ["avg", "min", "max", "stddev", "stdvar"];
 /** The outputs that track each input series separately, and so change if two series are mixed. */
 const seriesOutputs = /^(total|increase|rate_|count_series)/;
 
-/** The vmagent settings that are not converted, each with a remark on what the aggregator does instead. */
+/**
+ * The vmagent settings that are not converted, each with a remark on what the aggregator does
+ * instead.
+ */
 const notes: Readonly<Record<string, string>> = {
   staleness_interval: "a series is forgotten after the aggregator's --series-ttl instead",
   ignore_first_sample_interval: "first values count after the aggregator's --settling instead",
@@ -48,8 +53,8 @@ const settingKeys = [
 ];
 
 /**
- * Converts lists of vmagent rules, together with the settings beside them in a VMAgent resource or Helm
- * values.
+ * Converts lists of vmagent rules, together with the settings beside them in a VMAgent resource or
+ * Helm values.
  */
 export function convertStreamAggregation(
   sections: readonly Section[],
@@ -124,7 +129,9 @@ function referrersOfConfigMaps(
   return found;
 }
 
-/** Refuses rules if a setting around them is not known: a misspelt `keepInput` would drop series. */
+/**
+ * Refuses rules if a setting around them is not known: a misspelt `keepInput` would drop series.
+ */
 function checkSettings(owners: readonly Fields[]): void {
   const [own = {}, outer] = owners;
   const flagKeys = ["config", ...settingKeys];
@@ -139,8 +146,8 @@ function checkSettings(owners: readonly Fields[]): void {
 }
 
 /**
- * Refuses a receiver's rules if the VMAgent also has a global `streamAggrConfig`, which vmagent runs
- * first.
+ * Refuses a receiver's rules if the VMAgent also has a global `streamAggrConfig`, which vmagent
+ * runs first.
  */
 function checkIsFirst([own, ...others]: readonly Fields[]): void {
   if (others.some(({ streamAggrConfig }) => isFields(streamAggrConfig) && streamAggrConfig !== own))
@@ -150,8 +157,8 @@ function checkIsFirst([own, ...others]: readonly Fields[]): void {
 }
 
 /**
- * Refuses rules if `extraArgs` has stream aggregation flags, since it is unclear which rules they apply
- * to.
+ * Refuses rules if `extraArgs` has stream aggregation flags, since it is unclear which rules they
+ * apply to.
  */
 function checkHasNoFlags([own, ...others]: readonly Fields[]): void {
   const flag = others
@@ -211,7 +218,8 @@ function rulesOf(entry: Fields, settings: Fields): readonly PlainRule[] {
   };
   checkMixesNoSeries(folds, dedupInterval !== undefined, outputs);
   const rules = foldedRules(rule, folds, (more) => matchOf([...matchers, ...more]));
-  // vmagent also drops matched series that its relabeling excludes from aggregation, so add a drop rule.
+  // vmagent also drops matched series that its relabeling excludes from aggregation, so add a drop
+  // rule.
   return matchers.length > 0 && dropInputs
     ? [...rules, { match: matchOf([]), outputs: [] }]
     : rules;
@@ -260,7 +268,8 @@ function checkMixesNoSeries(
 }
 
 function outputsOf(entry: Fields): readonly string[] {
-  // YAML splits `[quantiles(0.5, 0.9)]` at the comma, so join the items and split outside parentheses.
+  // YAML splits `[quantiles(0.5, 0.9)]` at the comma, so join the items and split outside
+  // parentheses.
   const outputs =
     textsOf(entry, "outputs")
       .join()
@@ -284,7 +293,10 @@ function recordOf(entry: Fields): string {
   return `${name}:${textOf(entry["interval"])}${parts.join("")}_\${output}`;
 }
 
-/** Converts `by` and `without`. In vmagent an empty `by` means no grouping: each series stays separate. */
+/**
+ * Converts `by` and `without`. In vmagent an empty `by` means no grouping: each series stays
+ * separate.
+ */
 function groupingOf(
   entry: Fields,
   dropped: readonly string[],
@@ -301,7 +313,8 @@ function groupingOf(
 
 /**
  * Picks the `replicaLabel` from the dropped input labels. vmagent treats series that differ only in
- * dropped labels as one series, which matters only for deduplication and for outputs such as `total`.
+ * dropped labels as one series, which matters only for deduplication and for outputs such as
+ * `total`.
  */
 function replicaLabelOf(
   dropped: readonly string[],

@@ -121,8 +121,8 @@ function ruleText(suggestion: Suggestion): string {
 }
 
 /**
- * Formats lines as YAML comments. Line breaks are replaced, so that a title or selector cannot end the
- * comment.
+ * Formats lines as YAML comments. Line breaks are replaced, so that a title or selector cannot end
+ * the comment.
  */
 export function comment(lines: readonly string[], indent = ""): string {
   return lines

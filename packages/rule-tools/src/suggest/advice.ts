@@ -18,7 +18,9 @@ export interface SuggestInput {
   readonly ruleNames?: ReadonlySet<string>;
   /** The timing of samples, keyed by metric name. @default none is known */
   readonly cadences?: ReadonlyMap<string, readonly Cadence[]>;
-  /** The timing of the stored rules' output series, keyed by metric name. @default there are none */
+  /**
+   * The timing of the stored rules' output series, keyed by metric name. @default there are none
+   */
   readonly streams?: ReadonlyMap<string, readonly Stream[]>;
   /** Called before each metric in the longer steps, with the number that the step has finished. */
   readonly onCompared?: (metrics: number) => void;
@@ -27,7 +29,10 @@ export interface SuggestInput {
 export interface SuggestOptions {
   /** The longest interval that a suggested rule may have. */
   readonly intervalMillis: number;
-  /** The scrape interval: the shortest interval that a rule may have, and the basis of `$__rate_interval`. */
+  /**
+   * The scrape interval: the shortest interval that a rule may have, and the basis of
+   * `$__rate_interval`.
+   */
   readonly scrapeIntervalMillis: number;
   /** The aggregator's default lateness. */
   readonly latenessMillis: number;
@@ -38,13 +43,16 @@ export interface SuggestOptions {
   /** The fewest series that a rule must save to be suggested. */
   readonly leastSaving: number;
   /**
-   * Whether to suggest removing labels such as `pod` and `instance` from counters and histograms that no expression
-   * reads.
+   * Whether to suggest removing labels such as `pod` and `instance` from counters and histograms
+   * that no expression reads.
    */
   readonly aggregatesUnread: boolean;
   /** Whether to suggest dropping the metrics that no expression reads. @default false */
   readonly dropsUnread?: boolean | undefined;
-  /** The selector by which the table was filled. Suggested rules are restricted to it. @default all series */
+  /**
+   * The selector by which the table was filled. Suggested rules are restricted to it.
+   * @default all series
+   */
   readonly scope?: SeriesSelector | undefined;
 }
 
@@ -57,7 +65,9 @@ export interface Suggestion {
   readonly names: readonly string[];
   /** The locations of the expressions that read the metric. */
   readonly readBy: readonly string[];
-  /** The expressions that the rule changes, but that may not prevent it, each as `place: why not`. */
+  /**
+   * The expressions that the rule changes, but that may not prevent it, each as `place: why not`.
+   */
   readonly changes?: readonly string[];
   /** The reason why the rule's interval is shorter than the longest allowed. */
   readonly intervalReason?: string;
@@ -76,7 +86,9 @@ export interface LeftAlone {
   readonly names?: readonly string[];
 }
 
-/** The suggested rules, greatest saving first, and the metrics without a rule, most series first. */
+/**
+ * The suggested rules, greatest saving first, and the metrics without a rule, most series first.
+ */
 export interface Advice {
   readonly suggestions: readonly Suggestion[];
   readonly leftAlone: readonly LeftAlone[];
@@ -137,7 +149,10 @@ export interface Blocker {
   readonly expression: string;
   /** Why the expression prevents the saving. */
   readonly reason: string;
-  /** The way around the expression. If none is known, `savedSeries` holds once the expression is deleted. */
+  /**
+   * The way around the expression. If none is known, `savedSeries` holds once the expression is
+   * deleted.
+   */
   readonly rewrite?: Rewrite;
 }
 

@@ -1,6 +1,7 @@
 /**
- * Finds the single expressions that prevent a large saving, by advising on a metric as if one of its
- * readers were gone. Then it tries rewrites, and keeps the first that passes the checks of a suggestion:
+ * Finds the single expressions that prevent a large saving, by advising on a metric as if one of
+ * its readers were gone. Then it tries rewrites, and keeps the first that passes the checks of a
+ * suggestion:
  *
  * 1. The expression reads a small recorded copy of the metric, and keeps its value.
  * 2. It gets a range that holds enough results.
@@ -44,9 +45,14 @@ export function candidatesOf(all: readonly Advised[]): readonly Candidate[] {
   });
 }
 
-/** A saving is large if it is at least this share of all series, and a third of what its metric has left. */
+/**
+ * A saving is large if it is at least this share of all series, and a third of what its metric has
+ * left.
+ */
 const leastShareOfAll = 0.01;
-/** The most expressions of one metric that are tried. Each costs a pass over the metric's series. */
+/**
+ * The most expressions of one metric that are tried. Each costs a pass over the metric's series.
+ */
 const maxSuspects = 6;
 const maxBlockers = 10;
 
@@ -78,7 +84,9 @@ function bySaving(one: Blocker, other: Blocker): number {
   return other.savedSeries - one.savedSeries;
 }
 
-/** The expressions that alone need some label or way of merging, or that the metric's verdict names. */
+/**
+ * The expressions that alone need some label or way of merging, or that the metric's verdict names.
+ */
 function suspectsOf({ family, readers, verdict }: Advised): readonly PlacedExpression[] {
   const named = readers.filter(({ place }) => "objector" in verdict && verdict.objector === place);
   const merges = [...new Set(readers.map(({ use }) => use.merge))];
@@ -197,7 +205,9 @@ class BlockerSearch {
     }
   }
 
-  /** The trial in which the expression reads a copy of the metric that has only the labels it needs. */
+  /**
+   * The trial in which the expression reads a copy of the metric that has only the labels it needs.
+   */
   *#recorded(
     expression: PlacedExpression,
     own: readonly Reader[],
@@ -238,7 +248,9 @@ class BlockerSearch {
     yield { rewrite: { expression: text, effect, rule }, draft, judged: expression };
   }
 
-  /** Drafts the metric's rule for other readers; undefined if there is none, or it saves too little. */
+  /**
+   * Drafts the metric's rule for other readers; undefined if there is none, or it saves too little.
+   */
   #draftFor(
     readers: readonly Reader[],
     family: Family = this.#around.family,

@@ -1,10 +1,10 @@
 /**
  * Finds the metrics and labels that account for the most series.
  *
- * Removing one label often saves nothing, because other labels distinguish the same series: `instance`
- * does so as well as `pod`, and both determine `node`. So for each label, the search finds the labels
- * that must be removed with it. It tries to keep the others one by one, those with few values first,
- * unless the kept labels would then determine the label:
+ * Removing one label often saves nothing, because other labels distinguish the same series:
+ * `instance` does so as well as `pod`, and both determine `node`. So for each label, the search
+ * finds the labels that must be removed with it. It tries to keep the others one by one, those with
+ * few values first, unless the kept labels would then determine the label:
  *
  * ```text
  * pod    keeps code, node    removes instance, pod
@@ -26,7 +26,10 @@ export interface MetricCost {
   readonly removals: readonly Removal[];
 }
 
-/** The number of series that remain, and that are saved, if a metric is aggregated without some labels. */
+/**
+ * The number of series that remain, and that are saved, if a metric is aggregated without some
+ * labels.
+ */
 export interface Removal {
   readonly without: readonly string[];
   readonly series: number;
@@ -34,13 +37,13 @@ export interface Removal {
 }
 
 /**
- * The most labels searched, since the time is quadratic. Beyond it, the labels with the fewest values
- * are kept.
+ * The most labels searched, since the time is quadratic. Beyond it, the labels with the fewest
+ * values are kept.
  */
 const searchedLabelsMax = 24;
 /**
- * A label that adds less than 5 % more series counts as determined by the others: two pods may share an
- * address.
+ * A label that adds less than 5 % more series counts as determined by the others: two pods may
+ * share an address.
  */
 const leastSeriesFactor = 1.05;
 
@@ -65,7 +68,10 @@ export function* costliestMetrics(table: SeriesTable, count: number): Generator<
   }
 }
 
-/** Finds the sets of labels worth removing. @param labels - Sorted by number of values, highest first. */
+/**
+ * Finds the sets of labels worth removing.
+ * @param labels - Sorted by number of values, highest first.
+ */
 function removalsOf(series: MetricSeries, labels: readonly string[]): readonly Removal[] {
   const varying = series.labelsWithin({ firsts: new Int32Array(series.count), count: 1 });
   // Never remove `le` or `quantile`, because different buckets or quantiles cannot be merged.

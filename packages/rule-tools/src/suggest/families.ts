@@ -3,13 +3,16 @@ import type { FamilyTypes, Role } from "../family-types.ts";
 import type { MetricSeries } from "./metric-series.ts";
 import type { SeriesTable } from "./series-table.ts";
 
-/** The metrics that one rule must treat alike: the parts of a histogram or summary, or a single metric. */
+/**
+ * The metrics that one rule must treat alike: the parts of a histogram or summary, or a single
+ * metric.
+ */
 export interface Family {
   readonly name: string;
   readonly members: readonly MetricSeries[];
   /**
-   * The family's type, where `events` is a StatsD timer or set; undefined if neither metadata nor labels
-   * show it.
+   * The family's type, where `events` is a StatsD timer or set; undefined if neither metadata nor
+   * labels show it.
    */
   readonly role: Role | "events" | undefined;
   /** The number of series in all members together. */
@@ -28,7 +31,10 @@ export function valuesOf({ members }: Pick<Family, "members">, label: string): r
   return [...new Set(all)];
 }
 
-/** Groups the metrics of a table into families, such as a histogram's `_bucket`, `_sum` and `_count`. */
+/**
+ * Groups the metrics of a table into families, such as a histogram's `_bucket`, `_sum` and
+ * `_count`.
+ */
 export function familiesOf({ metrics }: SeriesTable, types: FamilyTypes): readonly Family[] {
   const families = new Map<string, Family>();
   for (const series of metrics.values()) {

@@ -1,6 +1,6 @@
 /**
- * Finds, for one metric, the rule that saves the most series without changing any known expression's
- * value in hindsight.
+ * Finds, for one metric, the rule that saves the most series without changing any known
+ * expression's value in hindsight.
  *
  * 1. The labels that no expression needs are candidates for removal.
  * 2. Only candidates that vary among the merged series are removed, since keeping the others costs
@@ -52,15 +52,22 @@ type Method = Pick<Replacement, "output" | "over">;
 
 /** The smallest share of a metric's series that a rule must save to be worth losing labels. */
 const leastShare = 0.2;
-/** The intervals to try. All divide an hour, so that the windows of different rules often begin together. */
+/**
+ * The intervals to try. All divide an hour, so that the windows of different rules often begin
+ * together.
+ */
 const usualIntervalsMillis = [120, 60, 30, 20, 15, 10, 5, 2, 1].map((seconds) => seconds * 1_000);
 /** Matches the labels that usually identify a process or machine, such as `instance` and `pod`. */
 export const processLabel: RegExp =
   /^(?:(?:exported|kubernetes|k8s|service)[_.])?(?:instance|pod|node|host|container_id)(?:[_.]?(?:name|id|uid|ip))?$/;
 
-/** Matches the metrics that Prometheus itself makes for each target or alert. They never get a rule. */
+/**
+ * Matches the metrics that Prometheus itself makes for each target or alert. They never get a rule.
+ */
 export const prometheusMetric: RegExp = /^(?:up|scrape_\w+|ALERTS\w*)$/;
-/** Matches the metrics by which exporters say whether their target works. They are never dropped. */
+/**
+ * Matches the metrics by which exporters say whether their target works. They are never dropped.
+ */
 const healthMetric = /^(?:\w+_up|probe_success)$/;
 
 const fewerBuckets =
@@ -77,7 +84,10 @@ const unfitRoles: Readonly<Partial<Record<NonNullable<Family["role"]>, string>>>
   "gauge-histogram": "it is a gauge histogram",
 };
 
-/** Finds a metric's rule, or the reason why it gets none. @param readers - The selectors that read it. */
+/**
+ * Finds a metric's rule, or the reason why it gets none.
+ * @param readers - The selectors that read it.
+ */
 export function adviseOn(
   family: Family,
   readers: readonly Reader[],
@@ -204,8 +214,8 @@ function typeOf(
 }
 
 /**
- * Returns the labels to remove, the number of series that then remain, and the labels that no option
- * protects.
+ * Returns the labels to remove, the number of series that then remain, and the labels that no
+ * option protects.
  */
 function removalOf(
   { members, matchers = [], fold }: Family,
@@ -217,12 +227,12 @@ function removalOf(
   readonly count: number;
   readonly free: readonly string[];
 } {
-  // Keep the labels that the scope matches on; otherwise outputs could collide with series outside the
-  // scope.
+  // Keep the labels that the scope matches on; otherwise outputs could collide with series outside
+  // the scope.
   const unfolded = matchers.filter(({ label }) => label !== fold?.label);
   const scoped = [...(scope?.alternatives.flat() ?? []), ...unfolded].map(({ label }) => label);
-  // Keep the labels of HA pairs, so that the receiver can deduplicate. Summing both replicas doubles the
-  // value.
+  // Keep the labels of HA pairs, so that the receiver can deduplicate. Summing both replicas
+  // doubles the value.
   const pair = [
     "replica",
     "prometheus_replica",
@@ -264,8 +274,8 @@ function whySavesLittle(
 }
 
 /**
- * Explains why a metric gets no rule. If expressions prevent one, names the one whose labels have the most
- * combinations of values.
+ * Explains why a metric gets no rule. If expressions prevent one, names the one whose labels have
+ * the most combinations of values.
  */
 function refusalOf(
   { members, count }: Family,
@@ -322,8 +332,8 @@ function search(
 }
 
 /**
- * Chooses the rule's output. A metric name can have only one, so the first expression that uses values
- * decides.
+ * Chooses the rule's output. A metric name can have only one, so the first expression that uses
+ * values decides.
  */
 function methodOf({ role }: Family, readers: readonly Reader[], type: Replacement["type"]): Method {
   const use = readers.find((each) => each.use.merge !== "presence")?.use;
@@ -367,8 +377,8 @@ export function ruleOf(
   options: SuggestOptions,
 ): AggregationDefinition {
   const aggregate = aggregateOf(replacement);
-  // Set the type unless the name implies it: until metadata arrives, the aggregator guesses from the
-  // name.
+  // Set the type unless the name implies it: until metadata arrives, the aggregator guesses from
+  // the name.
   const isAsNamed = family.members.every(
     ({ name }) => /_(?:total|sum|count|bucket)$/.test(name) === (replacement.type === "counter"),
   );

@@ -1,4 +1,6 @@
-/** Finds the labels whose values contain ids, such as `path="/users/4711"`, and what those ids cost. */
+/**
+ * Finds the labels whose values contain ids, such as `path="/users/4711"`, and what those ids cost.
+ */
 import { hasLabel } from "../expressions/label-set.ts";
 import type { IdLabel } from "./advice.ts";
 import type { Family } from "./families.ts";
@@ -6,7 +8,9 @@ import { isWorthSaving, labelsOf, processLabel } from "./family-rule.ts";
 import { refine } from "./partition.ts";
 import type { Reader } from "./readers.ts";
 
-/** Matches a UUID, a long hexadecimal or decimal number, and a number that is a segment of a path. */
+/**
+ * Matches a UUID, a long hexadecimal or decimal number, and a number that is a segment of a path.
+ */
 const id =
   /\b(?:[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}|[\da-f]{16,}|\d{6,})\b|(?<=\/)\d+(?=[/?]|$)/gi;
 

@@ -36,7 +36,9 @@ export interface IntervalSettings extends Omit<DelaySettings, "streamsOf"> {
   readonly stored: ReadonlyMap<string, readonly Stream[]>;
 }
 
-/** Returns the choice for each candidate, and the verdicts on the rules of Prometheus under them. */
+/**
+ * Returns the choice for each candidate, and the verdicts on the rules of Prometheus under them.
+ */
 export function chooseIntervals(
   candidates: readonly Candidate[],
   check: DelayCheck,

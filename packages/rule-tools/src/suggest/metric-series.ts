@@ -9,8 +9,8 @@ export interface Pairs {
 }
 
 /**
- * The series of one metric. Each series is a row with the numbers of its label-value pairs, in label
- * order.
+ * The series of one metric. Each series is a row with the numbers of its label-value pairs, in
+ * label order.
  */
 export class MetricSeries {
   readonly name: string;
@@ -35,7 +35,9 @@ export class MetricSeries {
     if (type !== undefined) this.statedTypes.add(type);
   }
 
-  /** Returns the number of distinct values of each label. A missing label does not count as a value. */
+  /**
+   * Returns the number of distinct values of each label. A missing label does not count as a value.
+   */
   labels(): ReadonlyMap<string, number> {
     if (this.#labels !== undefined) return this.#labels;
     const counts = new Map<string, number>();
@@ -51,8 +53,8 @@ export class MetricSeries {
   }
 
   /**
-   * Returns a number for each series that identifies its value of `label`; -1 if the series lacks the
-   * label.
+   * Returns a number for each series that identifies its value of `label`; -1 if the series lacks
+   * the label.
    */
   column(label: string): Int32Array {
     const column = new Int32Array(this.count).fill(-1);
@@ -94,7 +96,9 @@ export class MetricSeries {
     );
   }
 
-  /** Returns the labels that vary within a group. Any other label can be kept without adding series. */
+  /**
+   * Returns the labels that vary within a group. Any other label can be kept without adding series.
+   */
   labelsWithin({ firsts }: Partition): ReadonlySet<string> {
     const labels = new Set<string>();
     const { cells, ends } = this.#rows.unpack(() => true);

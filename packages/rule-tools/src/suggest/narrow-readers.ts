@@ -1,8 +1,9 @@
 /**
  * Keeps a reader of some series from preventing a rule for the others.
  *
- * If one panel needs the pods of `orders{job="mail"}`, the rule becomes one for `orders{job!="mail"}`. Since the
- * rule's selector excludes the panel's, the panel also keeps its value for series that appear later.
+ * If one panel needs the pods of `orders{job="mail"}`, the rule becomes one for
+ * `orders{job!="mail"}`. Since the rule's selector excludes the panel's, the panel also keeps its
+ * value for series that appear later.
  */
 import type { LabelMatcher } from "@quorate/rules";
 import { whyValueChanges } from "../expressions/replacement.ts";
@@ -38,7 +39,8 @@ export function splitByNarrowReaders(
 ): readonly Advised[] {
   const { family, readers, verdict } = whole;
   const left = seriesLeft(family, verdict);
-  // Whoever selects one pod will select another later. A label that no input has is added after the aggregator.
+  // Whoever selects one pod will select another later. A label that no input has is added after the
+  // aggregator.
   const usableOf = ({ use }: Reader): readonly LabelMatcher[] =>
     narrowingMatchers(use).filter(
       ({ label }) => label !== "le" && !processLabel.test(label) && input.table.hasLabel(label),
@@ -64,7 +66,10 @@ export function splitByNarrowReaders(
   return isWorthSaving(left, left - after, options.leastSaving) ? parts : [whole];
 }
 
-/** Whether the rule for the other readers would change this one, even if it kept the labels that it selects by. */
+/**
+ * Whether the rule for the other readers would change this one, even if it kept the labels that it
+ * selects by.
+ */
 function isDemanding({ use }: Reader, verdict: Verdict): boolean {
   if (!("replacement" in verdict)) return true;
   const { replacement, intervalsMillis } = verdict;
@@ -75,7 +80,9 @@ function isDemanding({ use }: Reader, verdict: Verdict): boolean {
   return whyValueChanges(use, { ...replacement, removedLabels, intervalMillis }) !== undefined;
 }
 
-/** Returns a function that says which share of its label's values in the family a matcher accepts. */
+/**
+ * Returns a function that says which share of its label's values in the family a matcher accepts.
+ */
 function sharesIn(family: Family): (matcher: LabelMatcher) => number {
   const known = new Map<string, readonly string[]>();
   return (matcher) => {

@@ -6,7 +6,10 @@ export interface Partition {
   readonly count: number;
 }
 
-/** Groups equal rows with a hash table. `isSame` decides, so hash collisions do not affect the result. */
+/**
+ * Groups equal rows with a hash table. `isSame` decides, so hash collisions do not affect the
+ * result.
+ */
 export function partition(
   rowCount: number,
   hashOf: (row: number) => number,

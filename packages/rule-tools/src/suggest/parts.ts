@@ -1,6 +1,6 @@
 /**
- * Splits a metric by the values of one label, so that some of its series do not decide for all others.
- * The last part excludes the others by name, and so also gets the values that appear later.
+ * Splits a metric by the values of one label, so that some of its series do not decide for all
+ * others. The last part excludes the others by name, and so also gets the values that appear later.
  */
 import { LabelMatcher } from "@quorate/rules";
 import { routeOf } from "@quorate/rules/internal";

@@ -1,8 +1,9 @@
 /**
  * Finds the readers that cost the most saving.
  *
- * A reader's cost for a metric is the series that would remain if it were the only reader, less those that
- * would remain with the least demanding one. Two readers that need the same series so both show the cost.
+ * A reader's cost for a metric is the series that would remain if it were the only reader, less
+ * those that would remain with the least demanding one. Two readers that need the same series so
+ * both show the cost.
  */
 import { readerNameOf } from "../expressions/policy.ts";
 import type { CostlyReader, SuggestOptions } from "./advice.ts";
@@ -12,7 +13,10 @@ import { hasLabel } from "../expressions/label-set.ts";
 import type { Reader } from "./readers.ts";
 
 const maxCostlyReaders = 10;
-/** The most different demands of one metric that are tried. Each costs a pass over the metric's series. */
+/**
+ * The most different demands of one metric that are tried. Each costs a pass over the metric's
+ * series.
+ */
 const maxDemands = 24;
 
 /** Returns the costliest readers first. */

@@ -72,7 +72,10 @@ export class Readers {
     this.count = [...analyses.values()].filter((each) => "uses" in each).length;
   }
 
-  /** Returns the selectors that accept a metric name and may prevent a rule. Their other matchers are not applied. */
+  /**
+   * Returns the selectors that accept a metric name and may prevent a rule. Their other matchers
+   * are not applied.
+   */
   of(name: string): readonly Reader[] {
     return this.#accepting(name).filter(({ waiver }) => waiver === undefined);
   }
@@ -82,7 +85,10 @@ export class Readers {
     return this.#accepting(name).filter(({ waiver }) => waiver !== undefined);
   }
 
-  /** Returns the places of what cannot be read and mentions a metric. They protect it from every rule. */
+  /**
+   * Returns the places of what cannot be read and mentions a metric. They protect it from every
+   * rule.
+   */
   mentioning(name: string): readonly string[] {
     return this.#unparsed.flatMap(({ place, words }) => (mentions(words, name) ? place : []));
   }

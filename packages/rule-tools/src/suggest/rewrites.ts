@@ -1,4 +1,7 @@
-/** Rewrites the text of a PromQL expression, and leaves its Grafana variables and its layout as they are. */
+/**
+ * Rewrites the text of a PromQL expression, and leaves its Grafana variables and its layout as they
+ * are.
+ */
 import { childrenOf, Syntax, type SyntaxNode } from "../expressions/syntax.ts";
 import { analyzeExpression } from "../expressions/uses.ts";
 import {
@@ -21,8 +24,8 @@ export function withSuffix(expression: string, names: readonly string[], suffix:
 
 /**
  * Merges the series of these metrics over some labels, where the expression reads them one by one:
- * `rate(x[5m]) > 1` becomes `sum without (pod) (rate(x[5m])) > 1`. An aggregation that is there already
- * loses the labels instead: `sum by (job, pod)` becomes `sum by (job)`.
+ * `rate(x[5m]) > 1` becomes `sum without (pod) (rate(x[5m])) > 1`. An aggregation that is there
+ * already loses the labels instead: `sum by (job, pod)` becomes `sum by (job)`.
  */
 export function mergedOver(
   expression: string,
@@ -61,7 +64,9 @@ export function withRange(expression: string, names: readonly string[], range: s
   });
 }
 
-/** Adds a matcher of unknown value for each label to all selectors, as Grafana's ad hoc filters do. */
+/**
+ * Adds a matcher of unknown value for each label to all selectors, as Grafana's ad hoc filters do.
+ */
 export function withFilters(expression: string, labels: readonly string[]): string {
   if (labels.length === 0 || "problem" in analyzeExpression(expression)) return expression;
   const matchers = labels
@@ -76,7 +81,10 @@ export function withFilters(expression: string, labels: readonly string[]): stri
   });
 }
 
-/** Applies the edits that `editsOf` returns for each selector, or for those with one of the metric names. */
+/**
+ * Applies the edits that `editsOf` returns for each selector, or for those with one of the metric
+ * names.
+ */
 function edited(
   expression: string,
   names: readonly string[] | undefined,

@@ -3,8 +3,8 @@ import { detached, nameLabel } from "../labels.ts";
 import { MetricSeries, type Pairs } from "./metric-series.ts";
 
 /**
- * A compact table of distinct series, grouped by metric name. Each label-value pair is stored once and
- * numbered, so a series takes one or two bytes per label.
+ * A compact table of distinct series, grouped by metric name. Each label-value pair is stored once
+ * and numbered, so a series takes one or two bytes per label.
  */
 export class SeriesTable {
   readonly #metrics = new Map<string, MetricSeries>();

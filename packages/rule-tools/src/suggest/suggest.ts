@@ -1,12 +1,14 @@
 /**
  * Suggests the rules that save the most series without changing any known expression's value.
  *
- * 1. `family-rule.ts` drafts a rule for each metric, with the intervals that keep all values in hindsight.
+ * 1. `family-rule.ts` drafts a rule for each metric, with the intervals that keep all values in
+ *    hindsight.
  * 2. `intervals.ts` chooses the longest of them at which alerts and recording rules stay true live.
- * 3. If some jobs, or the readers of only some series, prevent a rule, the metric is split (`parts.ts`,
- *    `narrow-readers.ts`), and each part goes through 1 and 2. So does each route of a label with
- *    ids (`route-parts.ts`).
- * 4. `blockers.ts` and `reader-costs.ts` find who prevents a large saving, and `ids.ts` finds ids in values.
+ * 3. If some jobs, or the readers of only some series, prevent a rule, the metric is split
+ *    (`parts.ts`, `narrow-readers.ts`), and each part goes through 1 and 2. So does each route of a
+ *    label with ids (`route-parts.ts`).
+ * 4. `blockers.ts` and `reader-costs.ts` find who prevents a large saving, and `ids.ts` finds ids
+ *    in values.
  */
 import { compareUtf8 } from "@quorate/encoding";
 import { type AggregationDefinition, formatSelector, type LabelMatcher } from "@quorate/rules";
@@ -120,7 +122,10 @@ export function suggestRules(given: SuggestInput, options: SuggestOptions): Advi
   };
 }
 
-/** The readers with a waiver that select some of a family's series, and whose value its rule changes. */
+/**
+ * The readers with a waiver that select some of a family's series, and whose value its rule
+ * changes.
+ */
 function changesOf(
   family: Family,
   replacement: Replacement | undefined,
@@ -148,8 +153,8 @@ function changesOf(
 }
 
 /**
- * Advises on some jobs apart: on Quorate's own if they would lose `instance`, and on slow ones if the
- * metric gets no rule with them.
+ * Advises on some jobs apart: on Quorate's own if they would lose `instance`, and on slow ones if
+ * the metric gets no rule with them.
  */
 function splitIfNeeded(
   whole: Advised,
@@ -174,7 +179,10 @@ function splitIfNeeded(
   return isBetter ? parts : [whole];
 }
 
-/** Lists the families, the largest first. Unread buckets that may be dropped are a family of their own. */
+/**
+ * Lists the families, the largest first. Unread buckets that may be dropped are a family of their
+ * own.
+ */
 function familiesToAdvise(
   input: SuggestInput,
   { dropsUnread = false, leastSaving }: SuggestOptions,

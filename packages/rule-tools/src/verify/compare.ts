@@ -1,8 +1,10 @@
 /**
- * Compares what one query returned on raw and on aggregated data. It knows neither PromQL nor rules.
+ * Compares what one query returned on raw and on aggregated data. It knows neither PromQL nor
+ * rules.
  *
- * Results trail the raw data by up to a window and a scrape interval. They can also lead it, since an event
- * leaves a range together with the older result before it. So the allowance for delay goes both ways.
+ * Results trail the raw data by up to a window and a scrape interval. They can also lead it, since
+ * an event leaves a range together with the older result before it. So the allowance for delay goes
+ * both ways.
  */
 import { nameLabel } from "../labels.ts";
 
@@ -39,11 +41,16 @@ export interface Difference {
   readonly fromMillis: number;
   readonly toMillis: number;
   readonly durationMillis: number;
-  /** The worst time and the closest values then, or the means if only those differ. A side that has no value is undefined. */
+  /**
+   * The worst time and the closest values then, or the means if only those differ. A side that has
+   * no value is undefined.
+   */
   readonly atMillis: number;
   readonly raw: number | undefined;
   readonly aggregated: number | undefined;
-  /** The distance of these values as a share of the larger: 0.5 if one is doubled, and 1 at most. */
+  /**
+   * The distance of these values as a share of the larger: 0.5 if one is doubled, and 1 at most.
+   */
   readonly share: number;
 }
 
@@ -75,10 +82,10 @@ interface AlertComparison {
 }
 
 /**
- * Fewer samples make a burst look shorter and higher: one event in `rate(x[5m])` is 1/285 with samples
- * 15 s apart, and 1/240 with a minute. So a curve may miss the other side's value by this share of
- * its own movement within `movementDelays` delays, and by three times as much if the means over
- * that time agree. A steady curve earns nothing.
+ * Fewer samples make a burst look shorter and higher: one event in `rate(x[5m])` is 1/285 with
+ * samples 15 s apart, and 1/240 with a minute. So a curve may miss the other side's value by this
+ * share of its own movement within `movementDelays` delays, and by three times as much if the means
+ * over that time agree. A steady curve earns nothing.
  */
 const movementShare = 0.25;
 const movementDelays = 4;
@@ -222,9 +229,9 @@ export function weightOf({ share, durationMillis }: Difference): number {
 }
 
 /**
- * Finds when an alert fires on each side, and matches episodes that overlap within the delay. A side nearly
- * fires if it would with the threshold moved by the tolerance, or, beside an episode that is shorter than
- * the delay, with `for` shortened by the delay.
+ * Finds when an alert fires on each side, and matches episodes that overlap within the delay. A
+ * side nearly fires if it would with the threshold moved by the tolerance, or, beside an episode
+ * that is shorter than the delay, with `for` shortened by the delay.
  *
  * @param sides - The responses to the alert's whole expression.
  */
@@ -263,7 +270,10 @@ export function compareAlerts(
   return { verdict, both, rawOnly: only.raw, aggregatedOnly: only.aggregated, near };
 }
 
-/** A jagged curve's range also holds wrong values. So its mean is compared, if chance cannot explain that. */
+/**
+ * A jagged curve's range also holds wrong values. So its mean is compared, if chance cannot explain
+ * that.
+ */
 function biasOf(
   raw: Float64Array,
   result: Float64Array,
@@ -280,8 +290,9 @@ function biasOf(
 }
 
 /**
- * The means of both sides over some steps, with the raw side shifted so that they are closest. The standard
- * error of their distance counts the steps of one delay as one observation, and is infinite with too few.
+ * The means of both sides over some steps, with the raw side shifted so that they are closest. The
+ * standard error of their distance counts the steps of one delay as one observation, and is
+ * infinite with too few.
  */
 function closestMeans(
   raw: Float64Array,
@@ -330,7 +341,9 @@ function loosened(curves: readonly Curve[], threshold: Threshold, tolerance: num
   return curves.map((each) => ({ ...each, points: each.points.filter(([, y]) => passes(y)) }));
 }
 
-/** An alert's episodes by their labels. As in Prometheus, these do not include the metric's name. */
+/**
+ * An alert's episodes by their labels. As in Prometheus, these do not include the metric's name.
+ */
 function episodesOf(
   curves: readonly Curve[],
   forMillis: number,
@@ -352,7 +365,9 @@ function episodesOf(
   return all;
 }
 
-/** The extremes of some values, which are NaN if there are none, and whether a step has no value. */
+/**
+ * The extremes of some values, which are NaN if there are none, and whether a step has no value.
+ */
 interface Span {
   least: number;
   most: number;

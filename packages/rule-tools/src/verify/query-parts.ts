@@ -25,7 +25,8 @@ const setOperators = new Set(["and", "or", "unless"]);
  * Finds the operands of an alert's comparisons, through parentheses, `and`, `or` and `unless`.
  *
  * A comparison inside an aggregation, as in `max(x > 5)`, is left alone: its operand has labels
- * that the alert may not need. So is the rest of `a > 1 and b`, where only the presence of `b` counts.
+ * that the alert may not need. So is the rest of `a > 1 and b`, where only the presence of `b`
+ * counts.
  */
 export function operandsOf(query: string): Operands {
   const parsed = parseExpression(query);
@@ -80,7 +81,9 @@ export function narrowed(
   return withMatcher(query, label, "=~", [...values.map(literalPattern), ""].join("|"));
 }
 
-/** Whether a panel's query only groups by a label, so that a rule may fold its paths into routes. */
+/**
+ * Whether a panel's query only groups by a label, so that a rule may fold its paths into routes.
+ */
 export function allowsFolding(query: string, label: string): boolean {
   const parsed = parseExpression(query);
   if ("problem" in parsed) return false;
@@ -145,7 +148,9 @@ export function withoutLabels(query: string, labels: readonly Tag[]): string | u
   return text;
 }
 
-/** A selector, or the call around it if that needs the selector itself, as `rate` and `absent` do. */
+/**
+ * A selector, or the call around it if that needs the selector itself, as `rate` and `absent` do.
+ */
 function instantNodeOf(syntax: Syntax, selector: SyntaxNode): SyntaxNode {
   const isRange = selector.parent?.name === "MatrixSelector";
   const call = (isRange ? selector.parent : selector)?.parent?.parent;

@@ -1,4 +1,7 @@
-/** Turns a reader's expression into queries. It works on the text, so it also serves what we cannot parse. */
+/**
+ * Turns a reader's expression into queries. It works on the text, so it also serves what we cannot
+ * parse.
+ */
 import type { PlacedExpression } from "../expressions/find-expressions.ts";
 import { durationOf, type Timing } from "../expressions/uses.ts";
 import * as variables from "../expressions/variables.ts";
@@ -16,8 +19,8 @@ const openSubqueries = new RegExp(String.raw`${quoted}|(:\s*\])`, "g");
 const dashboardRangeMillis = 300_000;
 
 /**
- * Fills in Grafana's variables, except those of matchers: see {@link withChoices}. An outermost `topk` gets
- * all its candidates, since noise decides among those that are close.
+ * Fills in Grafana's variables, except those of matchers: see {@link withChoices}. An outermost
+ * `topk` gets all its candidates, since noise decides among those that are close.
  *
  * @param subqueryStep - The step of a subquery that names none. Each server would take its own.
  * @returns Undefined if a variable remains whose value only Grafana knows.
@@ -105,7 +108,10 @@ export function lookbackOf(query: string): number {
   return longest(/\[\s*(\w+)\s*\]/g) + longest(/\[\s*(\w+)\s*:/g) + longest(/\boffset\s+(\w+)/gi);
 }
 
-/** Equal for a rule in a file and as Prometheus prints it, which moves `by`, sorts matchers and respells literals. */
+/**
+ * Equal for a rule in a file and as Prometheus prints it, which moves `by`, sorts matchers and
+ * respells literals.
+ */
 export function ruleKeyOf({ text, rule, timing, setAside = false }: PlacedExpression): string {
   const spell = (token: string): unknown =>
     /^[\d.]/.test(token) ? Number(token) || durationOf(token) : token.replace(/^['`]|['`]$/g, '"');

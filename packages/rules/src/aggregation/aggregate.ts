@@ -31,7 +31,9 @@ export interface Aggregate {
   readonly replicaLabel?: string;
   /** Of the samples of a series within each such interval, only the last counts. */
   readonly dedupMillis?: number;
-  /** Further results of one name go into an overflow series. Buckets of a histogram count as one. */
+  /**
+   * Further results of one name go into an overflow series. Buckets of a histogram count as one.
+   */
   readonly maxSeries?: number;
 }
 
@@ -87,7 +89,10 @@ export type Quantity =
   | { readonly type: "values" | "samples" }
   | { readonly type: RangeFunction; readonly rangeMillis: number };
 
-/** Outputs whose results can be merged into an overflow series, as {@link Aggregate.maxSeries} needs. */
+/**
+ * Outputs whose results can be merged into an overflow series, as {@link Aggregate.maxSeries}
+ * needs.
+ */
 export const mergeableOutputs: readonly AggregateOutput["type"][] = [
   "sum",
   "min",
@@ -103,7 +108,10 @@ export const mergeableOutputs: readonly AggregateOutput["type"][] = [
   "count_series",
 ];
 
-/** The label, with the value `true`, of the series that takes what is beyond {@link Aggregate.maxSeries}. */
+/**
+ * The label, with the value `true`, of the series that takes what is beyond
+ * {@link Aggregate.maxSeries}.
+ */
 export const overflowLabel = "quorate_overflow";
 
 /** The value of {@link Aggregate.record} that gives outputs the names of their input series. */

@@ -20,7 +20,10 @@ export class AggregationIndex {
   readonly versions: readonly AggregationVersion[];
   #byName: CandidateIndex<AggregationVersion> | undefined;
   #byLabels: CandidateIndex<AggregationVersion> | undefined;
-  /** The versions, first those that list their names. Aggregators store a hash that depends on this order. */
+  /**
+   * The versions, first those that list their names. Aggregators store a hash that depends on this
+   * order.
+   */
   readonly #ordered: readonly AggregationVersion[];
 
   constructor(versions: readonly AggregationVersion[]) {

@@ -53,7 +53,10 @@ export class LabelMatcher {
   }
 }
 
-/** What `re2js` knows each match to contain: with type 1 a text, with 2 all of `subs`, with 3 one of them. */
+/**
+ * What `re2js` knows each match to contain: with type 1 a text, with 2 all of `subs`, with 3 one of
+ * them.
+ */
 type Prefilter = { readonly type: number; readonly str: string; readonly subs: Prefilter[] };
 
 /** Lists of texts. Each match contains a text of every list. */

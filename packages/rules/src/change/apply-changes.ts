@@ -74,8 +74,8 @@ const budget: KindOfRule<BudgetDefinition, BudgetSnapshot> = {
  * Makes several changes as one: all have the same stamp and hold from the same instant on.
  *
  * Nothing is ever overwritten. Each change appends a version to its rule; a deletion appends one
- * that is tombstoned; adding a rule with the name of a deleted one appends to that. M3 does the same.
- * Names may be swapped: only what comes out must have each name once.
+ * that is tombstoned; adding a rule with the name of a deleted one appends to that. M3 does the
+ * same. Names may be swapped: only what comes out must have each name once.
  *
  * @throws {@link RuleChangeError} naming the rule.
  */

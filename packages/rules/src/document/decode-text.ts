@@ -29,7 +29,10 @@ export function findForeignLine(bytes: Uint8Array): number {
   }
 }
 
-/** The lines, from 1, that are indented with a tab; none unless the text is indented with spaces too. */
+/**
+ * The lines, from 1, that are indented with a tab; none unless the text is indented with spaces
+ * too.
+ */
 export function findMixedTabs(text: string): readonly number[] {
   const indents = text.split(/\r\n?|\n/).map((line) => /^[ \t]*(?=[^\s#])/.exec(line)?.[0] ?? "");
   if (!indents.some((indent) => indent.includes(" "))) return [];

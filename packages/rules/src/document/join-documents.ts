@@ -8,7 +8,9 @@ const fields = new Map([
   ["budgets", "budgets"],
 ] as const);
 
-/** Makes one document of several for the same namespace. Problems are found in the one they are of. */
+/**
+ * Makes one document of several for the same namespace. Problems are found in the one they are of.
+ */
 export function joinDocuments(documents: readonly ParsedRules[]): ParsedRules {
   const [first] = documents;
   if (first !== undefined && documents.length === 1) return first;

@@ -2,9 +2,9 @@ import { checkDepth, checkValues, SyntaxFailure } from "./limits.ts";
 import { type Tree, type TreeOffsets } from "./tree.ts";
 
 /**
- * Reads JSON to the same tree as the YAML parser would, in a fraction of its time: the bodies of the
- * rule API are read while other requests wait. `JSON.parse` alone keeps neither places nor numbers
- * as they were written.
+ * Reads JSON to the same tree as the YAML parser would, in a fraction of its time: the bodies of
+ * the rule API are read while other requests wait. `JSON.parse` alone keeps neither places nor
+ * numbers as they were written.
  *
  * @returns Undefined if the text is not JSON.
  * @throws {@link SyntaxFailure} past a limit, or for a key that is there twice.

@@ -43,7 +43,9 @@ export function mergeRules(previousText: string, rules: RuleDocument): string {
   return previousText.includes("\r\n") ? merged.replaceAll("\n", "\r\n") : merged;
 }
 
-/** Returns undefined if what comes out does not say what is wanted, as a changed anchor may cause. */
+/**
+ * Returns undefined if what comes out does not say what is wanted, as a changed anchor may cause.
+ */
 function merge(
   text: string,
   index: number,
@@ -143,8 +145,9 @@ function mergeEntry(
 }
 
 /**
- * Rules keep their order and are matched by id or name; new ones come last. The order of other items,
- * such as tags, means something: they come as they should, and those that were there bring their comments.
+ * Rules keep their order and are matched by id or name; new ones come last. The order of other
+ * items, such as tags, means something: they come as they should, and those that were there bring
+ * their comments.
  */
 function mergeItems(
   document: Document,

@@ -7,7 +7,9 @@ import { type Tree } from "./tree.ts";
 /** Takes what is wrong at a path. */
 export type Report = (path: string, message: string) => void;
 
-/** Reads an object key by key and reports all that is wrong with it, so that people see it at once. */
+/**
+ * Reads an object key by key and reports all that is wrong with it, so that people see it at once.
+ */
 export class ObjectReader {
   readonly path: string;
   readonly report: Report;

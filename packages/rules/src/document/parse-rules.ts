@@ -99,7 +99,9 @@ export function parseText<Value extends object>(
   return values;
 }
 
-/** Puts a tab among spaces before the problems, if it is at most so many lines from the first one. */
+/**
+ * Puts a tab among spaces before the problems, if it is at most so many lines from the first one.
+ */
 function withTabNamed(problems: RuleProblem[], text: string, maxLines: number): RuleProblem[] {
   const distanceOf = (line: number): number => Math.abs(line - (problems[0]?.line ?? 0));
   const [line] = findMixedTabs(text).toSorted((a, b) => distanceOf(a) - distanceOf(b));

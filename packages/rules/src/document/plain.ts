@@ -8,7 +8,9 @@ export interface PlainObject {
 
 /** How rules are written. */
 export interface PlainOptions {
-  /** Whether to include the ids of the stored rules, so that a rule can be renamed. @default false */
+  /**
+   * Whether to include the ids of the stored rules, so that a rule can be renamed. @default false
+   */
   readonly ids?: boolean;
 }
 

@@ -9,8 +9,8 @@ import { diffRules, type DifferenceOf } from "./diff-rules.ts";
 
 /**
  * Finds the changes that make stored rules what a document says. Rules are matched by id if the
- * document has it, else by name; those that it does not have are deleted, but a kind of rule that it
- * leaves out altogether stays as it is.
+ * document has it, else by name; those that it does not have are deleted, but a kind of rule that
+ * it leaves out altogether stays as it is.
  *
  * @returns Nothing if the rules are as they should be.
  */

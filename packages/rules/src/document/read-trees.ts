@@ -9,7 +9,9 @@ import { TreeOffsets, type Tree } from "./tree.ts";
 /** One document of a text. */
 export interface TreeDocument {
   readonly tree: Tree;
-  /** Finds the place of a path such as `mappingRules[2].name`, or of the nearest thing around it. */
+  /**
+   * Finds the place of a path such as `mappingRules[2].name`, or of the nearest thing around it.
+   */
   readonly placeOf: (path: string) => Place;
 }
 

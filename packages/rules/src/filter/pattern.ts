@@ -73,8 +73,8 @@ type Body =
 /** Most characters that alternatives are written out to for an index. */
 const expandedMax = 100_000;
 /**
- * Written-out alternatives are at most this many times as long as the pattern: `{a,b}{c,d}…` doubles
- * with each part.
+ * Written-out alternatives are at most this many times as long as the pattern: `{a,b}{c,d}…`
+ * doubles with each part.
  */
 const expansionMax = 32;
 

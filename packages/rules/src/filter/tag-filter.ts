@@ -76,7 +76,8 @@ export function valueOf(tags: readonly Tag[], name: string): string | undefined 
  * Reads a filter as M3 does: `tag:pattern` pairs between blanks, a tag once, no escapes.
  *
  * @example
- *   parseFilter("name:http_* service:{web,api}").matches(parseMetric("http_requests{service=\"web\"}").tags);
+ *   parseFilter("name:http_*
+ *   service:{web,api}").matches(parseMetric("http_requests{service=\"web\"}").tags);
  *
  * @throws {@link FilterError} if it is no filter.
  */

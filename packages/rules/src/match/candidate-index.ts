@@ -4,7 +4,10 @@ import { FilterIndex, type IndexedClause } from "./filter-index.ts";
 
 type Conditions = readonly (LabelMatcher | IndexedClause)[];
 
-/** Rules out most of many selectors or patterns by the literal texts in them. The caller tries the rest. */
+/**
+ * Rules out most of many selectors or patterns by the literal texts in them. The caller tries the
+ * rest.
+ */
 export class CandidateIndex<Item> {
   readonly #filters: readonly { readonly item: Item }[];
   readonly #index: FilterIndex;

@@ -33,7 +33,9 @@ export interface ExplainedRule {
   readonly fromMillis: number;
   /** `future`: it is not in force yet. `tombstoned`: the rule is deleted. */
   readonly state: "live" | "tombstoned" | "future";
-  /** `almost`: all clauses hold but one. `differs`: more fail; only for rules that were asked for. */
+  /**
+   * `almost`: all clauses hold but one. `differs`: more fail; only for rules that were asked for.
+   */
   readonly outcome: "matches" | "almost" | "differs";
   readonly clauses: readonly CheckedClause[];
   /** What it gives the metric itself. */

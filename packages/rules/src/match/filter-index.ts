@@ -11,8 +11,8 @@
  * region:!eu                         has a region           nothing literal to look up
  * ```
  *
- * `http_requests{region="us",service="web"}` tries the first and the last, however many others ask for
- * other services.
+ * `http_requests{region="us",service="web"}` tries the first and the last, however many others ask
+ * for other services.
  */
 import type { Literals } from "../filter/pattern.ts";
 import type { Tag } from "../model.ts";

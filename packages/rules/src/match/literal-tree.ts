@@ -29,7 +29,10 @@ export class LiteralTree {
     node.items.push(item);
   }
 
-  /** Calls `visit` with the item of each text that `value` starts, or ends, with; of long texts, only 128 characters count. */
+  /**
+   * Calls `visit` with the item of each text that `value` starts, or ends, with; of long texts,
+   * only 128 characters count.
+   */
   visit(value: string, visit: (item: number) => void, skipped: number = 0): void {
     let node: Node | undefined = this.#root;
     for (let index = skipped; node !== undefined; index++) {

@@ -35,7 +35,9 @@ export interface Stage {
   readonly pipelines: readonly AppliedPipeline[];
 }
 
-/** The way of samples into the store. Without policies, drop and steps: as if there were no rules. */
+/**
+ * The way of samples into the store. Without policies, drop and steps: as if there were no rules.
+ */
 export interface AppliedPipeline extends RuleOptions {
   readonly storagePolicies: readonly StoragePolicy[];
   /** The aggregation types; none means the default of the metric's type. */

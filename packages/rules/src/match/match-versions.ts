@@ -146,8 +146,8 @@ export function applyTarget(
 }
 
 /**
- * A stage that follows others. Where a rule has stopped matching, those that are left began earlier:
- * what changes then changes at that instant.
+ * A stage that follows others. Where a rule has stopped matching, those that are left began
+ * earlier: what changes then changes at that instant.
  */
 function laterStage(stages: readonly Stage[], next: Stage, instant: number): Stage {
   const last = stages.at(-1);

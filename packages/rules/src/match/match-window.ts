@@ -1,9 +1,9 @@
 /**
  * Matches metrics for one span of time.
  *
- * What a metric gets depends on two things: which versions of rules match it, and the ids of what it
- * is rolled up to. The first is worked out once, with numbers in place of ids. The ids of a metric
- * are then filled in, and equal results are one object:
+ * What a metric gets depends on two things: which versions of rules match it, and the ids of what
+ * it is rolled up to. The first is worked out once, with numbers in place of ids. The ids of a
+ * metric are then filled in, and equal results are one object:
  *
  * ```text
  * http_requests{pod="a",service="web"}    versions 3, 7    0 is by_service{service="web"}

@@ -124,7 +124,10 @@ export interface BudgetVersion {
   readonly untilMillis: number;
 }
 
-/** Lists the versions of budgets that are ever in force. @throws {@link RuleTextError} for a bad selector. */
+/**
+ * Lists the versions of budgets that are ever in force.
+ * @throws {@link RuleTextError} for a bad selector.
+ */
 export function compileBudgets({ budgets = [] }: RuleSet): readonly BudgetVersion[] {
   return budgets.flatMap(({ uuid, snapshots }) =>
     spansOf(uuid, snapshots)

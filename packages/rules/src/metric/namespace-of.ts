@@ -4,8 +4,9 @@ import { defaultNamespace, type Metric } from "./metric.ts";
 /**
  * The namespace whose rules a metric obeys.
  *
- * An id of M3 names it in the tag `namespace`. A series of Prometheus does so in `__m3_namespace__`;
- * its own tag `namespace`, often that of Kubernetes, counts only if there are rules of that name.
+ * An id of M3 names it in the tag `namespace`. A series of Prometheus does so in
+ * `__m3_namespace__`; its own tag `namespace`, often that of Kubernetes, counts only if there are
+ * rules of that name.
  *
  * @param hasRules - Whether there is such a namespace.
  */

@@ -1,6 +1,7 @@
 /**
- * Aggregation rules, or budgets, with their history, as JSON. A stamp has the time of a change, its cut-over and its
- * author. A rule is its id and its versions, each the position of a stamp and the rule as a file has it:
+ * Aggregation rules, or budgets, with their history, as JSON. A stamp has the time of a change, its
+ * cut-over and its author. A rule is its id and its versions, each the position of a stamp and the
+ * rule as a file has it:
  *
  * ```text
  * {"of":"<id of the rule set>",
@@ -50,7 +51,10 @@ export const storedBudgets: StoredKind<BudgetDefinition> = {
   read: (tree, report) => readBudget(tree, "", report),
 };
 
-/** The rules of one kind in the rule set with the id `uuid`, as a plain object; undefined if there are none. */
+/**
+ * The rules of one kind in the rule set with the id `uuid`, as a plain object; undefined if there
+ * are none.
+ */
 export function plainHistory<Definition>(
   kind: StoredKind<Definition>,
   uuid: string,

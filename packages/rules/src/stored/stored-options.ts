@@ -11,11 +11,11 @@
  * with the same cut-over, only the last ever holds, and the entry is for that one.
  *
  * The same value holds the aggregation rules, under `rules`: see `stored-aggregations.ts`. Their
- * versions with `gaps: keep-total` are named under `keepTotal`, because a release that does not know
- * a key of a rule skips the whole rule. Such a release keeps every total anyway.
+ * versions with `gaps: keep-total` are named under `keepTotal`, because a release that does not
+ * know a key of a rule skips the whole rule. Such a release keeps every total anyway.
  *
- * Budgets are under `budgets`, in the same form. A release that does not know that key uses the rules, and
- * refuses to change them.
+ * Budgets are under `budgets`, in the same form. A release that does not know that key uses the
+ * rules, and refuses to change them.
  */
 import { ObjectReader } from "../document/object-reader.ts";
 import { plainRuleOptions, readOptions } from "../document/rule-options.ts";

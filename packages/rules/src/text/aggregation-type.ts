@@ -33,7 +33,9 @@ export function sortAggregationTypes(types: readonly AggregationType[]): Aggrega
   return aggregationTypes.filter((type) => types.includes(type));
 }
 
-/** Packs types into M3's aggregation id, a set of 64 bits; 0 is the default of the metric's type. */
+/**
+ * Packs types into M3's aggregation id, a set of 64 bits; 0 is the default of the metric's type.
+ */
 export function toAggregationId(types: readonly AggregationType[]): bigint {
   return sortAggregationTypes(types).reduce(
     (id, type) => id | (1n << BigInt(aggregationTypes.indexOf(type))),

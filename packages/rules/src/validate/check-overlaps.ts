@@ -44,7 +44,10 @@ class Findings {
   }
 }
 
-/** Finds rules of `own` that double or overwrite the results of earlier ones among `others`, or read any. */
+/**
+ * Finds rules of `own` that double or overwrite the results of earlier ones among `others`, or read
+ * any.
+ */
 export function checkResults(
   own: readonly Aggregating[],
   others: readonly Aggregating[],
@@ -94,7 +97,9 @@ export function checkResults(
   findings.report();
 }
 
-/** Rules whose selectors spell out a name that another rule gives its results, and not its inputs. */
+/**
+ * Rules whose selectors spell out a name that another rule gives its results, and not its inputs.
+ */
 function* readersOf(
   rules: readonly Aggregating[],
   results: readonly Results[],
@@ -133,7 +138,9 @@ const anyName: SeriesSet = [
   },
 ];
 
-/** M3 obeys drop rules but not aggregation rules, so it would drop series and keep nothing of them. */
+/**
+ * M3 obeys drop rules but not aggregation rules, so it would drop series and keep nothing of them.
+ */
 export function checkDrops(
   mappings: readonly Selecting<MappingDefinition>[],
   rollups: readonly Selecting<RollupDefinition>[],
@@ -189,7 +196,8 @@ export function checkNewMetrics(
         const path = `targets[${at}].pipeline[${step}].rollup.newName`;
         const known = makers.get(key) ?? [];
         makers.set(key, known);
-        // With a template, the names of the inputs tell the new metrics apart, and so do tags that stay.
+        // With a template, the names of the inputs tell the new metrics apart, and so do tags that
+        // stay.
         const set = each.set.filter(
           ({ label }) => label === nameLabel || op.tags.includes(label) === (op.by === "group"),
         );

@@ -1,6 +1,7 @@
 /**
- * Finds the sets of series that may overlap without comparing each with each. The sets are sorted by how
- * the values of one label begin, and only those are compared of which one beginning continues the other:
+ * Finds the sets of series that may overlap without comparing each with each. The sets are sorted
+ * by how the values of one label begin, and only those are compared of which one beginning
+ * continues the other:
  *
  * ```text
  * (any)  app_  app_requests  disk_  disk_free        app_requests is compared with app_ and (any)

@@ -1,4 +1,6 @@
-/** M3 has no regular expressions and no quotes, and takes their characters for parts of the value. */
+/**
+ * M3 has no regular expressions and no quotes, and takes their characters for parts of the value.
+ */
 import { FilterError } from "../filter/filter-error.ts";
 import { type FilterClause, parseFilter } from "../filter/tag-filter.ts";
 

@@ -23,8 +23,8 @@ export interface Condition {
   /** Whether every value that has {@link start}, and {@link end} behind it, matches. */
   readonly isWildcard: boolean;
   /**
-   * The condition's alternatives, if it has any: each value that matches begins and ends as one of them
-   * says.
+   * The condition's alternatives, if it has any: each value that matches begins and ends as one of
+   * them says.
    */
   readonly branches?: readonly Pick<Condition, "start" | "end">[] | undefined;
   /** The texts of conditions that it rules out: `!~ a.*|b.*` those for `a.*` and `b.*`. */
@@ -158,7 +158,9 @@ const literalSegment = /^(?:[^\\.+*?()|[\]{}^$]|\\[.+*?()|[\]{}^$\\])*$/;
 /** Matches a group of letters, digits and their classes, which cannot match a slash. */
 const groupSegment = /^\(\?:(?:[\w:|+-]|\[(?:0-9|a-[fz]|A-[FZ])+-?\]|\{\d+,?\d*\})+\)$/;
 
-/** The segments of a pattern such as `/users/(?:[0-9]+)/cart`; undefined if they are hard to tell. */
+/**
+ * The segments of a pattern such as `/users/(?:[0-9]+)/cart`; undefined if they are hard to tell.
+ */
 function segmentsOf({ label, value }: LabelMatcher): readonly LabelMatcher[] | undefined {
   const parts = value.split("/");
   if (!parts.every((part) => literalSegment.test(part) || groupSegment.test(part)))
@@ -173,7 +175,9 @@ function segmentsOf({ label, value }: LabelMatcher): readonly LabelMatcher[] | u
 /** Each is compared with each of another condition. */
 const maxBranches = 32;
 
-/** The alternatives of `a.*|b.*` or `(a|b).*`; undefined if it has none, or they are hard to tell. */
+/**
+ * The alternatives of `a.*|b.*` or `(a|b).*`; undefined if it has none, or they are hard to tell.
+ */
 function branchesOf(source: string): readonly string[] | undefined {
   // A flag also holds for the alternatives behind it.
   if (/[[\\]|\(\?(?!:)/.test(source)) return undefined;

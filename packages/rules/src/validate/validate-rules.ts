@@ -46,7 +46,8 @@ export function validateRules(
 }
 
 /**
- * Checks the rules of a namespace beside the aggregation rules of `default`, which also apply to its series.
+ * Checks the rules of a namespace beside the aggregation rules of `default`, which also apply to
+ * its series.
  *
  * @returns Only warnings, since each namespace is changed by itself.
  */

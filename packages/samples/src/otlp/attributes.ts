@@ -30,8 +30,8 @@ export class Key {
 }
 
 /**
- * The precedence of labels with the same name; the lowest rank wins. `identity` is `job` and `instance`,
- * `own` a data point's attribute, and `promoted` a promoted resource attribute.
+ * The precedence of labels with the same name; the lowest rank wins. `identity` is `job` and
+ * `instance`, `own` a data point's attribute, and `promoted` a promoted resource attribute.
  */
 export const ranks = { identity: 0, own: 1, promoted: 2 } as const;
 
@@ -43,20 +43,28 @@ export interface Attribute {
   readonly rank: number;
 }
 
-/** Reads OTLP attributes. String values are not copied. Other values are formatted, nested ones as JSON. */
+/**
+ * Reads OTLP attributes. String values are not copied. Other values are formatted, nested ones as
+ * JSON.
+ */
 // Hot: runs for every attribute of every data point.
 export class AttributeReader {
   readonly #reader: FieldReader;
   readonly #maxCount: number;
-  /** A small hash table that caches attribute names. A new name evicts an old one if its slots are full. */
+  /**
+   * A small hash table that caches attribute names. A new name evicts an old one if its slots are
+   * full.
+   */
   readonly #keys: (Key | undefined)[] = Array<Key | undefined>(260).fill(undefined);
   /** The last name at each position of a list, which the next list most likely has there too. */
   readonly #lastKeys: (Key | undefined)[] = Array<Key | undefined>(32).fill(undefined);
-  /** Caches the text of numbers and booleans, since values such as status codes and ports repeat. */
+  /**
+   * Caches the text of numbers and booleans, since values such as status codes and ports repeat.
+   */
   readonly #printed = new Map<number | boolean, Text>();
   /**
-   * The number of characters left for strings in the array or map attribute that is being formatted as
-   * JSON. Strings are truncated once it reaches 0.
+   * The number of characters left for strings in the array or map attribute that is being formatted
+   * as JSON. Strings are truncated once it reaches 0.
    */
   #room = 0;
 
@@ -82,7 +90,8 @@ export class AttributeReader {
   }
 
   /**
-   * Fast path for an attribute of under 128 bytes whose value is a string. Returns false for others.
+   * Fast path for an attribute of under 128 bytes whose value is a string. Returns false for
+   * others.
    *
    * ```text
    * 0a | 0a 03 job | 12 03 | 0a 01 a
@@ -224,12 +233,16 @@ export class AttributeReader {
 }
 
 /**
- * The maximum total length of the strings in a nested attribute value; the rest is cut, because JSON
- * escaping can make text six times longer. A label of this length gets its series rejected anyway.
+ * The maximum total length of the strings in a nested attribute value; the rest is cut, because
+ * JSON escaping can make text six times longer. A label of this length gets its series rejected
+ * anyway.
  */
 const nestedTextMax = 64 * 1024 + 1;
 
-/** Sorts attributes in place. Short lists use insertion sort, which is several times faster than `sort`. */
+/**
+ * Sorts attributes in place. Short lists use insertion sort, which is several times faster than
+ * `sort`.
+ */
 export function sortAttributes(
   list: Attribute[],
   compare: (a: Attribute, b: Attribute) => number,

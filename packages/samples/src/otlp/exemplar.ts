@@ -13,10 +13,15 @@ export interface Exemplar {
   readonly labels: readonly Tag[];
 }
 
-/** The most characters that OpenMetrics and Prometheus allow in all labels of an exemplar together. */
+/**
+ * The most characters that OpenMetrics and Prometheus allow in all labels of an exemplar together.
+ */
 const labelCharactersMax = 128;
 
-/** Reads an OTLP exemplar. Its attributes become labels only if all of them fit within the length limit. */
+/**
+ * Reads an OTLP exemplar. Its attributes become labels only if all of them fit within the length
+ * limit.
+ */
 export function readExemplar(reader: FieldReader, attributes: AttributeReader): Exemplar {
   let timeMillis = 0;
   let value = 0;

@@ -6,7 +6,8 @@ import type { Message } from "./schema.ts";
 const itemLimit = "protobuf messages and numbers";
 
 /**
- * Iterates over the protobuf fields of OTLP messages by name. The caller must read or skip each value:
+ * Iterates over the protobuf fields of OTLP messages by name. The caller must read or skip each
+ * value:
  *
  * ```ts
  * const outerEnd = reader.enter();
@@ -26,7 +27,10 @@ export class FieldReader {
   /** The protobuf tag of the current field. */
   #tag = 0;
   #isPacked = false;
-  /** The fields skipped since a message was last entered. A first pass skips those that it will count later. */
+  /**
+   * The fields skipped since a message was last entered. A first pass skips those that it will
+   * count later.
+   */
   #skipped = 0;
   readonly #maxItems: number;
 
@@ -41,8 +45,8 @@ export class FieldReader {
   }
 
   /**
-   * Advances to the next field that the schema knows, and returns its name; undefined at the message's
-   * end.
+   * Advances to the next field that the schema knows, and returns its name; undefined at the
+   * message's end.
    */
   next<Name extends string>({ byNumber }: Message<Name>): Name | undefined {
     const { wire } = this;
@@ -64,7 +68,10 @@ export class FieldReader {
     this.wire.skip(this.#tag);
   }
 
-  /** Enters a nested message. @returns The end offset of the outer message, to pass to {@link leave}. */
+  /**
+   * Enters a nested message.
+   * @returns The end offset of the outer message, to pass to {@link leave}.
+   */
   enter(): number {
     this.#items.spend();
     this.#skipped = 0;
@@ -133,7 +140,9 @@ export class FieldReader {
     return this.view.getUint32(this.wire.offset - 8, true);
   }
 
-  /** Appends the values of a repeated numeric field to `list`: a single number, or a packed list. */
+  /**
+   * Appends the values of a repeated numeric field to `list`: a single number, or a packed list.
+   */
   numbers(type: "double" | "fixed64" | "uint64", list: number[]): void {
     const { wire } = this;
     if (!this.#isPacked) return void list.push(this.#number(type));

@@ -48,8 +48,8 @@ function writeScalar(node: JsonNode, type: Scalar, tag: number, buffer: MessageB
       // `stringValue`.
       return buffer.string(0x0a, node.text());
     case "id":
-      // Ignore a trace or span id that is not hexadecimal. Some senders use Base64; their samples are
-      // still accepted.
+      // Ignore a trace or span id that is not hexadecimal. Some senders use Base64; their samples
+      // are still accepted.
       if (!/[^\da-f]/i.test(node.text())) buffer.string(tag, node.text(), "hex");
       return;
     case "bool":

@@ -3,7 +3,9 @@ import { MessageBuffer } from "../message-buffer.ts";
 import { Text } from "../text.ts";
 import { type Attribute, Key, ranks, sortAttributes } from "./attributes.ts";
 
-/** A label whose value differs between data points, with the encoded labels before it that do not. */
+/**
+ * A label whose value differs between data points, with the encoded labels before it that do not.
+ */
 interface Slot {
   readonly before: Text;
   readonly label: Text;
@@ -14,8 +16,8 @@ interface Slot {
 const maxAttributes = 32;
 
 /**
- * Writes the labels of a data point that becomes one series. The points of a metric mostly have the same
- * attribute names, so their order and the labels of the resource are worked out once:
+ * Writes the labels of a data point that becomes one series. The points of a metric mostly have the
+ * same attribute names, so their order and the labels of the resource are worked out once:
  *
  * ```text
  * __name__="requests_total"  code=…  instance="7" job="shop"  method=…

@@ -11,7 +11,10 @@ import * as schema from "./schema.ts";
 
 /** The identity of an OTLP resource, such as one process. */
 export interface OtlpResource {
-  /** The labels that the resource adds to its series. Receivers can tell resources apart only by these. */
+  /**
+   * The labels that the resource adds to its series. Receivers can tell resources apart only by
+   * these.
+   */
   readonly labels: SeriesKey;
   /** A hash of all the resource's attributes. */
   readonly digest: string;

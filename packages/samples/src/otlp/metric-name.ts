@@ -31,7 +31,10 @@ const units: Readonly<Record<string, string>> = {
   "%": "percent",
 };
 
-/** Maps the unit after a slash, such as the `s` of `By/s`, to the word after `per_` in a metric name. */
+/**
+ * Maps the unit after a slash, such as the `s` of `By/s`, to the word after `per_` in a metric
+ * name.
+ */
 const perUnits: Readonly<Record<string, string>> = {
   s: "second",
   m: "minute",
@@ -81,7 +84,10 @@ function partsOf(unit: string): { readonly main: string; readonly per: string } 
   };
 }
 
-/** Translates a unit to a suffix of a metric name. Annotations in braces, such as `{request}`, give none. */
+/**
+ * Translates a unit to a suffix of a metric name. Annotations in braces, such as `{request}`, give
+ * none.
+ */
 function suffixOf(unit: string, names: Readonly<Record<string, string>>): string {
   const bare = unit.trim();
   if (/[{}]/.test(bare)) return "";

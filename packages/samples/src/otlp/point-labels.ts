@@ -3,8 +3,8 @@ import { Text } from "../text.ts";
 import { type Attribute, Key, ranks, sortAttributes } from "./attributes.ts";
 
 /**
- * Encodes the labels of one OTLP data point. All series of the point share them, so they are encoded
- * once, in three parts around the labels that differ between the series:
+ * Encodes the labels of one OTLP data point. All series of the point share them, so they are
+ * encoded once, in three parts around the labels that differ between the series:
  *
  * ```text
  * A="1"  |__name__|  job="a"  |le|  zone="b"
@@ -16,15 +16,15 @@ export class PointLabels {
   /** Whether an attribute has an empty name, which makes all series of the data point invalid. */
   hasNameless = false;
   /**
-   * The encoded labels that sort before `__name__`. The next call of `encode` overwrites these bytes,
-   * and those of `middle`, `displaced` and `tail`.
+   * The encoded labels that sort before `__name__`. The next call of `encode` overwrites these
+   * bytes, and those of `middle`, `displaced` and `tail`.
    */
   head: Text;
   middle: Text;
   /**
-   * The encoded label for an attribute that the sender itself named `le` (on a histogram) or `quantile`
-   * (on a summary). The generated label replaces it on bucket and quantile series; `_sum` and `_count`
-   * keep it.
+   * The encoded label for an attribute that the sender itself named `le` (on a histogram) or
+   * `quantile` (on a summary). The generated label replaces it on bucket and quantile series;
+   * `_sum` and `_count` keep it.
    */
   displaced: Text;
   tail: Text;
@@ -37,7 +37,8 @@ export class PointLabels {
   }
 
   /**
-   * @param attributes - The attributes of the data point and of its resource. They are sorted in place.
+   * @param attributes - The attributes of the data point and of its resource. They are sorted in
+   *   place.
    * @param gap - The label to leave room for: `le` for a histogram, `quantile` for a summary.
    */
   encode(attributes: Attribute[], gap: Key | undefined): void {
@@ -85,7 +86,9 @@ function compareLabels(a: Attribute, b: Attribute): number {
   return a.key.compare(b.key) || a.rank - b.rank || a.key.text.compare(b.key.text);
 }
 
-/** Joins with `;` the values of attributes that map to the same label name, such as `a.b` and `a/b`. */
+/**
+ * Joins with `;` the values of attributes that map to the same label name, such as `a.b` and `a/b`.
+ */
 function joined(attributes: readonly Attribute[]): Text {
   const own = attributes.filter(({ rank }) => rank === ranks.own);
   return Text.of(own.map(({ value }) => value.toString()).join(";"));

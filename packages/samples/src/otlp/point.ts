@@ -14,7 +14,9 @@ export class Point {
   /** The OTLP data point's timestamp and start time. Each is 0 if the sender omits it. */
   timeMillis = 0;
   startMillis = 0;
-  /** Whether the OTLP data point has the flag "no recorded value", which becomes a staleness marker. */
+  /**
+   * Whether the OTLP data point has the flag "no recorded value", which becomes a staleness marker.
+   */
   isStale = false;
   value = 0;
   count = 0;
@@ -22,7 +24,10 @@ export class Point {
   hasSum = false;
   /** The upper bounds of a histogram's buckets, or the quantiles of a summary. */
   bounds: number[] = [];
-  /** The bucket count or quantile value for each entry of `bounds`. A histogram has one more, for `+Inf`. */
+  /**
+   * The bucket count or quantile value for each entry of `bounds`. A histogram has one more, for
+   * `+Inf`.
+   */
   values: number[] = [];
   scale = 0;
   zeroCount = 0;
@@ -50,7 +55,9 @@ export class Point {
     return 2 ** 52 + nanos * 2 ** 32 + this.#lowStartNanos;
   }
 
-  /** Reads the data point at the reader's position into this object, replacing the previous point. */
+  /**
+   * Reads the data point at the reader's position into this object, replacing the previous point.
+   */
   read(message: schema.Message<schema.PointField>): void {
     const reader = this.#reader;
     this.#clear();

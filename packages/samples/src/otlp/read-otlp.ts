@@ -1,5 +1,6 @@
 /**
- * Translates OpenTelemetry metrics into series with the names and labels that Prometheus 3 gives them:
+ * Translates OpenTelemetry metrics into series with the names and labels that Prometheus 3 gives
+ * them:
  *
  * ```text
  * service.namespace=shop service.name=cart service.instance.id=7 host.name=h    (resource)
@@ -9,8 +10,8 @@
  * target_info{host_name="h",instance="7",job="shop/cart"}
  * ```
  *
- * Protobuf fields may come in any order, so each message is read twice: first for shared fields such as
- * the resource or the metric's name, then for the nested messages.
+ * Protobuf fields may come in any order, so each message is read twice: first for shared fields
+ * such as the resource or the metric's name, then for the nested messages.
  */
 import type { BatchWriter } from "../batch-writer.ts";
 import { Allowance, type InputBudget, SeriesAllowance } from "../input-limits.ts";
@@ -32,14 +33,18 @@ import { TargetInfo } from "./target-info.ts";
  *
  * @param input - The request in protobuf. Data points without a timestamp get its time of arrival.
  * @param title - The name of the format, for error messages.
- * @throws DecodeError if the request is not protobuf; InputError if it is invalid or exceeds a limit.
+ * @throws DecodeError if the request is not protobuf; InputError if it is invalid or exceeds a
+ *   limit.
  */
 export function readOtlp(input: OtlpInput, title: string, writer: BatchWriter): void {
   checkParts(input.bytes, writer.budget);
   new RequestReader(input, title, writer).read();
 }
 
-/** Refuses too many resources, scopes and metrics before any is read, because each resource and scope costs a hash. */
+/**
+ * Refuses too many resources, scopes and metrics before any is read, because each resource and
+ * scope costs a hash.
+ */
 function checkParts(bytes: Uint8Array, budget: InputBudget): void {
   const reader = new FieldReader(bytes, budget);
   const parts = new Allowance(budget, "OTLP resources, scopes and metrics");
@@ -151,8 +156,8 @@ class RequestReader {
     for (let field, isFirst = true; (field = reader.next(schema.metric));) {
       if (field === "name" || field === "description" || field === "unit") reader.skip();
       else {
-        // A metric has one type, but some senders also write empty fields for the other types. Ignore
-        // those.
+        // A metric has one type, but some senders also write empty fields for the other types.
+        // Ignore those.
         const dataEnd = reader.enter();
         const metric = this.#describe(head, field, stream);
         if (metric !== undefined) {
@@ -167,8 +172,8 @@ class RequestReader {
   }
 
   /**
-   * Reads an OTLP metric's temporality and derives its series' names and type, then rewinds the reader
-   * so that the data points can be read. Returns undefined if the metric has no data points.
+   * Reads an OTLP metric's temporality and derives its series' names and type, then rewinds the
+   * reader so that the data points can be read. Returns undefined if the metric has no data points.
    */
   #describe(head: MetricHead, type: schema.MetricType, stream: Uint8Array): Metric | undefined {
     const reader = this.#reader;
@@ -196,7 +201,10 @@ class RequestReader {
     return { type, names, kind, stream };
   }
 
-  /** Returns a metric's Prometheus names, and writes its metadata when it first appears in the request. */
+  /**
+   * Returns a metric's Prometheus names, and writes its metadata when it first appears in the
+   * request.
+   */
   #namesOf(head: MetricHead, data: schema.MetricType, isMonotonic: boolean): SeriesNames {
     const type = data === "gauge" ? "gauge" : isMonotonic ? "monotonic sum" : "other";
     const name = head.name.toString();

@@ -8,19 +8,25 @@ import * as schema from "./schema.ts";
 
 /** An OTLP resource: the entity that produces metrics, such as one process. */
 export interface Resource {
-  /** A hash of all the resource's attributes, independent of their order: 16 bytes in hexadecimal. */
+  /**
+   * A hash of all the resource's attributes, independent of their order: 16 bytes in hexadecimal.
+   */
   readonly digest: string;
   /** Whether the resource has a `service.instance.id` that is not empty. */
   readonly hasInstance: boolean;
-  /** The labels added to every series of the resource: `job`, `instance` and the promoted attributes. */
+  /**
+   * The labels added to every series of the resource: `job`, `instance` and the promoted
+   * attributes.
+   */
   readonly labels: readonly Attribute[];
   /** The labels of the resource's `target_info` series; undefined if it gets no such series. */
   readonly info: Attribute[] | undefined;
 }
 
 /**
- * Reads OTLP resources and scopes. Without an instance id, series with equal labels are distinct if their
- * resources or scopes differ. A SHA-256 digest tells them apart, so that a sender cannot forge a collision.
+ * Reads OTLP resources and scopes. Without an instance id, series with equal labels are distinct if
+ * their resources or scopes differ. A SHA-256 digest tells them apart, so that a sender cannot
+ * forge a collision.
  */
 export class ResourceReader {
   readonly #reader: FieldReader;
@@ -101,8 +107,8 @@ export class ResourceReader {
   }
 
   /**
-   * Hashes the contents of `#message` followed by the sorted attributes. The aggregator stores these
-   * digests, so the computation must not change.
+   * Hashes the contents of `#message` followed by the sorted attributes. The aggregator stores
+   * these digests, so the computation must not change.
    */
   #digest(attributes: Attribute[]): string {
     sortAttributes(attributes, compareKeys);

@@ -17,12 +17,17 @@ export interface Field<Name extends string = string> {
   /** The field's name in OTLP's JSON encoding. */
   readonly name: Name;
   readonly tag: number;
-  /** A scalar type, or a function that returns a message type. The function allows recursive messages. */
+  /**
+   * A scalar type, or a function that returns a message type. The function allows recursive
+   * messages.
+   */
   readonly type: Scalar | (() => Message);
   readonly isRepeated: boolean;
 }
 
-/** The definition of a message. Fields are looked up by number for protobuf, and by name for JSON. */
+/**
+ * The definition of a message. Fields are looked up by number for protobuf, and by name for JSON.
+ */
 export interface Message<Name extends string = string> {
   readonly byNumber: readonly (Field<Name> | undefined)[];
   readonly byName: ReadonlyMap<string, Field<Name>>;
@@ -62,7 +67,9 @@ export type PointField =
   | "positive"
   | "negative";
 
-/** The types of OTLP metric. Each is also the name of the field that holds the metric's data points. */
+/**
+ * The types of OTLP metric. Each is also the name of the field that holds the metric's data points.
+ */
 export type MetricType = "gauge" | "sum" | "histogram" | "exponentialHistogram" | "summary";
 
 const attributesAt = (number: number): Row<"attributes"> => [

@@ -15,7 +15,9 @@ import type { Point } from "./point.ts";
 import type { Resource } from "./resource.ts";
 import type { MetricType } from "./schema.ts";
 
-/** Caches the encoded `__name__` labels of a metric's series: plain, `_sum`, `_count` and `_bucket`. */
+/**
+ * Caches the encoded `__name__` labels of a metric's series: plain, `_sum`, `_count` and `_bucket`.
+ */
 export class SeriesNames {
   readonly family: string;
   readonly #labels: Partial<Record<Suffix, Text>> = {};
@@ -37,7 +39,10 @@ type Suffix = "" | "_sum" | "_count" | "_bucket";
 export interface Metric {
   readonly type: MetricType;
   readonly names: SeriesNames;
-  /** The type of the metric's series, such as `counter`. A summary's quantile series are always gauges. */
+  /**
+   * The type of the metric's series, such as `counter`. A summary's quantile series are always
+   * gauges.
+   */
   readonly kind: SeriesKind;
   readonly stream: Uint8Array;
 }
@@ -102,8 +107,8 @@ export class SeriesWriter {
     notes.stream = metric.stream;
     notes.hasInstance = hasInstance;
     notes.deltaId = kind === "delta" ? point.deltaId : 0;
-    // Ignore a start time that is not before the data point's timestamp: in OTLP it means that the start
-    // is unknown.
+    // Ignore a start time that is not before the data point's timestamp: in OTLP it means that the
+    // start is unknown.
     const hasStart = kind !== "gauge" && point.startMillis < point.timeMillis;
     notes.startMillis = hasStart ? point.startMillis : 0;
     if (isBegun) this.#finish(point, point.value, point.exemplars);
@@ -113,7 +118,9 @@ export class SeriesWriter {
     else this.#series(point, names.label(""), undefined, point.value, point.exemplars);
   }
 
-  /** Writes an info series, such as `target_info`, with the value 1 at each of the given timestamps. */
+  /**
+   * Writes an info series, such as `target_info`, with the value 1 at each of the given timestamps.
+   */
   info(
     names: SeriesNames,
     labels: Attribute[],
@@ -257,14 +264,14 @@ export class SeriesWriter {
 const none: readonly Exemplar[] = [];
 
 /**
- * The zero threshold that Prometheus gives every exponential histogram, ignoring the one in the data
- * point.
+ * The zero threshold that Prometheus gives every exponential histogram, ignoring the one in the
+ * data point.
  */
 const zeroThreshold = 1e-128;
 
 /**
- * Returns an exemplar's value for choosing its bucket. NaN counts as infinity, and so goes to the last
- * bucket.
+ * Returns an exemplar's value for choosing its bucket. NaN counts as infinity, and so goes to the
+ * last bucket.
  */
 function sizeOf(exemplar: Exemplar | undefined): number {
   return exemplar === undefined || Number.isNaN(exemplar.value) ? Infinity : exemplar.value;

@@ -4,7 +4,10 @@ import type { Attribute } from "./attributes.ts";
 import type { Resource } from "./resource.ts";
 import { SeriesNames, type SeriesWriter } from "./series-writer.ts";
 
-/** The interval between `target_info` samples: half of PromQL's lookback, so that a join always finds one. */
+/**
+ * The interval between `target_info` samples: half of PromQL's lookback, so that a join always
+ * finds one.
+ */
 const intervalMillis = 150_000;
 /**
  * The longest period that `target_info` covers, so that a wrong timestamp cannot cause millions of
@@ -13,11 +16,14 @@ const intervalMillis = 150_000;
 const spanMaxMillis = 3_600_000;
 
 /**
- * Generates the series `target_info`, whose labels are the attributes of an OTLP resource. Its samples
- * span the time from the resource's first data point in the request to its last.
+ * Generates the series `target_info`, whose labels are the attributes of an OTLP resource. Its
+ * samples span the time from the resource's first data point in the request to its last.
  */
 export class TargetInfo {
-  /** The resources by digest, because a collector's request can contain the same resource many times. */
+  /**
+   * The resources by digest, because a collector's request can contain the same resource many
+   * times.
+   */
   readonly #targets = new Map<string, { labels: Attribute[]; first: number; last: number }>();
 
   add({ digest, info }: Resource, firstMillis: number, lastMillis: number): void {

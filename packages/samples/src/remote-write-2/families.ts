@@ -11,13 +11,16 @@ export interface SeriesMetadata {
   help: Text | undefined;
   unit: Text | undefined;
   /**
-   * Whether the series is named exactly like its metric family, so that no suffix such as `_count` may
-   * be stripped. True for native histograms and for a summary's quantile series.
+   * Whether the series is named exactly like its metric family, so that no suffix such as `_count`
+   * may be stripped. True for native histograms and for a summary's quantile series.
    */
   hasFamilyName: boolean;
 }
 
-/** Derives each series' kind from its remote write 2.0 metadata, and writes that metadata once per family. */
+/**
+ * Derives each series' kind from its remote write 2.0 metadata, and writes that metadata once per
+ * family.
+ */
 export class Families {
   readonly #metadata: MetadataWriter;
   /** Caches the result of `describe` by metric name. */
@@ -28,9 +31,9 @@ export class Families {
   }
 
   /**
-   * Writes the metadata of a series' metric family, and returns whether the series is a counter or a
-   * gauge; undefined if no type is declared. Do not call it between the batch writer's `beginSeries` and
-   * `endSeries`.
+   * Writes the metadata of a series' metric family, and returns whether the series is a counter or
+   * a gauge; undefined if no type is declared. Do not call it between the batch writer's
+   * `beginSeries` and `endSeries`.
    */
   describe(name: TextSymbol, metadata: Readonly<SeriesMetadata>): SeriesKind | undefined {
     const { type, help, unit, hasFamilyName } = metadata;

@@ -1,5 +1,6 @@
 /**
- * Translates a Prometheus remote write 2.0 request, in which series refer to a table of strings (symbols):
+ * Translates a Prometheus remote write 2.0 request, in which series refer to a table of strings
+ * (symbols):
  *
  * ```text
  * Request  4 symbols     "", "__name__", "up", "job", "a"
@@ -23,7 +24,10 @@ import { Text } from "../text.ts";
 import { Families, type SeriesMetadata } from "./families.ts";
 import { SymbolLabels, TextSymbol } from "./symbols.ts";
 
-/** Translates a remote write 2.0 request into the normal form. @throws DecodeError if it is not protobuf. */
+/**
+ * Translates a remote write 2.0 request into the normal form.
+ * @throws DecodeError if it is not protobuf.
+ */
 export function readRemoteWrite2(bytes: Uint8Array, writer: BatchWriter): void {
   const reader = new Reader(bytes);
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -84,7 +88,9 @@ class SeriesReader {
   /** The number of samples in the current series, including native histograms. */
   #sampleCount = 0;
   #hasExemplars = false;
-  /** Whether the series that is open in the writer already has a sample, which fixes its start time. */
+  /**
+   * Whether the series that is open in the writer already has a sample, which fixes its start time.
+   */
   #hasSample = false;
 
   constructor(reader: Reader, view: DataView, symbols: readonly TextSymbol[], writer: BatchWriter) {
@@ -123,8 +129,8 @@ class SeriesReader {
   }
 
   /**
-   * First pass over a series: reads its labels, metadata and created timestamp, which may follow the
-   * samples.
+   * First pass over a series: reads its labels, metadata and created timestamp, which may follow
+   * the samples.
    */
   #readHead(): void {
     const reader = this.#reader;
@@ -151,8 +157,8 @@ class SeriesReader {
   }
 
   /**
-   * Reads a series' metadata. An invalid symbol reference for help or unit is ignored, so no sample is
-   * lost.
+   * Reads a series' metadata. An invalid symbol reference for help or unit is ignored, so no sample
+   * is lost.
    */
   #readMetadata(): void {
     const reader = this.#reader;
@@ -240,13 +246,14 @@ class SeriesReader {
   }
 
   /**
-   * Sets the counter's start time for the next sample. The output stores one start time per `timeseries`
-   * message, so if the start time differs from the previous sample's, this ends the message and begins
-   * another with the same labels.
+   * Sets the counter's start time for the next sample. The output stores one start time per
+   * `timeseries` message, so if the start time differs from the previous sample's, this ends the
+   * message and begins another with the same labels.
    */
   #startAt(ownMillis: number, timestampMillis: number, key: Uint8Array): void {
     const statedMillis = ownMillis === 0 ? this.#createdMillis : ownMillis;
-    // Ignore a start time that is not before the sample's timestamp: it means that the start is unknown.
+    // Ignore a start time that is not before the sample's timestamp: it means that the start is
+    // unknown.
     const startMillis = statedMillis < timestampMillis ? statedMillis : 0;
     if (this.#hasSample && startMillis !== this.#notes.startMillis) {
       this.#allowance.series.spend();

@@ -4,11 +4,17 @@ import { MessageBuffer } from "../message-buffer.ts";
 import { notText, seriesKey } from "../series-key.ts";
 import { Text } from "../text.ts";
 
-/** A string in the symbol table of a remote write 2.0 request, with the cached results of checks on it. */
+/**
+ * A string in the symbol table of a remote write 2.0 request, with the cached results of checks on
+ * it.
+ */
 export class TextSymbol {
   readonly text: Text;
   readonly isUtf8: boolean;
-  /** A symbol already known to sort before this one, which saves comparing the same label names again. */
+  /**
+   * A symbol already known to sort before this one, which saves comparing the same label names
+   * again.
+   */
   before: TextSymbol | undefined = undefined;
 
   constructor(text: Text) {
@@ -28,7 +34,10 @@ export class SymbolLabels {
   readonly #maxCount: number;
   readonly #message = new MessageBuffer();
   readonly #nameLabel = Text.of("__name__");
-  /** The labels as a flat list: name, value, name, value. Only the first `#count` elements are valid. */
+  /**
+   * The labels as a flat list: name, value, name, value. Only the first `#count` elements are
+   * valid.
+   */
   readonly #parts: TextSymbol[] = [];
   #count = 0;
   #size = 0;
@@ -69,7 +78,8 @@ export class SymbolLabels {
   }
 
   /**
-   * Counts the current labels towards the request's limits. Call it before every write of these labels.
+   * Counts the current labels towards the request's limits. Call it before every write of these
+   * labels.
    *
    * @param offset - The position in the request, for error messages.
    */
@@ -113,8 +123,8 @@ export class SymbolLabels {
   }
 
   /**
-   * Encodes an exemplar for remote write 1.0, valid until the next call; undefined if its labels are not
-   * UTF-8.
+   * Encodes an exemplar for remote write 1.0, valid until the next call; undefined if its labels
+   * are not UTF-8.
    */
   encodeExemplar(timestampMillis: number, value: number): Uint8Array | undefined {
     const message = this.#message;
@@ -130,7 +140,10 @@ export class SymbolLabels {
     return message.bytes();
   }
 
-  /** Appends the symbol with this number. @param offset - The position in the request, for error messages. */
+  /**
+   * Appends the symbol with this number.
+   * @param offset - The position in the request, for error messages.
+   */
   #add(number: number, offset: number): void {
     const symbol = this.#symbols[number];
     if (symbol === undefined) {

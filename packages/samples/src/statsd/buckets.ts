@@ -14,7 +14,10 @@ export function layoutOf(bounds: readonly number[]): Layout {
   }));
 }
 
-/** Whether the encoded labels already include `le`, which would clash with the label of histogram buckets. */
+/**
+ * Whether the encoded labels already include `le`, which would clash with the label of histogram
+ * buckets.
+ */
 export function hasBoundLabel(labels: Uint8Array): boolean {
   return splitAt(keyOf(labels), "le").value !== undefined;
 }
@@ -22,8 +25,8 @@ export function hasBoundLabel(labels: Uint8Array): boolean {
 const delta = { kind: "delta" } as const;
 
 /**
- * Accumulates one input's timer values into the deltas of a histogram's `_bucket`, `_sum` and `_count`
- * series.
+ * Accumulates one input's timer values into the deltas of a histogram's `_bucket`, `_sum` and
+ * `_count` series.
  */
 export class BucketCounts {
   readonly layout: Layout;
@@ -48,8 +51,8 @@ export class BucketCounts {
   }
 
   /**
-   * Writes the histogram's series, including empty buckets, because `histogram_quantile` needs every
-   * bound.
+   * Writes the histogram's series, including empty buckets, because `histogram_quantile` needs
+   * every bound.
    */
   writeTo(writer: BatchWriter): void {
     const name = splitAt(this.#labels, "__name__");
@@ -83,15 +86,17 @@ function keyOf({ buffer, byteOffset, length }: Uint8Array): SeriesKey {
 }
 
 /**
- * Splits a series key at a label name: the labels before it, its value if present, and the labels after
- * it.
+ * Splits a series key at a label name: the labels before it, its value if present, and the labels
+ * after it.
  */
 function splitAt(
   labels: SeriesKey,
   name: string,
 ): { readonly before: SeriesKey; readonly value: string | undefined; readonly after: SeriesKey } {
   let at = 0;
-  /** Moves `at` past a protobuf field's tag and length, and returns the offset where the field ends. */
+  /**
+   * Moves `at` past a protobuf field's tag and length, and returns the offset where the field ends.
+   */
   const enter = (): number => {
     let length = 0;
     for (let shift = 0, byte = 0x80; byte >= 0x80; shift += 7) {

@@ -9,15 +9,18 @@ import type { Layout, StatsdKind } from "./mappings.ts";
 export interface StatsdSample {
   readonly timestampMillis: number;
   readonly value: number;
-  /** The number of measurements that a timer value stands for: 1 / sample rate. It is 1 for other types. */
+  /**
+   * The number of measurements that a timer value stands for: 1 / sample rate. It is 1 for other
+   * types.
+   */
   readonly weight: number;
   /** Whether the value is a relative change to a gauge, like `+2|g`. */
   readonly isChange: boolean;
 }
 
 /**
- * A series within one StatsD request or datagram. Its next sample is appended to `entry`, its latest run
- * of samples, or counted in `counts` if it is a timer that becomes a histogram.
+ * A series within one StatsD request or datagram. Its next sample is appended to `entry`, its
+ * latest run of samples, or counted in `counts` if it is a timer that becomes a histogram.
  */
 export interface Series {
   readonly labels: Uint8Array;
@@ -36,10 +39,10 @@ interface Entry {
 }
 
 /**
- * Groups the samples of one StatsD request or datagram by series, so that a label set is usually written
- * only once. A series' samples share one remote write `timeseries` message (an entry). A new entry
- * starts when a sample differs from the series' previous sample in its sample rate (`weight`) or in
- * being a relative gauge change (`isChange`).
+ * Groups the samples of one StatsD request or datagram by series, so that a label set is usually
+ * written only once. A series' samples share one remote write `timeseries` message (an entry). A
+ * new entry starts when a sample differs from the series' previous sample in its sample rate
+ * (`weight`) or in being a relative gauge change (`isChange`).
  */
 // Hot: runs for every StatsD value.
 export class Entries {
@@ -50,8 +53,8 @@ export class Entries {
   readonly #entries: Entry[] = [];
   readonly #histograms: BucketCounts[] = [];
   /**
-   * The series of each StatsD type, keyed by the hash of their labels. A series whose hash is already
-   * taken by another series is keyed by its encoded labels instead.
+   * The series of each StatsD type, keyed by the hash of their labels. A series whose hash is
+   * already taken by another series is keyed by its encoded labels instead.
    */
   readonly #series: Readonly<Record<StatsdKind, Map<number | SeriesKey, Series>>> = {
     delta: new Map(),
@@ -95,7 +98,10 @@ export class Entries {
     return true;
   }
 
-  /** Counts a timer value in its histogram bucket. @returns False if that would exceed the input's limits. */
+  /**
+   * Counts a timer value in its histogram bucket.
+   * @returns False if that would exceed the input's limits.
+   */
   observe(series: Series, layout: Layout, sample: StatsdSample): boolean {
     const { timestampMillis, value, weight } = sample;
     let { counts } = series;
@@ -122,9 +128,9 @@ export class Entries {
   }
 
   /**
-   * Counts series (`entries`), label bytes and samples towards the limits of one request. Returns false
-   * if a limit would be exceeded. It does not throw, because a request holds lines from many senders and
-   * must not be rejected as a whole.
+   * Counts series (`entries`), label bytes and samples towards the limits of one request. Returns
+   * false if a limit would be exceeded. It does not throw, because a request holds lines from many
+   * senders and must not be rejected as a whole.
    */
   #reserve(entries: number, labelBytes: number, samples: number): boolean {
     if (

@@ -6,7 +6,10 @@ import type { ReadyLabel } from "./mappings.ts";
 /** Maps each StatsD kind to its number in Prometheus' `MetricType`. */
 const metricTypes = { delta: 1, gauge: 2, set: 2, histogram: 3, timer: 5 } as const;
 
-/** Collects the help texts that mappings give to the metrics of one input, and writes them as metadata. */
+/**
+ * Collects the help texts that mappings give to the metrics of one input, and writes them as
+ * metadata.
+ */
 export class Families {
   readonly #seen = new Set<ReadyLabel>();
   /** The type and help text of each metric, keyed by metric name. */

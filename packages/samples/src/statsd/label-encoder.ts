@@ -27,19 +27,19 @@ class Label {
   /** The tag's name as the client sent it; undefined if the label does not come from a tag. */
   readonly tag: Text | undefined;
   /**
-   * The two separator bytes of the tag list, packed into one number: the high byte separates tags (such
-   * as `,`), and the low byte separates a name from its value (such as `:`).
+   * The two separator bytes of the tag list, packed into one number: the high byte separates tags
+   * (such as `,`), and the low byte separates a name from its value (such as `:`).
    */
   readonly dividers: number;
   value: Text;
   /**
-   * The whole tag, name and value, as the client sent it; undefined if the label does not come from a
-   * tag.
+   * The whole tag, name and value, as the client sent it; undefined if the label does not come from
+   * a tag.
    */
   sent: Text | undefined = undefined;
   /**
-   * The buffer in which this name and value were last encoded. `begin`, `end` and `hash` refer to that
-   * copy.
+   * The buffer in which this name and value were last encoded. `begin`, `end` and `hash` refer to
+   * that copy.
    */
   encodedIn: MessageBuffer | undefined = undefined;
   begin = 0;
@@ -58,33 +58,39 @@ const underscore = 0x5f;
 const dash = 0x2d;
 /** The most labels that are sorted by insertion sort, which is too slow for longer lists. */
 const fewLabels = 24;
-/** The size at which a new buffer for encoded labels is started, so that unused old ones can be freed. */
+/**
+ * The size at which a new buffer for encoded labels is started, so that unused old ones can be
+ * freed.
+ */
 const encodedBytesMax = 1024 * 1024;
 const nameLabel = Text.of("__name__");
 const containerLabel = Text.of("container_id");
 const keyPrefix = Buffer.from("key_");
 const trueValue = Text.of("true");
 const noText = Text.of("");
-/** Maps each byte to its replacement in a valid name. UTF-8 continuation bytes map to 0 and are dropped. */
+/**
+ * Maps each byte to its replacement in a valid name. UTF-8 continuation bytes map to 0 and are
+ * dropped.
+ */
 const nameBytes = Uint8Array.from({ length: 256 }, (_, byte) =>
   /\w/.test(String.fromCharCode(byte)) ? byte : byte >>> 6 === 2 ? 0 : underscore,
 );
 
 /**
- * Encodes the labels of one StatsD line at a time, without allocating strings. Add the labels, then call
- * `encode`.
+ * Encodes the labels of one StatsD line at a time, without allocating strings. Add the labels, then
+ * call `encode`.
  *
- * Clients usually send the same tags in the same order on each line, so the previous line's labels are
- * kept. Label names are sanitised and sorted again only if they differ from the previous line's, and a
- * label is encoded and hashed again only if its value has changed.
+ * Clients usually send the same tags in the same order on each line, so the previous line's labels
+ * are kept. Label names are sanitised and sorted again only if they differ from the previous
+ * line's, and a label is encoded and hashed again only if its value has changed.
  */
 // Hot: runs for every StatsD line.
 export class LabelEncoder {
   readonly #input: DataView;
   readonly #isPlain: boolean;
   /**
-   * The current line's labels, in the order they were added. Elements from index `#count` on are left
-   * over from earlier lines.
+   * The current line's labels, in the order they were added. Elements from index `#count` on are
+   * left over from earlier lines.
    */
   readonly #labels: Label[] = [];
   #count = 0;
@@ -161,7 +167,8 @@ export class LabelEncoder {
     const begin = encoded.length;
     const labels = this.#hasRepeatedNames ? this.#merged(this.#sorted) : this.#sorted;
     let hash = 0;
-    // Unchanged labels that were adjacent in an earlier line are copied from there as one run of bytes.
+    // Unchanged labels that were adjacent in an earlier line are copied from there as one run of
+    // bytes.
     let runBegin = 0;
     let runEnd = 0;
     for (const label of labels) {
@@ -191,7 +198,8 @@ export class LabelEncoder {
   /**
    * Parses one tag into a label, and returns the offset where the tag ends.
    *
-   * @param known - The previous line's label at this position, which is reused if it has the same name.
+   * @param known - The previous line's label at this position, which is reused if it has the same
+   *   name.
    */
   #readTag(known: Label | undefined, begin: number, listEnd: number, dividers: number): number {
     const input = this.#input;
@@ -211,8 +219,8 @@ export class LabelEncoder {
   }
 
   /**
-   * Whether the input has exactly `text` at offset `begin`, followed by `divider` or the end of the tag
-   * list.
+   * Whether the input has exactly `text` at offset `begin`, followed by `divider` or the end of the
+   * tag list.
    */
   #isWhole(text: Text, begin: number, listEnd: number, divider: number): boolean {
     const end = begin + text.length;
@@ -236,8 +244,8 @@ export class LabelEncoder {
   #addTag(tag: Text, dividers: number, value: Text): Label {
     this.#reserveNames(keyPrefix.length + tag.length);
     const names = this.#names;
-    // Leave room for the prefix `key_` or `_`, which a name that starts with a digit or underscore may
-    // need.
+    // Leave room for the prefix `key_` or `_`, which a name that starts with a digit or underscore
+    // may need.
     let begin = (this.#namesEnd += keyPrefix.length);
     this.#writeValid(tag);
     const end = this.#namesEnd;
@@ -275,8 +283,8 @@ export class LabelEncoder {
   }
 
   /**
-   * Makes room for `size` more bytes of sanitised names. If the buffer is full, a new one is started;
-   * names written earlier still point into the old buffer.
+   * Makes room for `size` more bytes of sanitised names. If the buffer is full, a new one is
+   * started; names written earlier still point into the old buffer.
    */
   #reserveNames(size: number): void {
     if (this.#namesEnd + size <= this.#names.length) return;
@@ -285,7 +293,10 @@ export class LabelEncoder {
     this.#namesEnd = 0;
   }
 
-  /** Sorts the current line's labels by name. Labels with equal names stay in the order they were added. */
+  /**
+   * Sorts the current line's labels by name. Labels with equal names stay in the order they were
+   * added.
+   */
   #sort(): readonly Label[] {
     const labels = this.#labels.slice(0, this.#count);
     if (labels.length > fewLabels) labels.sort((a, b) => a.name.compare(b.name));
@@ -295,8 +306,8 @@ export class LabelEncoder {
   }
 
   /**
-   * Merges labels that have the same name. Under the `plain` tag convention, the values of repeated tags
-   * are joined with `;`. Otherwise the label that was added last wins.
+   * Merges labels that have the same name. Under the `plain` tag convention, the values of repeated
+   * tags are joined with `;`. Otherwise the label that was added last wins.
    */
   #merged(sorted: readonly Label[]): readonly Label[] {
     const merged: Label[] = [];
@@ -347,7 +358,10 @@ function joinValues(labels: readonly Label[]): Text {
   return new Text(viewOf(joined), 0, end - 1);
 }
 
-/** Returns the offset of the first byte that equals either byte of `pair`, or `end` if there is none. */
+/**
+ * Returns the offset of the first byte that equals either byte of `pair`, or `end` if there is
+ * none.
+ */
 function findEither(view: DataView, pair: number, begin: number, end: number): number {
   for (let at = begin; at < end; at++) {
     const byte = view.getUint8(at);
@@ -357,8 +371,8 @@ function findEither(view: DataView, pair: number, begin: number, end: number): n
 }
 
 /**
- * Returns the offset of the first `byte`, or `end`. Tests four bytes at once (Hacker's Delight, section
- * 6-1).
+ * Returns the offset of the first `byte`, or `end`. Tests four bytes at once (Hacker's Delight,
+ * section 6-1).
  */
 function findByWords(view: DataView, byte: number, begin: number, end: number): number {
   const pattern = Math.imul(byte, 0x0101_0101);

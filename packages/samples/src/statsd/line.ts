@@ -18,7 +18,9 @@ export interface Span {
   readonly end: number;
 }
 
-/** The location of a list of tags such as `a=1,b=2`, with its separator bytes (here `,` and `=`). */
+/**
+ * The location of a list of tags such as `a=1,b=2`, with its separator bytes (here `,` and `=`).
+ */
 export interface TagList extends Span {
   readonly separator: number;
   readonly equals: number;
@@ -41,7 +43,10 @@ export interface Line {
   readonly tags: TagList[];
   container: Span | undefined;
   readonly metrics: LineMetric[];
-  /** The first `|` field that is neither known nor of the form `name:value`. It makes the line invalid. */
+  /**
+   * The first `|` field that is neither known nor of the form `name:value`. It makes the line
+   * invalid.
+   */
   wrongField: Span | undefined;
 }
 
@@ -60,7 +65,10 @@ export const marks = {
   bar: 0x7c,
 } as const;
 
-/** A lookup table with 1 for each byte that can end a metric name: the colon, and those that start tags. */
+/**
+ * A lookup table with 1 for each byte that can end a metric name: the colon, and those that start
+ * tags.
+ */
 const endsName = new Uint8Array(256);
 for (const byte of [marks.colon, marks.comma, marks.hash, marks.semicolon, marks.open])
   endsName[byte] = 1;
@@ -68,8 +76,8 @@ for (const byte of [marks.colon, marks.comma, marks.hash, marks.semicolon, marks
 /**
  * Splits a StatsD line into its parts.
  *
- * @param needsEquals - Whether tags within a name must contain `=`. If so, `Users#show` and `queue[0]`
- *   are plain names.
+ * @param needsEquals - Whether tags within a name must contain `=`. If so, `Users#show` and
+ *   `queue[0]` are plain names.
  * @returns Undefined if the line has no name, or one of its metrics has no type.
  */
 // Hot: runs for every StatsD line.
@@ -117,8 +125,8 @@ function wordAt(bytes: Uint8Array, begin: number, end: number): Span {
 }
 
 /**
- * Parses one `|` field (rate, timestamp, tags or container) into `line` or `metric`, and returns its end
- * offset.
+ * Parses one `|` field (rate, timestamp, tags or container) into `line` or `metric`, and returns
+ * its end offset.
  */
 function readField(
   bytes: Uint8Array,
@@ -131,8 +139,8 @@ function readField(
   const first = bytes[begin];
   if (first === marks.rate) return (metric.rate = wordAt(bytes, begin + 1, lineEnd)).end;
   if (first === marks.time) return (metric.time = wordAt(bytes, begin + 1, lineEnd)).end;
-  // Tag lists are long, so the native `indexOf` is faster than a loop. It stops at the next `|`, so the
-  // total search time stays linear.
+  // Tag lists are long, so the native `indexOf` is faster than a loop. It stops at the next `|`, so
+  // the total search time stays linear.
   const bar = bytes.indexOf(marks.bar, begin);
   const end = bar < 0 || bar > lineEnd ? lineEnd : bar;
   if (first === marks.hash) {

@@ -27,7 +27,10 @@ export type Template = readonly (string | number)[];
 export interface Mapping extends MappingOptions {
   /** The pattern for StatsD names: a glob split at its dots, or a regular expression. */
   readonly match: readonly string[] | RE2JS;
-  /** The StatsD type that the mapping is restricted to (`match_metric_type`); undefined for all types. */
+  /**
+   * The StatsD type that the mapping is restricted to (`match_metric_type`); undefined for all
+   * types.
+   */
   readonly kind: StatsdKind | undefined;
   readonly name: Template;
   readonly labels: readonly { readonly name: Text; readonly value: Template }[];
@@ -35,7 +38,9 @@ export interface Mapping extends MappingOptions {
 
 /** The settings from the `defaults` section of a mapping file that apply to the file as a whole. */
 export interface MappingDefaults {
-  /** The histogram buckets for timers that match no mapping; undefined if those become summaries. */
+  /**
+   * The histogram buckets for timers that match no mapping; undefined if those become summaries.
+   */
   readonly layout: Layout | undefined;
   /** Whether the first matching glob in the file wins. If false, the most specific glob wins. */
   readonly isOrdered: boolean;
@@ -115,8 +120,8 @@ export class Mapper implements StatsdMappings {
 
   #matchGlob(name: string, kind: StatsdKind): Match | undefined {
     const parts = name.split(".");
-    // Walk the trie of globs. Exact parts are tried before `*`, so `nodes` stays ordered from most to
-    // least specific.
+    // Walk the trie of globs. Exact parts are tried before `*`, so `nodes` stays ordered from most
+    // to least specific.
     let nodes = [this.#globs];
     for (const part of parts) {
       const reached: GlobNode[] = [];

@@ -50,7 +50,10 @@ const kinds = { counter: "delta", gauge: "gauge", observer: "timer", timer: "tim
 const defaultBounds = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 const boundsMax = 1_000;
 
-/** Parses a statsd_exporter mapping file. @throws StatsdMappingError with the path of the first mistake. */
+/**
+ * Parses a statsd_exporter mapping file.
+ * @throws StatsdMappingError with the path of the first mistake.
+ */
 export function parseStatsdMappings(text: string): ParsedMappings {
   const file = Setting.parse(text).allow(["defaults", "mappings"]);
   const defaults = file.get("defaults").allow([...inheritedKeys, "glob_disable_ordering"]);
@@ -69,8 +72,8 @@ export function parseStatsdMappings(text: string): ParsedMappings {
 }
 
 /**
- * Collects warnings. Each is reported once, with its first location, since it may recur in a thousand
- * mappings.
+ * Collects warnings. Each is reported once, with its first location, since it may recur in a
+ * thousand mappings.
  */
 class Warnings {
   readonly #places = new Map<string, { readonly first: string; count: number }>();

@@ -1,8 +1,8 @@
 import type { Text } from "../text.ts";
 
 /**
- * The mappings of one statsd_exporter file (see `parseStatsdMappings`). A name always maps to the same
- * result.
+ * The mappings of one statsd_exporter file (see `parseStatsdMappings`). A name always maps to the
+ * same result.
  */
 export interface StatsdMappings {
   readonly count: number;
@@ -20,8 +20,8 @@ export interface ReadyLabel {
 }
 
 /**
- * The buckets of a histogram in ascending order, each with its encoded `le` label. The last bound is
- * `+Inf`.
+ * The buckets of a histogram in ascending order, each with its encoded `le` label. The last bound
+ * is `+Inf`.
  */
 export type Layout = readonly { readonly bound: number; readonly label: Uint8Array }[];
 

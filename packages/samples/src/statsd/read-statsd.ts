@@ -30,8 +30,8 @@ const kinds: ReadonlyMap<string, StatsdKind> = new Map([
 ]);
 
 /**
- * Maps a type's one or two letters, packed into an integer, to its kind. This avoids a string for each
- * line.
+ * Maps a type's one or two letters, packed into an integer, to its kind. This avoids a string for
+ * each line.
  */
 const kindsByCode = new Map(
   Array.from(kinds, ([type, kind]) => [Buffer.from(type).readUIntBE(0, type.length), kind]),
@@ -59,13 +59,13 @@ class StatsdReader {
   /** The location of the line that is being read. */
   #span: Span = { begin: 0, end: 0 };
   /**
-   * Caches the series that the current line's values go to, for each StatsD type, so that a line with
-   * several metrics of one type encodes its labels only once.
+   * Caches the series that the current line's values go to, for each StatsD type, so that a line
+   * with several metrics of one type encodes its labels only once.
    */
   #targets: { readonly kind: StatsdKind; readonly target: Target | undefined }[] = [];
   /**
-   * The value that the running total `Entries.labelBytes` may reach during the current line. Above it,
-   * the line has exceeded the limit on label bytes per line, and its other values are skipped.
+   * The value that the running total `Entries.labelBytes` may reach during the current line. Above
+   * it, the line has exceeded the limit on label bytes per line, and its other values are skipped.
    */
   #labelBytesMax = 0;
 
@@ -135,8 +135,8 @@ class StatsdReader {
     const divisor = kind === "delta" ? share : unit;
     const weight = kind === "timer" ? 1 / share : 1;
     for (let begin = values.begin, end = 0; begin <= values.end; begin = end + 1) {
-      // Colons separate values, except in a set, whose member may contain colons (an IPv6 address, for
-      // example).
+      // Colons separate values, except in a set, whose member may contain colons (an IPv6 address,
+      // for example).
       end = kind === "set" ? values.end : find(bytes, marks.colon, begin, values.end);
       const value = this.#valueOf(target, { begin, end }, divisor);
       if (value === undefined) continue;
@@ -155,8 +155,8 @@ class StatsdReader {
   }
 
   /**
-   * Parses and scales one value, or hashes a set's member. Returns undefined for an invalid value, which
-   * is skipped.
+   * Parses and scales one value, or hashes a set's member. Returns undefined for an invalid value,
+   * which is skipped.
    */
   #valueOf({ series: { kind }, scale }: Target, span: Span, divisor: number): number | undefined {
     const { begin, end } = span;
@@ -172,8 +172,8 @@ class StatsdReader {
   }
 
   /**
-   * Finds the series for a line's metric of this kind; undefined if a mapping drops it or its labels are
-   * invalid.
+   * Finds the series for a line's metric of this kind; undefined if a mapping drops it or its
+   * labels are invalid.
    */
   #targetOf(line: Line, kind: StatsdKind): Target | undefined {
     for (const known of this.#targets) if (known.kind === kind) return known.target;
@@ -224,7 +224,9 @@ class StatsdReader {
     else this.#skip(`has the ${what} "${this.#text(part)}", expected ${expected}`);
   }
 
-  /** Counts the current line as skipped. A message is built only for the first line of each reason. */
+  /**
+   * Counts the current line as skipped. A message is built only for the first line of each reason.
+   */
   #skip(problem: string, reason: SkipReason = "invalid-line"): void {
     const isFirst = !this.#explained.has(reason);
     this.#explained.add(reason);
@@ -238,7 +240,10 @@ class StatsdReader {
   }
 }
 
-/** Whether a byte is white space or a control character, including the NUL that some C clients append. */
+/**
+ * Whether a byte is white space or a control character, including the NUL that some C clients
+ * append.
+ */
 function isBlank(byte = 0): boolean {
   return byte <= 0x20;
 }

@@ -6,14 +6,17 @@ export class StatsdMappingError extends Error {
   readonly code = "statsd-mapping";
 }
 
-/** The maximum length of a mapping file: far above the largest in use, which have a few thousand mappings. */
+/**
+ * The maximum length of a mapping file: far above the largest in use, which have a few thousand
+ * mappings.
+ */
 const charactersMax = 4 * 1024 * 1024;
 const aliasesMax = 100_000;
 
 /**
  * A value in a YAML mapping file, possibly absent, with its path for error messages. Scalars stay
- * strings until they are read as another type, as in Go's YAML library: `version: 1.10` keeps its 0, and
- * `yes` is true.
+ * strings until they are read as another type, as in Go's YAML library: `version: 1.10` keeps its
+ * 0, and `yes` is true.
  */
 export class Setting {
   /** The setting's path in the file, such as `mappings[2].labels.code`. */
@@ -64,8 +67,8 @@ export class Setting {
   }
 
   /**
-   * Throws if this map has a key that is not in `keys`, since a misspelled key would silently change the
-   * series.
+   * Throws if this map has a key that is not in `keys`, since a misspelled key would silently
+   * change the series.
    */
   allow(keys: readonly string[]): this {
     for (const member of this.members())
@@ -98,8 +101,8 @@ export class Setting {
   }
 
   /**
-   * Looks the setting's value up in `meanings`. Returns undefined if it is absent, and throws if it is
-   * not listed.
+   * Looks the setting's value up in `meanings`. Returns undefined if it is absent, and throws if it
+   * is not listed.
    */
   oneOf<Meaning>(meanings: Readonly<Record<string, Meaning>>): Meaning | undefined {
     if (!this.isGiven) return undefined;
@@ -107,7 +110,9 @@ export class Setting {
     return this.fail(`one of ${Object.keys(meanings).join(", ")}`);
   }
 
-  /** Throws a {@link StatsdMappingError} saying that this setting's value is not the expected one. */
+  /**
+   * Throws a {@link StatsdMappingError} saying that this setting's value is not the expected one.
+   */
   fail(expected: string): never {
     const value = this.#value;
     let found = Array.isArray(value) ? "a list" : "a map";

@@ -2,8 +2,8 @@ const decimalPattern = /^[-+]?(\d+(\.\d*)?|\.\d+)(e[-+]?\d+)?$/i;
 const infinityPattern = /^[-+]?inf(inity)?$/i;
 
 /**
- * The longest number, in characters, that `parseNumber` parses on its fast path. Up to this length, a
- * double holds both the digits and their power of ten exactly.
+ * The longest number, in characters, that `parseNumber` parses on its fast path. Up to this length,
+ * a double holds both the digits and their power of ten exactly.
  */
 const exactDigitsMax = 15;
 
@@ -25,8 +25,8 @@ export function parseNumber(bytes: Buffer, begin: number, end: number): number |
 }
 
 /**
- * Hashes a member of a StatsD set to a 53-bit number, with two multiplicative hashes and MurmurHash3's
- * finalizer. Checkpoints store these numbers, so the function must not change.
+ * Hashes a member of a StatsD set to a 53-bit number, with two multiplicative hashes and
+ * MurmurHash3's finalizer. Checkpoints store these numbers, so the function must not change.
  */
 export function hashMember(bytes: Uint8Array, begin: number, end: number): number {
   let low = 0x811c_9dc5;

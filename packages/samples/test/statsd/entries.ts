@@ -11,7 +11,9 @@ export function batchOf(lines: string | Uint8Array, statsd?: StatsdMappings): Se
   return readBatch({ format: "statsd", source: "test", receivedMillis, bytes, statsd });
 }
 
-/** Formats each entry like `a{b="c"} timer ×2 5 7@1000`. A sample at the time of arrival has no `@`. */
+/**
+ * Formats each entry like `a{b="c"} timer ×2 5 7@1000`. A sample at the time of arrival has no `@`.
+ */
 export function entriesOf(batch: SeriesBatch): readonly string[] {
   const notes = new NotesReader(batch);
   let sample = 0;

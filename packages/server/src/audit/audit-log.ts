@@ -1,9 +1,10 @@
 /**
- * The log of who wrote or deleted which key, changed users or roles, or took a backup (`--audit-log`).
+ * The log of who wrote or deleted which key, changed users or roles, or took a backup
+ * (`--audit-log`).
  *
- * Raft's log has the user of each request and the member that received it, so a member logs the changes
- * of the whole cluster as it applies them. The client's address is not in Raft's log. Only the member
- * that received the request knows it, and remembers it beside the proposal.
+ * Raft's log has the user of each request and the member that received it, so a member logs the
+ * changes of the whole cluster as it applies them. The client's address is not in Raft's log. Only
+ * the member that received the request knows it, and remembers it beside the proposal.
  */
 import type { RpcCall } from "@quorate/grpc";
 import type { MemberProposal } from "@quorate/member";
@@ -36,7 +37,10 @@ export class AuditLog implements KeyChangeListener {
     this.#clock = clock;
   }
 
-  /** Opens the file, if there is a path, and logs all that is applied from now on. @throws AuditLogError */
+  /**
+   * Opens the file, if there is a path, and logs all that is applied from now on.
+   * @throws AuditLogError
+   */
   static async open(
     path: string | undefined,
     state: StateMachine,

@@ -24,8 +24,8 @@ const warningMillis = 60_000;
 
 /**
  * Records on their way to the audit log. Adding one never waits, and makes no text: that is done in
- * slices, between writes. While the file takes nothing the queue fills up. Then the newest changes are
- * dropped, and a gap stands in their place.
+ * slices, between writes. While the file takes nothing the queue fills up. Then the newest changes
+ * are dropped, and a gap stands in their place.
  */
 export class AuditQueue {
   readonly #dependencies: AuditQueueDependencies;

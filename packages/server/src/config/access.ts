@@ -5,7 +5,10 @@ import type { AccessOptions } from "../services/auth/access.ts";
 import { jwtMethods, JwtTokens } from "../services/auth/jwt.ts";
 import type { TextReader } from "./text-reader.ts";
 
-/** Reads the flags `auth-token`, `auth-token-ttl`, `bcrypt-cost`, `client-cert-auth` and `require-users`. */
+/**
+ * Reads the flags `auth-token`, `auth-token-ttl`, `bcrypt-cost`, `client-cert-auth` and
+ * `require-users`.
+ */
 export function readAccess(reader: TextReader): AccessOptions {
   const [provider = "", ...options] = reader.list("auth-token");
   const bcryptCost = reader.integer("bcrypt-cost", 4);

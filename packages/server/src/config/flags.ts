@@ -391,7 +391,10 @@ export const flagsByName: ReadonlyMap<string, Flag> = new Map(
   flags.map((each) => [each.name, each]),
 );
 
-/** The flags that could stand in place of the last word. None for a value, so that shells offer files. */
+/**
+ * The flags that could stand in place of the last word. None for a value, so that shells offer
+ * files.
+ */
 export function completeFlags(words: readonly string[]): readonly string[] {
   const begun = words.at(-1) ?? "";
   if (!begun.startsWith("-")) return [];

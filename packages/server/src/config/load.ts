@@ -22,8 +22,8 @@ export type LoadedOptions =
       readonly kind: "invalid";
       readonly problems: readonly string[];
       /**
-       * The exit code, as in etcd: 2 for a flag that is unknown or cannot be parsed, 1 for everything
-       * else.
+       * The exit code, as in etcd: 2 for a flag that is unknown or cannot be parsed, 1 for
+       * everything else.
        */
       readonly exitCode: 1 | 2;
     };

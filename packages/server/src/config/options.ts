@@ -147,7 +147,10 @@ export function completeSettings(given: ReadonlyMap<string, Setting>): Map<strin
   return settings;
 }
 
-/** Returns undefined for URLs that cannot be dialled: a wildcard address, or port 0 for any free port. */
+/**
+ * Returns undefined for URLs that cannot be dialled: a wildcard address, or port 0 for any free
+ * port.
+ */
 function dialable(urls: string): string | undefined {
   return /\/\/(0\.0\.0\.0|\[::\])|:0(,|$)/.test(urls) ? undefined : urls;
 }

@@ -7,8 +7,8 @@ const maxSentences = 100;
 export class Problems {
   readonly sentences: string[] = [];
   /**
-   * The exit code, as in etcd: 2 if a flag is unknown or its text cannot be parsed, 1 for everything
-   * else.
+   * The exit code, as in etcd: 2 if a flag is unknown or its text cannot be parsed, 1 for
+   * everything else.
    */
   exitCode: 1 | 2 = 1;
 

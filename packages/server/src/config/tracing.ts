@@ -12,7 +12,9 @@ export interface TracingOptions {
   readonly samplingRatio: number;
 }
 
-/** Reads the flags of tracing; undefined if it is off. As in etcd, ranges count only if it is on. */
+/**
+ * Reads the flags of tracing; undefined if it is off. As in etcd, ranges count only if it is on.
+ */
 export function readTracing(reader: TextReader): TracingOptions | undefined {
   const rate = reader.integer("distributed-tracing-sampling-rate", -Infinity);
   if (!reader.boolean("enable-distributed-tracing")) return undefined;

@@ -1,6 +1,6 @@
 /**
- * Deletes Consul's keys that have ended with their session. Readers already see them as missing. A key stays
- * for its lock delay, because a contender learns of that delay from it.
+ * Deletes Consul's keys that have ended with their session. Readers already see them as missing. A
+ * key stays for its lock delay, because a contender learns of that delay from it.
  */
 import { decodeKeyValue } from "@quorate/api";
 import { kvRowKey, parseEntryHeader } from "@quorate/api/internal";
@@ -28,7 +28,9 @@ export class EndedKeys {
     this.#root = root;
   }
 
-  /** Reads the next page, and deletes keys that are due. A key whose deletion fails is found again. */
+  /**
+   * Reads the next page, and deletes keys that are due. A key whose deletion fails is found again.
+   */
   async step(nowMillis: number): Promise<void> {
     if (this.#found.size < maxFound) this.#search(nowMillis);
     const due = [...this.#found].filter(([, { dueMillis }]) => dueMillis < nowMillis);

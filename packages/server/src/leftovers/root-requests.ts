@@ -1,4 +1,7 @@
-/** Requests that a member makes as root. They are ordinary entries of the log, which every release applies. */
+/**
+ * Requests that a member makes as root. They are ordinary entries of the log, which every release
+ * applies.
+ */
 import { CompareCompareTarget, encodeTxnRequest, type RequestOpInit } from "@quorate/api";
 import { type Member, toProposal } from "@quorate/member";
 import { type Key, keyFromBytes, keyToBytes } from "@quorate/mvcc";
@@ -9,7 +12,10 @@ export function keyOf(text: string): Key {
   return keyFromBytes(Buffer.from(text));
 }
 
-/** Resolves when the request has ended in any way. It is refused if users or roles are newer than `authRevision`. */
+/**
+ * Resolves when the request has ended in any way. It is refused if users or roles are newer than
+ * `authRevision`.
+ */
 export function proposeAsRoot(
   member: Member,
   authRevision: number,
@@ -21,7 +27,9 @@ export function proposeAsRoot(
   );
 }
 
-/** A transaction whose steps run if each key has the given revision, which is 0 for a missing key. */
+/**
+ * A transaction whose steps run if each key has the given revision, which is 0 for a missing key.
+ */
 export function txnIf(
   revisions: readonly (readonly [Key, number])[],
   success: RequestOpInit[],
@@ -35,7 +43,10 @@ export function txnIf(
   return { kind: "txn", bytes: encodeTxnRequest({ compare, success }) };
 }
 
-/** Changes rows of the ACLs and their `version`, unless that or any user has changed since this call. */
+/**
+ * Changes rows of the ACLs and their `version`, unless that or any user has changed since this
+ * call.
+ */
 export function changeAcls(
   member: Member,
   version: Key,

@@ -1,6 +1,6 @@
 /**
- * The leader removes what Consul's sessions and tokens leave in a store with users. There an agent has no
- * right to keys or roles, and the token that had it may be gone.
+ * The leader removes what Consul's sessions and tokens leave in a store with users. There an agent
+ * has no right to keys or roles, and the token that had it may be gone.
  */
 import { AlarmType } from "@quorate/api";
 import { aclRootOf, agentPrefixOfUser, defaultAgentPrefix, kvRootOf } from "@quorate/api/internal";

@@ -1,9 +1,11 @@
 /**
- * Deletes the roles of Consul's tokens that no user has, each with its row below `grants/`. A client could not do
- * that safely: only a member can delete a role on the condition that no user has changed.
+ * Deletes the roles of Consul's tokens that no user has, each with its row below `grants/`. A
+ * client could not do that safely: only a member can delete a role on the condition that no user
+ * has changed.
  *
- * A writer of ACLs (`acl-writer.ts` of consul-api) has a row below `pending/` while it works, and writes a grant's
- * row before it uses the role. So rows go while nothing is pending, and a role goes while it has no row.
+ * A writer of ACLs (`acl-writer.ts` of consul-api) has a row below `pending/` while it works, and
+ * writes a grant's row before it uses the role. So rows go while nothing is pending, and a role
+ * goes while it has no row.
  */
 import { aclKeys, aclNameOf, grantHashOfRole } from "@quorate/api/internal";
 import type { Member } from "@quorate/member";
@@ -14,7 +16,11 @@ import { changeAcls, keyOf, proposeAsRoot } from "./root-requests.ts";
 
 const maxRolesPerStep = 20;
 
-/** Deletes a few. O(users + roles). @param root - The prefix of the ACLs. @returns Whether there were any. */
+/**
+ * Deletes a few. O(users + roles).
+ * @param root - The prefix of the ACLs.
+ * @returns Whether there were any.
+ */
 export async function removeUnusedRoles(member: Member, root: string): Promise<boolean> {
   const { auth, store } = member.state;
   const rowOf = (hash: string): Key => keyOf(aclKeys.grant(root, hash));

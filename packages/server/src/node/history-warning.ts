@@ -11,8 +11,8 @@ const repeatMillis = 86_400_000;
 const repeatGrowth = 1.5;
 
 /**
- * Warns long before a store that nothing compacts is full. The warning is repeated when the data have
- * grown by half, and once a day.
+ * Warns long before a store that nothing compacts is full. The warning is repeated when the data
+ * have grown by half, and once a day.
  */
 export function warnOfGrowingHistory(
   { autoCompaction, quotaBytes }: Pick<MemberOptions, "autoCompaction" | "quotaBytes">,
@@ -46,7 +46,9 @@ export function warnOfGrowingHistory(
   return { close: () => closed.abort() };
 }
 
-/** Returns undefined while the member may still have to apply compactions that the others have made. */
+/**
+ * Returns undefined while the member may still have to apply compactions that the others have made.
+ */
 export function historyOf(member: Member): History | undefined {
   if (!member.hasJoined || member.isRestoring || member.leader === undefined) return undefined;
   const { store } = member.state;

@@ -1,6 +1,7 @@
 /**
- * A member's load during the last hour, for the console's charts. The member records it, because the
- * console's process runs only while somebody looks. It is kept in memory, so a restart clears it.
+ * A member's load during the last hour, for the console's charts. The member records it, because
+ * the console's process runs only while somebody looks. It is kept in memory, so a restart clears
+ * it.
  */
 import { type Runtime, sleep } from "@quorate/platform";
 import type { MemberInstruments } from "@quorate/telemetry";
@@ -24,7 +25,10 @@ interface Buckets {
 
 /** The load between two readings. A percentile is absent if nothing was measured. */
 export interface LoadPoint {
-  /** The Unix time of the later reading, rounded to the step so that all members have the same times. */
+  /**
+   * The Unix time of the later reading, rounded to the step so that all members have the same
+   * times.
+   */
   readonly atMillis: number;
   readonly requestsPerSecond: number;
   readonly requestP99Seconds: number | undefined;

@@ -48,8 +48,8 @@ export class MassDeletions {
   }
 
   /**
-   * Forgets the deletions so far, shows those of a file, and keeps that up to date. A line has a revision, its keys
-   * and its time. The other members have such a file too, so errors are ignored.
+   * Forgets the deletions so far, shows those of a file, and keeps that up to date. A line has a
+   * revision, its keys and its time. The other members have such a file too, so errors are ignored.
    */
   async keepIn(files: FileSystem, path: string): Promise<void> {
     this.#keepLast(0);

@@ -4,7 +4,10 @@ import type { ServiceContext } from "../services/service-context.ts";
 
 const maxNamedClients = 10;
 
-/** Reports at each scrape whether the member is saturated, and which clients send more than it can handle. */
+/**
+ * Reports at each scrape whether the member is saturated, and which clients send more than it can
+ * handle.
+ */
 export function reportOverload(
   { registry, instruments }: MemberMetrics,
   { member, slices, access }: ServiceContext,

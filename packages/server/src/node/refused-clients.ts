@@ -15,7 +15,9 @@ const keptMillis = 30_000;
 /** A person who has forgotten a certificate fails once or twice. A program keeps trying. */
 const lastingMillis = 15_000;
 
-/** Shows in the metrics which clients are being refused, because those cannot say so in the store. */
+/**
+ * Shows in the metrics which clients are being refused, because those cannot say so in the store.
+ */
 export class RefusedClients {
   readonly #clock: Pick<Clock, "monotonicMillis">;
   /** The least recently refused client comes first. */

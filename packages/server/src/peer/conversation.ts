@@ -4,7 +4,9 @@ import type { FrameKind } from "@quorate/member";
 import type { Timers } from "@quorate/platform";
 import { encodeFrame, FrameError, FrameReader } from "./frame.ts";
 
-/** Sends a frame once connected, and passes on those that arrive. An invalid one ends the socket. */
+/**
+ * Sends a frame once connected, and passes on those that arrive. An invalid one ends the socket.
+ */
 export function converse(
   socket: Socket,
   [kind, payload]: readonly [FrameKind, Uint8Array],

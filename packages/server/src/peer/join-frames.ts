@@ -19,7 +19,9 @@ import { describeFailure } from "./peer-link.ts";
 import type { PeerSockets } from "./peer-sockets.ts";
 import { toOrder, toReport } from "./recovery-frames.ts";
 
-/** Turns the payload of a request into the frame of its response; undefined closes the connection. */
+/**
+ * Turns the payload of a request into the frame of its response; undefined closes the connection.
+ */
 export type JoinResponder = (payload: Uint8Array) => readonly [FrameKind, Uint8Array] | undefined;
 
 /** Covers a name server that is down (5 s), and a TLS handshake with round trips of a second. */

@@ -20,7 +20,9 @@ export interface JoinListenerDependencies extends Pick<Runtime, "clock" | "timer
 const connectionMillis = 5_000;
 const maxConnections = 256;
 
-/** Responds to the requests of `--join`, and refuses members that look for an earlier process here. */
+/**
+ * Responds to the requests of `--join`, and refuses members that look for an earlier process here.
+ */
 export class JoinListener {
   readonly #dependencies: JoinListenerDependencies;
   readonly #reports: PeerReports;

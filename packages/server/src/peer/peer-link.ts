@@ -49,7 +49,9 @@ export const defaultPeerLinkOptions: PeerLinkOptions = {
   maxQueuedBytes: 64 * 1024 * 1024,
 };
 
-/** The default options, with more patience where a long election timeout says that peers are far. */
+/**
+ * The default options, with more patience where a long election timeout says that peers are far.
+ */
 export function peerLinkOptionsFor(electionTimeoutMillis: number): PeerLinkOptions {
   const { connectTimeoutMillis, maxSilenceMillis, maxBusySilenceMillis } = defaultPeerLinkOptions;
   return {

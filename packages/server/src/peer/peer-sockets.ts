@@ -26,7 +26,9 @@ export class PeerSockets {
   readonly #isAddressChecked: boolean;
   /** Checks in progress, by address and certificate: a peer that redials shares the DNS lookups. */
   readonly #checks = new Map<string, Promise<string | undefined>>();
-  /** Making a context takes milliseconds, and a peer that is down is dialled five times a second. */
+  /**
+   * Making a context takes milliseconds, and a peer that is down is dialled five times a second.
+   */
   #context: SecureContext | undefined;
 
   /**

@@ -1,4 +1,7 @@
-/** Reads the reports and orders in the frames of `--join`. A field that is missing counts as 0, empty or false. */
+/**
+ * Reads the reports and orders in the frames of `--join`. A field that is missing counts as 0,
+ * empty or false.
+ */
 import { type Order, type Report, standbyReasons } from "@quorate/member/internal";
 import { toFields } from "@quorate/platform";
 

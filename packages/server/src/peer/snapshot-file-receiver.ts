@@ -5,11 +5,15 @@ import { type Logger, messageOf } from "@quorate/platform";
 import { encodeFrame } from "./frame.ts";
 import { encodeRefusal } from "./handshake.ts";
 
-/** The content of a receiver's first welcome. That of 0.4.0 and earlier is empty, and asks for a SHA-256. */
+/**
+ * The content of a receiver's first welcome. That of 0.4.0 and earlier is empty, and asks for a
+ * SHA-256.
+ */
 export const acceptsCrc = 1;
 
 /**
- * Receives one snapshot stream: a frame with the raft message, chunks, a frame with their CRC-32 or SHA-256.
+ * Receives one snapshot stream: a frame with the raft message, chunks, a frame with their CRC-32 or
+ * SHA-256.
  *
  * The socket is paused while the sink writes, so that the sender is no faster than this disk. The
  * response to the last frame is a welcome, which means that the snapshot is durable, or a refusal
@@ -71,7 +75,8 @@ export class SnapshotFileReceiver {
     for (const chunk of encodeFrame(FrameKind.refusal, [encodeRefusal(refusal)])) {
       this.#socket.write(chunk);
     }
-    // Closing with unread bytes would reset the connection, and the sender would not get the reason.
+    // Closing with unread bytes would reset the connection, and the sender would not get the
+    // reason.
     this.#socket.end();
     this.abort();
   }

@@ -9,7 +9,9 @@ import { decodeRefusal, encodeHello, type Hello } from "./handshake.ts";
 import { PeerSockets } from "./peer-sockets.ts";
 import { acceptsCrc } from "./snapshot-file-receiver.ts";
 
-/** How long a receiver may take to flush and check a snapshot: a minute, and a second for each MiB. */
+/**
+ * How long a receiver may take to flush and check a snapshot: a minute, and a second for each MiB.
+ */
 const minConfirmMillis = 60_000;
 const minCheckBytesPerSecond = 1024 * 1024;
 

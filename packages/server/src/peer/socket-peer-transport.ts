@@ -23,7 +23,10 @@ export interface SocketPeerTransportOptions {
   readonly peerUrls: () => readonly string[];
   /** The name that operators know; undefined for a removed member. @default its id */
   readonly nameOf?: (memberId: MemberId) => string | undefined;
-  /** Links wait at least this long, and round trips that are too long for it are logged. @default 1000 */
+  /**
+   * Links wait at least this long, and round trips that are too long for it are logged.
+   * @default 1000
+   */
   readonly electionTimeoutMillis?: number;
   readonly link?: Partial<PeerLinkOptions>;
 }

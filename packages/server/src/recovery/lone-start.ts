@@ -5,7 +5,9 @@ import { type FileSystem, type Runtime, within } from "@quorate/platform";
 import { findNewestBackup } from "@quorate/snapshot/internal";
 import type { ServerOptions } from "../config/options.ts";
 
-/** The time limit for reading backups. Their disk may hang, and must not block the member's start. */
+/**
+ * The time limit for reading backups. Their disk may hang, and must not block the member's start.
+ */
 const backupMillis = 2_000;
 
 /**

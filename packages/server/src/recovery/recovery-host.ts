@@ -32,7 +32,10 @@ import { openCertificates } from "../tls/member-certificates.ts";
 import { recoveryRoutes, rootCertificate } from "./recovery-routes.ts";
 import { standbyRoutes } from "./standby-routes.ts";
 
-/** The longest path of a unix socket on macOS; Linux allows four bytes more. Node cuts a longer one short. */
+/**
+ * The longest path of a unix socket on macOS; Linux allows four bytes more. Node cuts a longer one
+ * short.
+ */
 const socketPathMax = 103;
 
 /** Lives as long as a process with `--join`. */
@@ -84,7 +87,10 @@ export class RecoveryHost {
     this.routes = recoveryRoutes(this.recovery, this.#uploadPath, access);
   }
 
-  /** Listens on the socket in the data directory, which only the member's user and root can open. Call it once. */
+  /**
+   * Listens on the socket in the data directory, which only the member's user and root can open.
+   * Call it once.
+   */
   async open(): Promise<void> {
     const { dataDirectory } = this.#options;
     const path = join(dataDirectory, recoverySocketName);
@@ -103,12 +109,17 @@ export class RecoveryHost {
     }
   }
 
-  /** Puts the data of a recovery in place, if there are any. Call it before each start of a member. */
+  /**
+   * Puts the data of a recovery in place, if there are any. Call it before each start of a member.
+   */
   completeRecovery(): Promise<void> {
     return completeRecovery(this.#directories, this.#runtime);
   }
 
-  /** Listens on the peer URLs in place of a member, so that a recovery learns of this process and its data. */
+  /**
+   * Listens on the peer URLs in place of a member, so that a recovery learns of this process and
+   * its data.
+   */
   listenToPeers(): Promise<Disposable> {
     return JoinListener.open(this.#options.listenPeerUrls, {
       ...this.#runtime,

@@ -1,4 +1,7 @@
-/** The routes of `quoratectl recover`: GET says what would be done, and POST does it if that is still the same. */
+/**
+ * The routes of `quoratectl recover`: GET says what would be done, and POST does it if that is
+ * still the same.
+ */
 import { createWriteStream } from "node:fs";
 import { rename, rm } from "node:fs/promises";
 import { pipeline } from "node:stream/promises";

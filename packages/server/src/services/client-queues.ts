@@ -1,10 +1,10 @@
 /**
- * Keeps a client that sends many requests from delaying the others. A *client* is a user at an address,
- * however many connections it has.
+ * Keeps a client that sends many requests from delaying the others. A *client* is a user at an
+ * address, however many connections it has.
  *
- * A write or a long read begins at once if the member has room for it. Otherwise it waits in a queue, where it
- * costs nothing, and the clients take turns. So one with 20,000 open requests gets the same share as one with
- * a single request:
+ * A write or a long read begins at once if the member has room for it. Otherwise it waits in a
+ * queue, where it costs nothing, and the clients take turns. So one with 20,000 open requests gets
+ * the same share as one with a single request:
  *
  * ```
  * a: 1 2 3 4 5 6 7 8 …        the member works on:  a1 b1 a2 c1 a3 a4 a5 …
@@ -15,8 +15,8 @@
  * share its turns, because behind a proxy they belong to different programs. So each connection has
  * one queue for reads and one for writes.
  *
- * A request is dropped when its caller has gone, and refused when most of its deadline has passed or
- * its queue is full.
+ * A request is dropped when its caller has gone, and refused when most of its deadline has passed
+ * or its queue is full.
  */
 import { wireErrors } from "@quorate/api";
 import type { RpcCall } from "@quorate/grpc";
@@ -50,12 +50,16 @@ interface Turns {
 
 /** The time per event-loop turn for long reads that start without queueing. */
 const directMillis = 10;
-/** The time of a queue's turn: about what it takes to read, encrypt and send one slice of a long read. */
+/**
+ * The time of a queue's turn: about what it takes to read, encrypt and send one slice of a long
+ * read.
+ */
 const turnMillis = 10;
 /** The maximum number of concurrent long reads per connection. */
 const maxTasks = 4;
 /**
- * Bounds for the total weight of writes in progress. Like a TCP window, it halves while the member is busy.
+ * Bounds for the total weight of writes in progress. Like a TCP window, it halves while the member
+ * is busy.
  */
 const writeWindow = { least: 1_024, most: 16_384 } as const;
 /** One client gets at most `1 / windowParts` of the window. */
@@ -63,13 +67,14 @@ const windowParts = 16;
 /** A member whose own delay exceeds this is busy. */
 const busyMillis = 100;
 /**
- * A queue is full when its weight plus that of all queues reaches this, so a new queue always has room.
+ * A queue is full when its weight plus that of all queues reaches this, so a new queue always has
+ * room.
  */
 const maxWaitingWeight = 100_000;
 /**
- * A client is greedy once it has had `turns` turns with `requests` queued and the oldest waiting for
- * `waitMillis`. That is two seconds of the member's work, which tells it from a modest client whose requests have piled up
- * while the member was slow. It is then reported for `keptMillis`.
+ * A client is greedy once it has had `turns` turns with `requests` queued and the oldest waiting
+ * for `waitMillis`. That is two seconds of the member's work, which tells it from a modest client
+ * whose requests have piled up while the member was slow. It is then reported for `keptMillis`.
  */
 const greed = { requests: 16, waitMillis: 1_000, turns: 200, keptMillis: 30_000 } as const;
 
@@ -193,7 +198,9 @@ export class ClientQueues {
     return connection.client;
   }
 
-  /** Refuses the reads that wait, so that a member that stops is back sooner. Clients repeat them. */
+  /**
+   * Refuses the reads that wait, so that a member that stops is back sooner. Clients repeat them.
+   */
   stop(): void {
     this.#isStopping = true;
   }
@@ -250,7 +257,10 @@ export class ClientQueues {
     this.#countWaiting(client, request, 1);
   }
 
-  /** Starts a connection's reads for one turn. @returns False if none is left, or they wait for room. */
+  /**
+   * Starts a connection's reads for one turn.
+   * @returns False if none is left, or they wait for room.
+   */
   readonly #runReads = (connection: Connection): boolean => {
     const { client, reads } = connection;
     let nowMillis = this.#clock.monotonicMillis();

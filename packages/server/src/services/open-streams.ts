@@ -10,7 +10,10 @@ import { toStatus } from "./status.ts";
  * leader after one to two; here they know at once, because its connections break.
  */
 const leaderLossElections = 2;
-/** The number of further election timeouts without a leader after which streams are ended, as in etcd. */
+/**
+ * The number of further election timeouts without a leader after which streams are ended, as in
+ * etcd.
+ */
 const leaderlessElections = 3;
 
 /**
@@ -56,7 +59,10 @@ export class OpenStreams {
     checkCall(this.#context, stream, isServedByLearner, this.#isLeaderKnown);
   }
 
-  /** Works like {@link OpenStreams.admit}, but ends a refused stream with its status and returns false. */
+  /**
+   * Works like {@link OpenStreams.admit}, but ends a refused stream with its status and returns
+   * false.
+   */
   admitOrFail(stream: RpcStream, rules?: CallRules): boolean {
     try {
       this.admit(stream, rules);

@@ -50,7 +50,9 @@ export interface ServiceContext extends Runtime {
     | undefined;
   /** Learns of the programs that say that the store refuses them. @default nobody does */
   readonly refusedClients?: { addProgram(peer: string, program: RefusedProgram): void };
-  /** The recovery or restore that produced these data. @default none: the cluster was bootstrapped */
+  /**
+   * The recovery or restore that produced these data. @default none: the cluster was bootstrapped
+   */
   readonly generation?: () => Generation;
   /** Runs long work of all calls in slices. */
   readonly slices: SliceScheduler;

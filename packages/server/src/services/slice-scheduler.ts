@@ -9,7 +9,8 @@
  * a b c d │ e f a b │ c d e f      ← 10 ms → rest of the loop ← 10 ms → …
  * ```
  *
- * The rotation is one of clients. The tasks of a client share its turns, in a rotation of their own.
+ * The rotation is one of clients. The tasks of a client share its turns, in a rotation of their
+ * own.
  */
 import type { RpcCall } from "@quorate/grpc";
 import type { Clock, Timers } from "@quorate/platform";
@@ -22,11 +23,17 @@ export interface SlicedTask {
   readonly heldBytes: number | undefined;
   /** Whether the call has gone away, so that the task can be dropped. */
   readonly isCancelled: boolean;
-  /** The connection that the task serves. Further requests on it wait while it has several such tasks. */
+  /**
+   * The connection that the task serves. Further requests on it wait while it has several such
+   * tasks.
+   */
   readonly peer?: string;
   /** Whose turns it uses. @default those of the peer's client; without a peer, turns of its own */
   readonly owner?: object;
-  /** Works like `UnaryCall.waitForTurn`. The task leaves the rotation meanwhile. @default it never waits */
+  /**
+   * Works like `UnaryCall.waitForTurn`. The task leaves the rotation meanwhile.
+   * @default it never waits
+   */
   waitForTurn?(resume: () => void): boolean;
   /** Runs the next slice. Must not throw. Returns whether there is more to do. */
   runSlice(): boolean;
@@ -52,7 +59,8 @@ export class SliceScheduler {
   readonly #rotation = new Map<object, Set<SlicedTask>>();
   #heldBytes = 0;
   /**
-   * The one long task that continues while too much memory is held: only a finished response frees any.
+   * The one long task that continues while too much memory is held: only a finished response frees
+   * any.
    */
   #favoured: SlicedTask | undefined;
   #isScheduled = false;
@@ -70,7 +78,10 @@ export class SliceScheduler {
     this.clients = new ClientQueues(clock, timers, (task) => this.add(task), userOf);
   }
 
-  /** Whether unfinished responses hold so much memory that a new one should begin with a small slice. */
+  /**
+   * Whether unfinished responses hold so much memory that a new one should begin with a small
+   * slice.
+   */
   get isFull(): boolean {
     return this.#heldBytes >= this.#maxHeldBytes;
   }
@@ -114,8 +125,8 @@ export class SliceScheduler {
   };
 
   /**
-   * Runs slices until the time is up, and no more than there are tasks: in a simulation the clock may stand
-   * still.
+   * Runs slices until the time is up, and no more than there are tasks: in a simulation the clock
+   * may stand still.
    */
   #run(): void {
     const beginMillis = this.#clock.monotonicMillis();

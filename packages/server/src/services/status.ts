@@ -72,7 +72,8 @@ export const internalStatus: RpcStatus = {
 /** The status for anything that was thrown. Clients do not see the text of unexpected errors. */
 export function toStatus(error: unknown): RpcStatus {
   if (error instanceof ServiceError) return error.status;
-  // Clients know these words from etcd's transport, and do not conclude from them that a write has failed.
+  // Clients know these words from etcd's transport, and do not conclude from them that a write has
+  // failed.
   if (error instanceof ReadTooLargeError)
     return {
       code: StatusCode.RESOURCE_EXHAUSTED,

@@ -2,7 +2,9 @@ import { createSocket, type Socket } from "node:dgram";
 import { readFileSync } from "node:fs";
 import { createServer } from "node:net";
 
-/** The lowest port to use. Well-known services have ports below it, and `fetch` refuses some up to 10080. */
+/**
+ * The lowest port to use. Well-known services have ports below it, and `fetch` refuses some up to 10080.
+ */
 const firstPort = 10_081;
 /** Where the kernel of Linux begins to give ports to outgoing connections, if nobody chose. */
 const usualEphemeralPort = 32_768;

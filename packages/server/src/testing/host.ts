@@ -6,7 +6,9 @@ import type { ClusterLayout, HostCommand, HostResponse } from "./host-protocol.t
 const timeoutMillis = 60_000;
 const keptErrorCharacters = 4_000;
 
-/** The process of `host-main.ts`, as the test sees it. It does not keep the test's process alive. */
+/**
+ * The process of `host-main.ts`, as the test sees it. It does not keep the test's process alive.
+ */
 export class Host {
   readonly #child: ChildProcess;
   readonly #pending = new Map<number, (response: HostResponse) => void>();

@@ -14,7 +14,9 @@ export function openCertificates(settings: TlsSettings, logger: Logger): Certifi
   return new Certificates({ ...settings, protocol, isServerVerified }, logger);
 }
 
-/** Shows in the metrics when the certificates in use expire, and whether newer ones were refused. */
+/**
+ * Shows in the metrics when the certificates in use expire, and whether newer ones were refused.
+ */
 export function reportCertificates(
   { registry, instruments }: NodeMetrics,
   sides: Readonly<Record<"client" | "peer", Certificates | undefined>>,

@@ -89,7 +89,10 @@ export function readTls(
   };
 }
 
-/** Reads `--auto-tls`, which applies only if there are URLs with `https` and no certificate is given. */
+/**
+ * Reads `--auto-tls`, which applies only if there are URLs with `https` and no certificate is
+ * given.
+ */
 function readSelfSigned(
   reader: TextReader,
   side: "" | "peer-",

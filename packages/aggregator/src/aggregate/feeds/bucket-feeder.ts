@@ -5,8 +5,8 @@ import type { Window } from "../kinds/accumulator.ts";
 import type { FeedContext, Feeder } from "./feeder.ts";
 
 /**
- * Hands each window's count for each `vmrange` bucket to that bucket's output. A bucket that has had a
- * sample keeps getting counts, even 0, until all input series are stale.
+ * Hands each window's count for each `vmrange` bucket to that bucket's output. A bucket that has
+ * had a sample keeps getting counts, even 0, until all input series are stale.
  */
 export class BucketFeeder implements Feeder {
   readonly #plan: Plan;

@@ -5,14 +5,20 @@ import type { Accumulator, Window } from "../kinds/accumulator.ts";
 import type { FeedContext, Feeder } from "./feeder.ts";
 
 /**
- * Enforces a rule's `max_series`. An output series within the limit keeps its labels; the values of all
- * others go into the rule's overflow series.
+ * Enforces a rule's `max_series`. An output series within the limit keeps its labels; the values of
+ * all others go into the rule's overflow series.
  */
 export class CapFeeder implements Feeder {
   readonly feed: CapFeed;
-  /** The label set that all series of a histogram or summary share, so that they are admitted together. */
+  /**
+   * The label set that all series of a histogram or summary share, so that they are admitted
+   * together.
+   */
   readonly unit: SeriesKey;
-  /** Whether the output series is within the cap. {@link admit} sets it before each window is closed. */
+  /**
+   * Whether the output series is within the cap. {@link admit} sets it before each window is
+   * closed.
+   */
   isAdmitted: boolean;
   /** Identifies the output series that share one limit. */
   readonly group: string;
@@ -61,8 +67,9 @@ interface Candidate {
 }
 
 /**
- * Decides which output series are within their rule's cap in a window. An admitted series stays admitted
- * while it has inputs. Free places are assigned in label order, so the order of arrival does not matter.
+ * Decides which output series are within their rule's cap in a window. An admitted series stays
+ * admitted while it has inputs. Free places are assigned in label order, so the order of arrival
+ * does not matter.
  */
 export function admit(outputs: Iterable<Candidate>, endMillis: number): void {
   const groups = new Map<string, CapFeeder[]>();

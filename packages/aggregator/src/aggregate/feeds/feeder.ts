@@ -10,7 +10,9 @@ export interface Feeder {
   readonly isActive: boolean;
   /** @param window - Undefined if the output had no samples in the window. */
   close(window: Window | undefined, endMillis: number, context: FeedContext): void;
-  /** Returns a copy as plain data for a checkpoint. Its field names are part of the stored format. */
+  /**
+   * Returns a copy as plain data for a checkpoint. Its field names are part of the stored format.
+   */
   save(): unknown;
 }
 
@@ -29,8 +31,8 @@ export interface FeedContext {
   /** Whether this instance has ingested the output's samples since `millis`. */
   hasAllSince(millis: number): boolean;
   /**
-   * Whether a series that first appears at `atMillis` is really new, and not only new to this aggregator
-   * or rule.
+   * Whether a series that first appears at `atMillis` is really new, and not only new to this
+   * aggregator or rule.
    */
   isSettled(atMillis: number, sinceMillis: number): boolean;
 }

@@ -5,8 +5,8 @@ import type { Feeder } from "./feeder.ts";
 import { SeriesFeeder } from "./series-feeder.ts";
 
 /**
- * Creates the feeder that a plan needs; undefined if it needs none. @throws TypeError if `saved` has the
- * wrong shape.
+ * Creates the feeder that a plan needs; undefined if it needs none.
+ * @throws TypeError if `saved` has the wrong shape.
  */
 export function feederOf(plan: Plan, saved?: unknown): Feeder | undefined {
   const feed = plan.feeds?.[0];

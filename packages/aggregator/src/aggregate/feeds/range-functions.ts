@@ -47,9 +47,9 @@ export function evaluateRange(
 }
 
 /**
- * The change from the first sample to the last, extrapolated to the ends of the range. If the gap to an
- * end is longer than the usual interval, the series began or ended there, and only half an interval is
- * added.
+ * The change from the first sample to the last, extrapolated to the ends of the range. If the gap
+ * to an end is longer than the usual interval, the series began or ended there, and only half an
+ * interval is added.
  */
 function extrapolate(
   { times, values }: Range,

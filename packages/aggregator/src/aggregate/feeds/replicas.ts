@@ -1,6 +1,7 @@
 /**
- * Deduplicates a series that several scrapers send, as an HA pair of Prometheus servers does. One scraper's
- * samples are used until it marks the series stale, or misses a scrape that another one makes:
+ * Deduplicates a series that several scrapers send, as an HA pair of Prometheus servers does. One
+ * scraper's samples are used until it marks the series stale, or misses a scrape that another one
+ * makes:
  *
  * ```text
  * a   10      20      30
@@ -32,13 +33,15 @@ export interface Replicas {
   followed: string;
   takenMillis: number;
   /**
-   * Set when one scraper has sent a staleness marker: the time at which the series ends unless another
-   * sends more.
+   * Set when one scraper has sent a staleness marker: the time at which the series ends unless
+   * another sends more.
    */
   endingMillis: number | undefined;
 }
 
-/** A scraper counts as gone after it has been silent for this many of another scraper's intervals. */
+/**
+ * A scraper counts as gone after it has been silent for this many of another scraper's intervals.
+ */
 const maxSilentIntervals = 1.5;
 
 /**
@@ -109,8 +112,8 @@ function patienceOf(intervalMillis: number): number {
 }
 
 /**
- * Orders by timestamp. Among equal timestamps a staleness marker comes first, and the greatest value
- * last.
+ * Orders by timestamp. Among equal timestamps a staleness marker comes first, and the greatest
+ * value last.
  */
 function compareCopies(a: Copy, b: Copy): number {
   const byMarker = Number(b.isMarker) - Number(a.isMarker);

@@ -33,8 +33,8 @@ interface Track extends Cadence {
   baseline: number;
   flags: number;
   /**
-   * The HA scraper that sent the last sample, and whether that sample was skipped because it was below
-   * the counter value that another scraper had read.
+   * The HA scraper that sent the last sample, and whether that sample was skipped because it was
+   * below the counter value that another scraper had read.
    */
   replica: string;
   wasLagging: boolean;
@@ -66,14 +66,17 @@ const codec = map(
   }),
 );
 
-/** The id of an input series in {@link SeriesSamples}. Unlike its row, it is the same on all replicas. */
+/**
+ * The id of an input series in {@link SeriesSamples}. Unlike its row, it is the same on all
+ * replicas.
+ */
 export function seriesIdOf(key: SeriesKey, stream: string): string {
   return `${key.length} ${key}${stream}`;
 }
 
 /**
- * Processes each input series' samples in time order when a window closes: deduplicates them, evaluates
- * a range function if the rule has one, and hands the values to the next output.
+ * Processes each input series' samples in time order when a window closes: deduplicates them,
+ * evaluates a range function if the rule has one, and hands the values to the next output.
  */
 export class SeriesFeeder implements Feeder {
   readonly #plan: Plan;
@@ -105,8 +108,8 @@ export class SeriesFeeder implements Feeder {
         if (hasEnded) other.#succeed(this, context);
         else this.#succeed(other, context);
       }
-    // Once the rule is no longer in force, its series get no more samples. They are dropped, or they
-    // would look active until the lookback delta has passed.
+    // Once the rule is no longer in force, its series get no more samples. They are dropped, or
+    // they would look active until the lookback delta has passed.
     if (hasEnded) return this.#tracks.clear();
     const arrived = this.#copiesOf(window);
     for (const id of arrived.keys()) if (!this.#tracks.has(id)) this.#tracks.set(id, createTrack());
@@ -134,7 +137,10 @@ export class SeriesFeeder implements Feeder {
     return codec.write(this.#tracks);
   }
 
-  /** Takes over the counters of a rule that ends when this one begins, so that their next increases count. */
+  /**
+   * Takes over the counters of a rule that ends when this one begins, so that their next increases
+   * count.
+   */
   #succeed(former: SeriesFeeder, context: FeedContext): void {
     const own = this.#feed;
     const { rule, sinceMillis, kind, quantity, isDelta } = former.#feed;
@@ -174,8 +180,8 @@ export class SeriesFeeder implements Feeder {
   }
 
   /**
-   * Applies a window's samples to a track. @returns The series' value for the window, if the feed needs
-   * one.
+   * Applies a window's samples to a track.
+   * @returns The series' value for the window, if the feed needs one.
    */
   #follow(
     [id, track]: readonly [string, Track],
@@ -195,14 +201,14 @@ export class SeriesFeeder implements Feeder {
       track.flags = (track.flags & ~seriesFlags.hasEnded) | (isMarker ? seriesFlags.hasEnded : 0);
       if (isMarker) continue;
       const value = isDelta && isCounter ? (track.baseline || 0) + given : given;
-      // One scraper may read a counter just before another and still give it a later timestamp. That is
-      // no counter reset.
+      // One scraper may read a counter just before another and still give it a later timestamp.
+      // That is no counter reset.
       const isOther = replica !== track.replica;
       const isFromOther = isOther && !track.wasLagging && !hadEnded;
       // If its clock is ahead, it lags for several scrapes. A counter that was reset is nearer to 0.
       const lagsOn = (track.wasLagging || isOther) && 2 * value > track.baseline;
-      // After a staleness marker, a scraper lags only if its own values go on rising. A track from a former rule has
-      // ended without a marker.
+      // After a staleness marker, a scraper lags only if its own values go on rising. A track from
+      // a former rule has ended without a marker.
       const hasRestarted = hadEnded && mayBeReset && track.lastMillis >= sinceMillis;
       track.wasLagging =
         isCounter && value < track.baseline && (isFromOther || (lagsOn && !hasRestarted));
@@ -284,7 +290,10 @@ export class SeriesFeeder implements Feeder {
   }
 }
 
-/** A substitute row number for a track, which has no row. It is negative, and the same on all replicas. */
+/**
+ * A substitute row number for a track, which has no row. It is negative, and the same on all
+ * replicas.
+ */
 function rowOf(id: string): number {
   return -1 - createHash("sha256").update(id).digest().readUIntLE(0, 6);
 }
@@ -323,7 +332,10 @@ function partsOf(id: string): readonly [key: SeriesKey, stream: string] {
   return [id.slice(begin, end), id.slice(end)];
 }
 
-/** Splits an id from {@link seriesIdOf} into the id without the replica label and that label's value. */
+/**
+ * Splits an id from {@link seriesIdOf} into the id without the replica label and that label's
+ * value.
+ */
 function splitReplica(series: string, label: string): readonly [id: string, replica: string] {
   if (label === "") return [series, ""];
   const [key, stream] = partsOf(series);

@@ -2,16 +2,23 @@ import type { Statistic } from "@quorate/planner";
 import type { NativeHistogram, SeriesKey } from "@quorate/samples";
 import type { GapTable } from "../gap-table.ts";
 
-/** Collects the values of one output in one window. Results never depend on the order of the values. */
+/**
+ * Collects the values of one output in one window. Results never depend on the order of the values.
+ */
 export interface Accumulator {
   /**
    * @param weight - How many times the value counts; -1 takes back an increase or a latest value.
    * @param row - The input series' row in the series table.
    */
   add(value: number, weight: number, row: number, timestampMillis: number): void;
-  /** @param series - The input series' identity, which unlike its row is the same on all replicas. */
+  /**
+   * @param series - The input series' identity, which unlike its row is the same on all replicas.
+   */
   addHistogram?(histogram: NativeHistogram, series: SeriesKey): void;
-  /** Whether the result leaves out histograms with custom buckets, because others have exponential ones. */
+  /**
+   * Whether the result leaves out histograms with custom buckets, because others have exponential
+   * ones.
+   */
   hasMixedBuckets?(): boolean;
   /** @param series - The input series' id from `seriesIdOf`. */
   addSample?(series: string, atMillis: number, value: number, isMarker: boolean): void;
@@ -20,7 +27,9 @@ export interface Accumulator {
    * @returns Undefined if the window has no result.
    */
   result(type: Statistic, isLive: boolean): number | NativeHistogram | undefined;
-  /** Returns a copy as plain data for a checkpoint. Its field names are part of the stored format. */
+  /**
+   * Returns a copy as plain data for a checkpoint. Its field names are part of the stored format.
+   */
   save(): unknown;
 }
 
@@ -40,7 +49,10 @@ export interface OutputKind {
    * start time.
    */
   readonly firstValue?: "always" | "never";
-  /** @param saved - The result of {@link Accumulator.save}. @throws TypeError if that has the wrong shape. */
+  /**
+   * @param saved - The result of {@link Accumulator.save}.
+   * @throws TypeError if that has the wrong shape.
+   */
   new (types: readonly Statistic[], saved?: unknown): Accumulator;
 }
 
@@ -60,6 +72,9 @@ export interface Window {
   gaps: GapTable | undefined;
   /** The late ones among them again, by the windows that they belong to; see `companions.ts`. */
   late?: GapTable | undefined;
-  /** The labels of an input series with a gap, if a feeder has added the gaps. Its series have no rows. */
+  /**
+   * The labels of an input series with a gap, if a feeder has added the gaps. Its series have no
+   * rows.
+   */
   fedKey?: SeriesKey;
 }

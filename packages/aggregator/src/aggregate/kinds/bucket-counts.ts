@@ -8,12 +8,15 @@ const greatestPower = 18;
 const bucketsPerPower = 18;
 const bucketCount = (greatestPower - leastPower) * bucketsPerPower;
 
-/** Counts samples in the `vmrange` buckets of VictoriaMetrics' histograms, which ignore negative values. */
+/**
+ * Counts samples in the `vmrange` buckets of VictoriaMetrics' histograms, which ignore negative
+ * values.
+ */
 export class BucketCounts implements Accumulator {
   static readonly consumes = "samples";
   /**
-   * The count for each bucket index. Index -1 is below the lowest bound, and `bucketCount` above the
-   * highest.
+   * The count for each bucket index. Index -1 is below the lowest bound, and `bucketCount` above
+   * the highest.
    */
   readonly counts: Map<number, number>;
 

@@ -1,7 +1,10 @@
 import { list, number } from "../../model/record-codec.ts";
 import type { Accumulator } from "./accumulator.ts";
 
-/** The most members that are counted, safely below the capacity of a `Set`. Beyond it the result is Inf. */
+/**
+ * The most members that are counted, safely below the capacity of a `Set`. Beyond it the result is
+ * Inf.
+ */
 const maxMembers = 8_000_000;
 
 /** Counts the distinct members of StatsD sets in a window, whichever aggregation the rule names. */

@@ -4,7 +4,9 @@ import type { Accumulator } from "./accumulator.ts";
 
 type Saved = readonly [high: number, low: number, count: number];
 
-/** The sum of the increases of all input counters in a window. The step `Add` turns it into a total. */
+/**
+ * The sum of the increases of all input counters in a window. The step `Add` turns it into a total.
+ */
 export class IncreaseSum implements Accumulator, ExactSum {
   static readonly consumes = "increase";
   high = 0;
@@ -17,7 +19,8 @@ export class IncreaseSum implements Accumulator, ExactSum {
   }
 
   add(increase: number, weight: number): void {
-    // Many counters do not change. Skipping them saves touching the sum's two heap-allocated numbers.
+    // Many counters do not change. Skipping them saves touching the sum's two heap-allocated
+    // numbers.
     if (increase !== 0) addTo(this, increase * weight);
     this.#count += weight;
   }
@@ -39,8 +42,8 @@ export class IncreaseSum implements Accumulator, ExactSum {
 }
 
 /**
- * Like vmagent's `increase`, this sum has no result for a window without samples. A running total built
- * on it repeats its value there.
+ * Like vmagent's `increase`, this sum has no result for a window without samples. A running total
+ * built on it repeats its value there.
  */
 class SampledIncreaseSum extends IncreaseSum {
   override result(type: unknown): number | undefined {
@@ -49,8 +52,8 @@ class SampledIncreaseSum extends IncreaseSum {
 }
 
 /**
- * The sum for vmagent's `total`: the whole first value of a new series counts as an increase, but only
- * once `--settling` has passed since the first sample ever and since the rule took effect.
+ * The sum for vmagent's `total`: the whole first value of a new series counts as an increase, but
+ * only once `--settling` has passed since the first sample ever and since the rule took effect.
  */
 export class IncreaseSumWithFirst extends SampledIncreaseSum {
   static readonly firstValue = "always";

@@ -8,7 +8,9 @@ type Saved = readonly [high: number, low: number, nans: number, above: number, b
 export class LatestSum implements Accumulator {
   static readonly consumes = "latest";
   readonly #sum = { high: 0, low: 0 };
-  /** NaN, +Inf and -Inf are counted apart, because they could not be subtracted from the sum again. */
+  /**
+   * NaN, +Inf and -Inf are counted apart, because they could not be subtracted from the sum again.
+   */
   #nans = 0;
   #above = 0;
   #below = 0;

@@ -3,7 +3,10 @@ import { statisticsCodec } from "../value-codecs.ts";
 import { addValue, createStatistics, statisticOf, type Statistics } from "../statistics.ts";
 import type { Accumulator } from "./accumulator.ts";
 
-/** Statistics over all samples in a window, such as `max(max_over_time())` or the quantiles of a timer. */
+/**
+ * Statistics over all samples in a window, such as `max(max_over_time())` or the quantiles of a
+ * timer.
+ */
 export class SampleStatistics implements Accumulator {
   static readonly consumes = "samples";
   readonly #statistics: Statistics;

@@ -7,8 +7,8 @@ const codec = map(text, list(number));
 export class SeriesSamples implements Accumulator {
   static readonly consumes = "series";
   /**
-   * Three numbers for each sample, in order of arrival: timestamp, value, and 1 for a staleness marker
-   * or else 0.
+   * Three numbers for each sample, in order of arrival: timestamp, value, and 1 for a staleness
+   * marker or else 0.
    */
   readonly bySeries: Map<string, number[]>;
 

@@ -6,15 +6,15 @@ import type { Accumulator, OutputKind } from "./accumulator.ts";
 const codec = map(number, number);
 
 /**
- * The most distinct values that are kept, safely below the capacity of a `Map`. Beyond it the result is
- * NaN.
+ * The most distinct values that are kept, safely below the capacity of a `Map`. Beyond it the
+ * result is NaN.
  */
 const maxValues = 8_000_000;
 
 /**
- * Creates the kind for statistics that must keep every value: a minimum whose values can be taken back,
- * or a variance, which needs the mean first. NaN counts among latest values, as in PromQL, and is
- * ignored among samples, as in vmagent.
+ * Creates the kind for statistics that must keep every value: a minimum whose values can be taken
+ * back, or a variance, which needs the mean first. NaN counts among latest values, as in PromQL,
+ * and is ignored among samples, as in vmagent.
  */
 export function values(consumes: "latest" | "samples"): OutputKind {
   return class Values implements Accumulator {

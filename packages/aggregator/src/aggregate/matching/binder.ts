@@ -47,9 +47,9 @@ const key = new Int32Array(maxLabelBytes / 8 + 3);
 const keyBytes = viewOf(key);
 
 /**
- * Finds the binding of each input series. A new series is looked up by the labels that its rules keep,
- * so rules are matched at most once for each output, not for each pod. A binding stays valid, even
- * through a restart, as long as the rules that can match its metric name stay the same.
+ * Finds the binding of each input series. A new series is looked up by the labels that its rules
+ * keep, so rules are matched at most once for each output, not for each pod. A binding stays valid,
+ * even through a restart, as long as the rules that can match its metric name stay the same.
  */
 export class Binder {
   readonly types: MetricTypes = new MetricTypes();
@@ -87,8 +87,9 @@ export class Binder {
   }
 
   /**
-   * Whether a binding is valid for samples at `atMillis`. If so, the binding remembers the time range
-   * around `atMillis` in which its rules do not change (its scope), which makes the next check fast.
+   * Whether a binding is valid for samples at `atMillis`. If so, the binding remembers the time
+   * range around `atMillis` in which its rules do not change (its scope), which makes the next
+   * check fast.
    */
   // Hot: test/bench/aggregator.
   revalidate(binding: Binding, atMillis: number): boolean {
@@ -111,7 +112,10 @@ export class Binder {
     return this.#current().rules.match(metric, atMillis).aggregations;
   }
 
-  /** Finds the rules that match a series. @param statedType - The type that the request states, if any. */
+  /**
+   * Finds the rules that match a series.
+   * @param statedType - The type that the request states, if any.
+   */
   select(series: SeriesRef, statedType: SeriesType | undefined, atMillis: number): Selection {
     return this.#current().selector.select(series, statedType, atMillis);
   }
@@ -184,14 +188,15 @@ export class Binder {
       this.#match(selection, row, statedType, type, atMillis);
     let outputs: readonly Output[] = [];
     for (const plan of plans) {
-      // Other shard sets wait for this one to close each window. So the plan's windows are scheduled
-      // even if its output belongs to another shard.
+      // Other shard sets wait for this one to close each window. So the plan's windows are
+      // scheduled even if its output belongs to another shard.
       this.#outputs.groupOf(plan);
       if (!this.#options.ownership.has(lastKeyOf(plan))) continue;
       const output = this.#outputs.obtain(plan, 0);
       output.isRenamed ||= output.name !== name;
-      // Opens the window at the cut-over, so that known series count in it even if their next samples
-      // are later. An active output closes that window anyway, and would take it for the end of its lag.
+      // Opens the window at the cut-over, so that known series count in it even if their next
+      // samples are later. An active output closes that window anyway, and would take it for the
+      // end of its lag.
       if (
         !output.isActive &&
         scope.fromMillis >= Math.max(output.group.closedMillis, atMillis - maxCatchUpMillis)
@@ -221,8 +226,8 @@ export class Binder {
   }
 
   /**
-   * Computes a series' plans by matching the rules, and keeps them as a template for similar series if
-   * possible.
+   * Computes a series' plans by matching the rules, and keeps them as a template for similar series
+   * if possible.
    */
   #match(
     selection: Selection,

@@ -15,8 +15,8 @@ export interface BindingDefinition extends Omit<Disposition, "fromMillis"> {
   readonly statedType: SeriesType | undefined;
   readonly type: SeriesType;
   /**
-   * A hash of the rules that the binding was made for. It is valid whenever the rules in force have this
-   * hash.
+   * A hash of the rules that the binding was made for. It is valid whenever the rules in force have
+   * this hash.
    */
   readonly signature: string;
 }
@@ -31,8 +31,8 @@ const never: Scope = {
 };
 
 /**
- * The outputs that the samples of an input series go into. All series with the same outputs, such as
- * pods that are summed, share one binding.
+ * The outputs that the samples of an input series go into. All series with the same outputs, such
+ * as pods that are summed, share one binding.
  */
 export class Binding implements Disposition, BindingDefinition {
   readonly name: string;
@@ -53,7 +53,9 @@ export class Binding implements Disposition, BindingDefinition {
   /** The binding's id in the {@link BindingTable}, and the number of series that use it. */
   id: number = absent;
   rows = 0;
-  /** The usual interval of one of its series, which stands in for that of a new one; 0 if unknown. */
+  /**
+   * The usual interval of one of its series, which stands in for that of a new one; 0 if unknown.
+   */
   intervalMillis = 0;
 
   constructor(definition: BindingDefinition, outputs: readonly Output[]) {
@@ -95,8 +97,8 @@ export class BindingTable {
   }
 
   /**
-   * Moves one series from the binding `id` to the binding `to`; either may be absent. @returns The id of
-   * `to`.
+   * Moves one series from the binding `id` to the binding `to`; either may be absent.
+   * @returns The id of `to`.
    */
   move(id: number, to: Binding | undefined): number {
     if (to !== undefined && to.rows++ === 0) {

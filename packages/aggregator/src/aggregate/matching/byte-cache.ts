@@ -16,8 +16,8 @@ export class ByteCache<Value> {
   }
 
   /**
-   * @param place - A hint, such as a label's position. Lookups with the same hint mostly repeat the last
-   *   key or ask for the one added after it, and then need no hash.
+   * @param place - A hint, such as a label's position. Lookups with the same hint mostly repeat the
+   *   last key or ask for the one added after it, and then need no hash.
    */
   get(bytes: DataView, begin: number, end: number, place = 0): Value | undefined {
     const last = this.#last[place & 31] ?? 0;

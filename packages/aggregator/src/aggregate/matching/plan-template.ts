@@ -1,6 +1,6 @@
 /**
- * Series that the same rules match mostly have plans that differ only in the values of the labels that
- * the rules keep. So the plans of the first series serve as a template for the others:
+ * Series that the same rules match mostly have plans that differ only in the values of the labels
+ * that the rules keep. So the plans of the first series serve as a template for the others:
  *
  * ```text
  * first series    requests{code="200",pod="a"}    by_code{code="200"}
@@ -16,8 +16,8 @@ import { maxLabelBytes, type SeriesIndex } from "../../series/series-index.ts";
 import { typeLabel } from "./series-type.ts";
 
 /**
- * A label of an output: the position of an input label to copy, or the bytes of a label that the rule
- * sets.
+ * A label of an output: the position of an input label to copy, or the bytes of a label that the
+ * rule sets.
  */
 type Part = number | Uint8Array;
 
@@ -38,10 +38,10 @@ export class PlanTemplate {
   }
 
   /**
-   * @param labels - The labels of a series that shares its outputs with others. No rule may overwrite
-   *   one of them.
-   * @returns Undefined if label values can change more than the plans' label sets, so no template would
-   *   be right.
+   * @param labels - The labels of a series that shares its outputs with others. No rule may
+   *   overwrite one of them.
+   * @returns Undefined if label values can change more than the plans' label sets, so no template
+   *   would be right.
    */
   static of(
     labels: readonly Tag[],
@@ -49,8 +49,8 @@ export class PlanTemplate {
     plans: readonly Plan[],
   ): PlanTemplate | undefined {
     if (labels.some(({ name }) => name === typeLabel) || !plans.every(isPlain)) return undefined;
-    // Rollups with the same name are sorted by their label values, so their order could differ between
-    // series.
+    // Rollups with the same name are sorted by their label values, so their order could differ
+    // between series.
     const names = new Set(newMetrics.map(({ id }) => nameOfKey(keyOfId(id))));
     return names.size < newMetrics.length ? undefined : new PlanTemplate(labels, plans);
   }
@@ -79,8 +79,8 @@ export class PlanTemplate {
 }
 
 /**
- * Whether a plan can become a template: it has no later rollup, no renamed label, and a key that fits
- * the buffer.
+ * Whether a plan can become a template: it has no later rollup, no renamed label, and a key that
+ * fits the buffer.
  */
 function isPlain({ key, steps, typeLabel }: Plan): boolean {
   if (key.length > maxLabelBytes || steps.some(({ type }) => type === "rollup")) return false;

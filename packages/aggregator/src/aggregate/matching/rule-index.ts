@@ -14,20 +14,25 @@ import {
 import { CandidateIndex } from "@quorate/rules/internal";
 import { typeLabel } from "./series-type.ts";
 
-/** A time range between two cut-overs, in which the rules that can match one metric name do not change. */
+/**
+ * A time range between two cut-overs, in which the rules that can match one metric name do not
+ * change.
+ */
 export interface Scope {
   readonly fromMillis: number;
   readonly untilMillis: number;
   /**
-   * Until when windows of the previous rules stay open for late samples; -Infinity if that is not after
-   * `fromMillis`.
+   * Until when windows of the previous rules stay open for late samples; -Infinity if that is not
+   * after `fromMillis`.
    */
   readonly waitedMillis: number;
   /** Whether no rule can match the name in this range, and none could earlier. */
   readonly isEmpty: boolean;
   /** Whether one aggregation rule is in force, which sets no label. Its results cannot collide. */
   readonly isSimple: boolean;
-  /** A hash of the rules in force, the same in every process that has the same rules and settings. */
+  /**
+   * A hash of the rules in force, the same in every process that has the same rules and settings.
+   */
   readonly signature: string;
 }
 
@@ -49,10 +54,15 @@ export class RuleIndex {
   /** When each version of an aggregation rule ends, by rule id and cut-over. */
   readonly #ends = new Map<string, number>();
   readonly #namespaceOf = new Map<AnyVersion, string>();
-  /** The last scope for each number of candidates. Rules that name no metric are the candidates of all names. */
+  /**
+   * The last scope for each number of candidates. Rules that name no metric are the candidates of
+   * all names.
+   */
   readonly #scopes = new Map<number, readonly [Scope, readonly AnyVersion[]]>();
 
-  /** @param salt - The settings that also affect plans. They become part of each scope's signature. */
+  /**
+   * @param salt - The settings that also affect plans. They become part of each scope's signature.
+   */
   constructor(namespaces: ReadonlyMap<string, CompiledRules>, salt: string) {
     this.#namespaces = namespaces;
     this.#salt = JSON.stringify([salt, [...namespaces.keys()].sort()]);
@@ -68,8 +78,8 @@ export class RuleIndex {
       for (const version of aggregations.versions) {
         this.#namespaceOf.set(version, namespace);
         this.#ends.set(`${version.uuid} ${version.fromMillis}`, version.untilMillis);
-        // Patterns for `__name__` are not needed here, because series of different names never share a
-        // selection.
+        // Patterns for `__name__` are not needed here, because series of different names never
+        // share a selection.
         for (const matcher of version.selector.alternatives.flat())
           if (matcher.label !== "__name__") add(matcher.label, matcher);
       }
@@ -77,7 +87,10 @@ export class RuleIndex {
     this.#all = [...namespaces.values()].flatMap(({ versions }) => versions);
   }
 
-  /** When a version of an aggregation rule stops being in force; -Infinity if there is no such version. */
+  /**
+   * When a version of an aggregation rule stops being in force; -Infinity if there is no such
+   * version.
+   */
   endOf(rule: string, fromMillis: number): number {
     return this.#ends.get(`${rule} ${fromMillis}`) ?? -Infinity;
   }
@@ -102,8 +115,8 @@ export class RuleIndex {
   /**
    * The versions of rules that can match series with this metric name.
    *
-   * @param hasNameLabel - Whether the series have a label `name`. If not, M3's filters on `name` see the
-   *   metric name.
+   * @param hasNameLabel - Whether the series have a label `name`. If not, M3's filters on `name`
+   *   see the metric name.
    */
   candidates(name: string, hasNameLabel: boolean): readonly AnyVersion[] {
     const fitting = (tag: string): ReadonlySet<string> =>
@@ -147,8 +160,8 @@ export class RuleIndex {
     let waitedMillis = -Infinity;
     for (const { untilMillis: ended, snapshot } of candidates) {
       if (ended > atMillis) continue;
-      // The end of a version is a boundary too, since the rule's next version may not match this metric
-      // name.
+      // The end of a version is a boundary too, since the rule's next version may not match this
+      // metric name.
       fromMillis = Math.max(fromMillis, ended);
       waitedMillis = Math.max(waitedMillis, ended + (snapshot.options?.latenessMillis ?? 0));
     }

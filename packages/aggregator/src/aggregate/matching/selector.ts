@@ -1,6 +1,6 @@
 /**
- * Finds the rules that match a series, looking only at what can decide that. Rules are then matched once for
- * all series that agree in these two things:
+ * Finds the rules that match a series, looking only at what can decide that. Rules are then matched
+ * once for all series that agree in these two things:
  *
  * ```text
  * requests{code="200",pod="a"}    1. its name: the rules that can match, by time (a scope)
@@ -39,7 +39,9 @@ export interface Disposition {
    * staleness marker.
    */
   readonly wasPassedThrough: boolean;
-  /** Whether a rule asks for an aggregation that is impossible for the series' native histograms. */
+  /**
+   * Whether a rule asks for an aggregation that is impossible for the series' native histograms.
+   */
   readonly isUnfit: boolean;
   /** The cut-over from which this disposition applies. */
   readonly fromMillis: number;
@@ -50,11 +52,16 @@ export interface Selection extends Disposition {
   readonly id: number;
   /** Whether pass-through is on and no rule drops these series outright. */
   readonly isKept: boolean;
-  /** Whether no rule has ever concerned this metric name, so its series need no lookup and no marker. */
+  /**
+   * Whether no rule has ever concerned this metric name, so its series need no lookup and no
+   * marker.
+   */
   readonly isUntouched: boolean;
   readonly metric: MetricRules;
   readonly scope: Scope;
-  /** Which labels, by position, decide the outputs; undefined if each series has outputs of its own. */
+  /**
+   * Which labels, by position, decide the outputs; undefined if each series has outputs of its own.
+   */
   readonly keeps: readonly boolean[] | undefined;
 }
 
@@ -63,7 +70,10 @@ export interface MetricRules {
   readonly name: string;
   readonly hasNameLabel: boolean;
   readonly candidates: readonly AnyVersion[];
-  /** The time ranges with unchanging rules that have been looked up so far, the last one added first. */
+  /**
+   * The time ranges with unchanging rules that have been looked up so far, the last one added
+   * first.
+   */
   readonly scopes: NumberedScope[];
 }
 
@@ -79,13 +89,15 @@ interface NumberedScope {
   readonly id: number;
   readonly scope: Scope;
   /**
-   * The selection for each {@link typeNumber}. Used only if no rule can match the metric name in this
-   * time range.
+   * The selection for each {@link typeNumber}. Used only if no rule can match the metric name in
+   * this time range.
    */
   readonly selections: (Selection | undefined)[];
 }
 
-/** Finds and caches the selection of each series. A selector is valid for one state of the rules. */
+/**
+ * Finds and caches the selection of each series. A selector is valid for one state of the rules.
+ */
 export class Selector {
   readonly #rules: RuleIndex;
   readonly #index: SeriesIndex;
@@ -125,8 +137,8 @@ export class Selector {
 
   /**
    * @param type - The type that the request states, if any.
-   * @param labelIds - {@link SeriesIndex.missedLabels} of this series, which saves reading its bytes
-   *   again.
+   * @param labelIds - {@link SeriesIndex.missedLabels} of this series, which saves reading its
+   *   bytes again.
    */
   // Hot: once for each pass-through sample. See test/bench/aggregator.
   select(
@@ -155,14 +167,16 @@ export class Selector {
     );
   }
 
-  /** The time range around `atMillis` in which the rules that can match a metric name do not change. */
+  /**
+   * The time range around `atMillis` in which the rules that can match a metric name do not change.
+   */
   scopeAt(name: string, hasNameLabel: boolean, atMillis: number): Scope {
     return this.#numberedScope(this.#metricNamed(name, hasNameLabel), atMillis).scope;
   }
 
   /**
-   * Writes the cached class of each label into `key`. @returns The number of labels; undefined if one is
-   * not cached.
+   * Writes the cached class of each label into `key`.
+   * @returns The number of labels; undefined if one is not cached.
    */
   #recall(labelIds: Int32Array): number | undefined {
     const { removedLabels, missedLabelCount: count } = this.#index;
@@ -178,7 +192,10 @@ export class Selector {
     return count;
   }
 
-  /** Writes the class of each label into `key`, computed from its bytes. @returns The number of labels. */
+  /**
+   * Writes the class of each label into `key`, computed from its bytes.
+   * @returns The number of labels.
+   */
   #classify({ bytes, begin, end }: SeriesRef, labelIds: Int32Array | undefined): number {
     let count = 0;
     if (isMetricName(bytes, begin)) {
@@ -200,8 +217,8 @@ export class Selector {
   #metricOf(series: SeriesRef): MetricRules {
     const { bytes, end } = series;
     let begin = series.begin;
-    // `__name__` is nearly always the first label: only names with a capital or digit first sort before
-    // it.
+    // `__name__` is nearly always the first label: only names with a capital or digit first sort
+    // before it.
     while (!isMetricName(bytes, begin)) begin = fieldEnd(bytes, begin);
     const nameEnd = fieldEnd(bytes, begin);
     const named =
@@ -215,7 +232,8 @@ export class Selector {
       named.tenant = series.tenant;
       this.#notice(series.tenant, named.name);
     }
-    // If no filter asks for the label `name`, its presence does not matter, and the search is skipped.
+    // If no filter asks for the label `name`, its presence does not matter, and the search is
+    // skipped.
     let hasNameLabel = !this.#asksForName;
     for (let at = nameEnd; at < end && !hasNameLabel; at = fieldEnd(bytes, at))
       hasNameLabel = isPlainName(bytes, at);
@@ -300,7 +318,10 @@ export function typeNumber(type: SeriesType | undefined): number {
   return type === undefined ? 0 : 1 + seriesTypes.indexOf(type);
 }
 
-/** The metric's name needs no lookup, since a key begins with a scope of that name. No other label has this class. */
+/**
+ * The metric's name needs no lookup, since a key begins with a scope of that name. No other label
+ * has this class.
+ */
 const nameClass = 2 ** 29;
 const key = new Int32Array(maxLabelBytes / 8 + 2);
 const keyBytes = viewOf(key);

@@ -9,17 +9,17 @@ export interface TypeException {
 }
 
 /**
- * Bounds on the remembered metric names. One tenant's is far more than any installation has, and leaves
- * room for the other tenants.
+ * Bounds on the remembered metric names. One tenant's is far more than any installation has, and
+ * leaves room for the other tenants.
  */
 const maxNamesOfTenant = 100_000;
 const maxNames = 500_000;
 const maxNameLength = 1_000;
 
 /**
- * Decides whether a metric is a counter or a gauge when a request does not say. It goes by the metadata
- * that senders of remote write 1.0 send from time to time, or else by the name's suffix. A tenant's
- * names and metadata affect only its own metrics.
+ * Decides whether a metric is a counter or a gauge when a request does not say. It goes by the
+ * metadata that senders of remote write 1.0 send from time to time, or else by the name's suffix. A
+ * tenant's names and metadata affect only its own metrics.
  */
 export class MetricTypes {
   /** The metric names whose suffix the metadata contradicts. */
@@ -53,8 +53,8 @@ export class MetricTypes {
   learn(tenant: string, { name, type }: Pick<FamilyMetadata, "name" | "type">): boolean {
     switch (type) {
       case 1:
-        // OpenMetrics calls the family of the counter `x_total` just `x`, and Go's client has gauges
-        // named `x` too.
+        // OpenMetrics calls the family of the counter `x_total` just `x`, and Go's client has
+        // gauges named `x` too.
         return !this.#totals.has(tenant, name) && this.#set(tenant, name, true);
       case 2:
         return this.#set(tenant, name, false);
@@ -67,7 +67,9 @@ export class MetricTypes {
     }
   }
 
-  /** Records that a tenant has a series with this name. @returns Whether that has changed a type. */
+  /**
+   * Records that a tenant has a series with this name. @returns Whether that has changed a type.
+   */
   notice(tenant: string, name: string): boolean {
     if (!name.endsWith("_total")) return false;
     const family = name.slice(0, -"_total".length);

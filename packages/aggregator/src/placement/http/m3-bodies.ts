@@ -1,7 +1,7 @@
 /**
- * The request bodies of M3's placement API, in protobuf's JSON: a field may be named `num_shards` or
- * `numShards`, null means absent, and numbers may be strings. An absent number becomes NaN, so that the
- * placement's validation reports it together with all other problems.
+ * The request bodies of M3's placement API, in protobuf's JSON: a field may be named `num_shards`
+ * or `numShards`, null means absent, and numbers may be strings. An absent number becomes NaN, so
+ * that the placement's validation reports it together with all other problems.
  */
 import { HttpError } from "@quorate/http";
 import { z } from "zod";
@@ -9,7 +9,10 @@ import type { Instance, NewInstance, Placement, Shard } from "@quorate/placement
 
 /** The most instances in one list of a request. */
 const maxInstances = 1_024;
-/** The most distinct cut-over and cut-off times. Validation checks every shard's owner at each of them. */
+/**
+ * The most distinct cut-over and cut-off times. Validation checks every shard's owner at each of
+ * them.
+ */
 const maxSwitchTimes = 100;
 
 function message<Shape extends z.ZodRawShape>(shape: Shape) {
@@ -22,7 +25,10 @@ function message<Shape extends z.ZodRawShape>(shape: Shape) {
   }, z.object(shape));
 }
 
-/** The schema of an array, or of an object's values. The length is checked before any element is parsed. */
+/**
+ * The schema of an array, or of an object's values. The length is checked before any element is
+ * parsed.
+ */
 function list<Element extends z.ZodType>(element: Element, maxLength = maxInstances) {
   return z.preprocess((value = []) => {
     const values = typeof value === "object" && value !== null ? Object.values(value) : value;
@@ -52,14 +58,17 @@ function toInstance(fields: z.output<z.ZodObject<typeof instanceFields>>): NewIn
   return { id, url, isolationGroup, ...(weight !== undefined && { weight }) };
 }
 
-/** A timestamp in nanoseconds, rounded to milliseconds. M3's largest value means "never", and becomes 0. */
+/**
+ * A timestamp in nanoseconds, rounded to milliseconds. M3's largest value means "never", and
+ * becomes 0.
+ */
 const instant = number
   .default(0)
   .transform((nanos) => (nanos >= 2 ** 63 ? 0 : Math.round(nanos / 1e6)));
 
 /**
- * A shard in M3's form. Its state is later derived from its cut-over and cut-off times. A shard that is
- * LEAVING without a cut-off time counts as already gone.
+ * A shard in M3's form. Its state is later derived from its cut-over and cut-off times. A shard
+ * that is LEAVING without a cut-off time counts as already gone.
  */
 const shard = message({
   id: number.default(0),

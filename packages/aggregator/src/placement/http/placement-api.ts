@@ -38,7 +38,10 @@ import { bodies } from "./m3-bodies.ts";
 export interface PlacementApiOptions {
   /** The HTTP path of the placement. @default "/api/v1/services/m3aggregator/placement" */
   readonly root?: string;
-  /** The name of the M3 environment that is served. Requests for any other get 404. @default "default_env" */
+  /**
+   * The name of the M3 environment that is served. Requests for any other get 404.
+   * @default "default_env"
+   */
   readonly environment?: string;
   /** Largest body that is accepted. @default 8388608 */
   readonly maxBodyBytes?: number;
@@ -76,8 +79,9 @@ const routes: readonly (readonly [Method, string, Handler])[] = [
  * A request acts with the credentials in its `Authorization` header, not with those of the store's
  * client.
  *
- * A change never has to wait until all shards are available, so `force` has no effect. Two things that
- * M3 silently allows are rejected: instances that fit into no shard set, and invalid placements.
+ * A change never has to wait until all shards are available, so `force` has no effect. Two things
+ * that M3 silently allows are rejected: instances that fit into no shard set, and invalid
+ * placements.
  *
  * @returns A handler for `node:http` or Express. In Express, do not parse bodies before it.
  * @example
@@ -133,7 +137,10 @@ export function placementRoutes(
   };
 }
 
-/** Limits on a JSON body. A body of the largest size, 8 MiB of M3's shards, has about 400,000 values. */
+/**
+ * Limits on a JSON body. A body of the largest size, 8 MiB of M3's shards, has about 400,000
+ * values.
+ */
 const jsonLimits = { maxDepth: 64, maxValues: 500_000, maxMembers: 10_000 };
 
 function toApiCall(

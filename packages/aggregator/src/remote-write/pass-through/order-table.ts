@@ -1,6 +1,6 @@
 /**
- * The entries of `series-order.ts`, by the 64-bit hashes of their series. Entries lie in the order in
- * which their series first arrived.
+ * The entries of `series-order.ts`, by the 64-bit hashes of their series. Entries lie in the order
+ * in which their series first arrived.
  *
  * A full table is replaced without a pause: its recent entries move to the successor a few at a
  * time, or when they are looked up.
@@ -50,7 +50,9 @@ class Entries {
     return ((this.#slots[this.#slotOf(low, high)] ?? 0) - 1) * entryWords;
   }
 
-  /** Finds or adds the entry with this hash, and returns its offset. A new entry has request number 0. */
+  /**
+   * Finds or adds the entry with this hash, and returns its offset. A new entry has request number 0.
+   */
   obtain(low: number, high: number): number {
     const slot = this.#slotOf(low, high);
     const known = this.#slots[slot] ?? 0;
@@ -82,10 +84,15 @@ class Entries {
 
 export class OrderTable {
   entries: Entries = new Entries(entriesMin);
-  /** The table that is being replaced, the second at which that began, and the offset up to which it is. */
+  /**
+   * The table that is being replaced, the second at which that began, and the offset up to which it
+   * is.
+   */
   #former: { readonly entries: Entries; readonly second: number; movedEnd: number } | undefined;
 
-  /** Finds or adds the entry with this hash, and returns its offset in {@link OrderTable.entries}. */
+  /**
+   * Finds or adds the entry with this hash, and returns its offset in {@link OrderTable.entries}.
+   */
   // Hot: once for each pass-through series that does not follow the one before.
   obtain(low: number, high: number): number {
     const { entries } = this;
@@ -100,7 +107,8 @@ export class OrderTable {
   /**
    * Makes room for `more` entries, by dropping old series and by growing.
    *
-   * @param entriesMax - If over two thirds as many series are recent when the table fills, all are dropped.
+   * @param entriesMax - If over two thirds as many series are recent when the table fills, all are
+   *   dropped.
    * @returns Whether series were dropped.
    */
   reserve(more: number, second: number, entriesMax: number): boolean {
@@ -118,7 +126,10 @@ export class OrderTable {
     for (let at = 0; at < end; at += entryWords) words[at + word.request] = request;
   }
 
-  /** The entries that there are now, each as it is when its part is read. Of two for one series, the later counts. */
+  /**
+   * The entries that there are now, each as it is when its part is read. Of two for one series, the
+   * later counts.
+   */
   save(): Iterable<Uint8Array> {
     const tables = [this.#former?.entries ?? [], this.entries].flat();
     const all = tables.map(({ words, end }) => words.subarray(0, end));

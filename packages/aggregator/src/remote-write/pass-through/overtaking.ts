@@ -1,6 +1,7 @@
 /**
- * Notices a request that has overtaken older ones after an outage. vmagent and OpenTelemetry's collector
- * send with several workers. The first to retry delivers the whole backlog, while the others still back off:
+ * Notices a request that has overtaken older ones after an outage. vmagent and OpenTelemetry's
+ * collector send with several workers. The first to retry delivers the whole backlog, while the
+ * others still back off:
  *
  * ```text
  * before the outage   0 10 20
@@ -8,17 +9,23 @@
  * other workers               30 40                 up to a minute later
  * ```
  *
- * Such a request waits behind a gate (see `gated-queue.ts`), and so does each later one that shares a series
- * with a waiting one. Series tell senders apart even if all come through one proxy.
+ * Such a request waits behind a gate (see `gated-queue.ts`), and so does each later one that shares
+ * a series with a waiting one. Series tell senders apart even if all come through one proxy.
  */
 import type { SeriesBatch } from "@quorate/samples";
 import { acceptedMillis, patienceMillis } from "../../model/times.ts";
 import type { Position } from "./series-order.ts";
 
-/** More than the longest default pause between two tries: 45 s for the collector, and 66 s for vmagent. */
+/**
+ * More than the longest default pause between two tries: 45 s for the collector, and 66 s for
+ * vmagent.
+ */
 const backoffMillis = 70_000;
 
-/** A wait may be this much shorter to end with the one before, since each end makes the queue be read again. */
+/**
+ * A wait may be this much shorter to end with the one before, since each end makes the queue be
+ * read again.
+ */
 const sharedMillis = 3_000;
 
 /**
@@ -37,8 +44,8 @@ export function endOfWait(gateMillis: number): number {
 /** Decides on the waits of one leader. The next leader sends what has waited at once. */
 export class Overtaking {
   /**
-   * When the wait of each request ends, by its number in `SeriesOrder`. Series pass that time on to their
-   * next requests for ten minutes, and do not wait again meanwhile.
+   * When the wait of each request ends, by its number in `SeriesOrder`. Series pass that time on to
+   * their next requests for ten minutes, and do not wait again meanwhile.
    */
   readonly waits: Map<number, number> = new Map();
   readonly #usualMillis: number;

@@ -1,15 +1,20 @@
 /**
  * Decides when the queued pass-through samples go to one receiver, and in which requests.
  *
- * Prometheus rejects a sample that is older than the last one of its series. So the samples are sent in
- * rounds, one after the other. The requests of a round share no series and go out in parallel.
+ * Prometheus rejects a sample that is older than the last one of its series. So the samples are
+ * sent in rounds, one after the other. The requests of a round share no series and go out in
+ * parallel.
  *
  * - Usually the rounds are those assigned on arrival, and no request is decompressed.
- * - Each flush waits for a short delay. If an out-of-order request arrives meanwhile, its late series are
- *   sorted. The delay then becomes the lateness, until no request has been late for ten minutes.
- * - Requests that have waited for older ones are sorted with all that arrived meanwhile; see `overtaking.ts`.
- * - Samples that come too late for that are sent in requests of their own, after any that were sorted.
- * - A backlog of small rounds is merged into one, since each round costs a round trip to the receiver.
+ * - Each flush waits for a short delay. If an out-of-order request arrives meanwhile, its late
+ *   series are sorted. The delay then becomes the lateness, until no request has been late for ten
+ *   minutes.
+ * - Requests that have waited for older ones are sorted with all that arrived meanwhile; see
+ *   `overtaking.ts`.
+ * - Samples that come too late for that are sent in requests of their own, after any that were
+ *   sorted.
+ * - A backlog of small rounds is merged into one, since each round costs a round trip to the
+ *   receiver.
  */
 import type { Clock } from "@quorate/platform";
 import { type Flush, passThroughWindow } from "../../model/flush.ts";
@@ -29,7 +34,9 @@ import { lateHashesOf, splitByHashes } from "./series-hashes.ts";
 import { endOfWait } from "./overtaking.ts";
 import { requestSeriesMax } from "../../model/write-request.ts";
 
-/** How long pass-through samples are held back, in case older samples of their series still arrive. */
+/**
+ * How long pass-through samples are held back, in case older samples of their series still arrive.
+ */
 export interface PassThroughDelays {
   /**
    * The delay as long as each series' samples arrive oldest first.
@@ -49,7 +56,10 @@ export interface PassThroughFeedDependencies {
   readonly nextTurn: () => Promise<void>;
 }
 
-/** The rounds that some flushes make. The caller must finish sending each one before it begins the next. */
+/**
+ * The rounds that some flushes make. The caller must finish sending each one before it begins the
+ * next.
+ */
 export interface Rounds {
   /** The `endMillis` of the last of those flushes. */
   readonly untilMillis: number;
@@ -69,25 +79,31 @@ interface Waiting {
   requests: readonly QueuedRequest[];
 }
 
-/** When this many samples or bytes are waiting, the oldest flushes are sent before their delay is over. */
+/**
+ * When this many samples or bytes are waiting, the oldest flushes are sent before their delay is
+ * over.
+ */
 const waitingSamplesMax = 1_000_000;
 const waitingBytesMax = 64 * 1024 * 1024;
 /** One call of `next` stops taking flushes once it has this many samples. */
 const batchSamplesMax = 50_000;
 /** A flush that is overdue by this much indicates a backlog. */
 const backlogMillis = 1_000;
-/** A round (requests that are sent in parallel) with fewer samples than this leaves some connections idle. */
+/**
+ * A round (requests that are sent in parallel) with fewer samples than this leaves some connections
+ * idle.
+ */
 const smallRoundSamples = 4 * requestSeriesMax;
 /**
- * Small requests are joined up to this size (vmagent's batch size), as each request costs both sides
- * time.
+ * Small requests are joined up to this size (vmagent's batch size), as each request costs both
+ * sides time.
  */
 const joinedSamplesMax = 10_000;
 const joinedBytesMax = 4 * 1024 * 1024;
 
 /**
- * Reads pass-through flushes from the queue for one receiver, and groups their requests into rounds. The
- * requests of a round share no series, so they can be sent in parallel.
+ * Reads pass-through flushes from the queue for one receiver, and groups their requests into
+ * rounds. The requests of a round share no series, so they can be sent in parallel.
  */
 export class PassThroughFeed {
   readonly #delays: PassThroughDelays;
@@ -96,17 +112,25 @@ export class PassThroughFeed {
   readonly #nextTurn: () => Promise<void>;
   readonly #expectsDisorder: (() => boolean) | undefined;
   readonly #buffer = new ReorderBuffer();
-  /** The hashes of the buffered out-of-order series, each with the `endMillis` of its last late flush. */
+  /**
+   * The hashes of the buffered out-of-order series, each with the `endMillis` of its last late
+   * flush.
+   */
   readonly #lateSeries = new Map<number, number>();
   readonly #waiting: Waiting[] = [];
   #waitingSamples = 0;
   #waitingBytes = 0;
   #readEndMillis: number;
-  /** The newest flush that this feed or a former one has read. Reading flushes again does not renew their delay. */
+  /**
+   * The newest flush that this feed or a former one has read. Reading flushes again does not renew
+   * their delay.
+   */
   #newest: Pick<Waiting, "endMillis" | "readMillis">;
   /** The newest timestamp that has gone into the reorder buffer. */
   #sortedMillis = 0;
-  /** The `endMillis` of the last flush with an out-of-order request, and when that flush was read. */
+  /**
+   * The `endMillis` of the last flush with an out-of-order request, and when that flush was read.
+   */
   #late = { endMillis: -Infinity, readMillis: -Infinity };
   /** The latest time until which a request that was read has waited for older ones. */
   #waitEndMillis = 0;
@@ -167,8 +191,8 @@ export class PassThroughFeed {
     const sorted = this.#buffer
       .release(endMillis)
       .map((requests) => requests.map((each) => ({ ...each, newestMillis })));
-    // An old sample may still be newer than those of a backlog, which the receiver would reject after it.
-    // So it waits until its own flush is due, and goes last.
+    // An old sample may still be newer than those of a backlog, which the receiver would reject
+    // after it. So it waits until its own flush is due, and goes last.
     const flushes = [...sorted, ...[...roundsOf(due), old].map(joinSmall)]
       .filter(({ length }) => length > 0)
       .map((requests) => flushOf(requests, endMillis));
@@ -195,7 +219,8 @@ export class PassThroughFeed {
 
   /**
    * Reads flushes from the queue until they have `samplesMax` samples. It also reads those that
-   * arrived within the delay or the wait after them, which may have older samples of the same series.
+   * arrived within the delay or the wait after them, which may have older samples of the same
+   * series.
    */
   async #read(samplesMax: number): Promise<void> {
     let batchEndMillis = Infinity;
@@ -240,7 +265,8 @@ export class PassThroughFeed {
       count += 1;
       samples += each.samples;
     }
-    // Late and old samples are often copies. They go with the next fresh ones, not in many rounds before them.
+    // Late and old samples are often copies. They go with the next fresh ones, not in many rounds
+    // before them.
     const fresh = this.#waiting.findIndex(({ requests }) => !requests.every(isBehind));
     const hasRoom = !isFull && samples < samplesMax;
     if (hasRoom && fresh >= count && this.#waiting[0]?.requests.some(isBehind)) return [];
@@ -269,7 +295,10 @@ export class PassThroughFeed {
   }
 }
 
-/** The rounds that the queued flushes after `afterMillis` and up to `untilMillis` make without sorting. */
+/**
+ * The rounds that the queued flushes after `afterMillis` and up to `untilMillis` make without
+ * sorting.
+ */
 export async function roundsBetween(
   queue: Pick<FlushQueue, "next">,
   afterMillis: number,
@@ -307,8 +336,8 @@ function roundsOf(
   let last: number | undefined;
   for (const { requests, endMillis } of flushes) {
     for (const request of requests) {
-      // Requests with the same round number are sent in parallel. A request without a number is sent in
-      // parallel only with others of its flush.
+      // Requests with the same round number are sent in parallel. A request without a number is
+      // sent in parallel only with others of its flush.
       const { round = -endMillis } = request;
       if (round !== last) rounds.push([]);
       last = round;
@@ -324,7 +353,8 @@ function joinSmall(round: readonly QueuedRequest[]): readonly QueuedRequest[] {
     [];
   const open = new Map<string, (typeof groups)[number]>();
   for (const request of round) {
-    // Joining a request to one that goes out as remote write 2.0 would make it need a conversion too.
+    // Joining a request to one that goes out as remote write 2.0 would make it need a conversion
+    // too.
     const hasExtras = Object.keys(extrasOf(request)).length > 0;
     const kind = `${hasExtras} ${request.isOld} ${request.mayBeCopy} ${request.destination.tenant}`;
     const samples = samplesOf(request);

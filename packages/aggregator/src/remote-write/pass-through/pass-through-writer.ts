@@ -23,7 +23,10 @@ export interface PassThroughArrival {
   readonly afterMillis: number;
   /** Whether the sender is known to write to another replica too. */
   readonly mayBeCopy: boolean;
-  /** Whether a recent sender of the entrance goes on with newer requests while older ones await retries. */
+  /**
+   * Whether a recent sender of the entrance goes on with newer requests while older ones await
+   * retries.
+   */
   readonly mayOvertake: boolean;
   /** Gives a sample's `Ownership.movedMillis`; absent unless series have moved here lately. */
   readonly movedMillis?: ((spread: number, atMillis: number) => number) | undefined;
@@ -40,7 +43,10 @@ export class PassThroughWriter {
   readonly #scratch = new Scratch();
   #round = 0;
 
-  /** @param heldMillis - The longest that samples are held back for older ones, except after an outage. */
+  /**
+   * @param heldMillis - The longest that samples are held back for older ones, except after an
+   *   outage.
+   */
   constructor(order: SeriesOrder, heldMillis: number) {
     this.#order = order;
     this.#overtaking = new Overtaking(heldMillis);
@@ -54,7 +60,8 @@ export class PassThroughWriter {
   }
 
   /**
-   * @param batch - The samples, as a plain remote-write request. The caller may reuse its memory at once.
+   * @param batch - The samples, as a plain remote-write request. The caller may reuse its memory at
+   *   once.
    * @returns Undefined if nothing is left to send.
    */
   write(batch: SeriesBatch, arrival: PassThroughArrival): Flush | undefined {
@@ -98,7 +105,8 @@ export class PassThroughWriter {
         this.#heldMillis,
         this.#overtaking.waits,
       );
-      // The number of a round is derived from the time, so that it differs from those of earlier leaders.
+      // The number of a round is derived from the time, so that it differs from those of earlier
+      // leaders.
       if (found.beginsRound) this.#round = Math.max(this.#round + 1, Math.ceil(endMillis * 1_000));
       const { isLate, verdicts: all } = found;
       const waitEndMillis = this.#overtaking.waitUntil(part, found, arrival);
@@ -123,7 +131,8 @@ export class PassThroughWriter {
   }
 }
 
-// A function of its own: V8 compiles all of a function that has a hot loop, and again for each new shape in it.
+// A function of its own: V8 compiles all of a function that has a hot loop, and again for each new
+// shape in it.
 function newestOf({ numbers, sampleCount }: SeriesBatch): number {
   let newestMillis = 0;
   for (let at = 0; at < sampleCount; at++)
@@ -149,7 +158,10 @@ function byMove(
   return moves.map((millis, at) => [millis, select(batch, all, millis, at === 0)]);
 }
 
-/** The samples for which `all` has one value. @param hasRest - Whether metadata and lone exemplars go with them. */
+/**
+ * The samples for which `all` has one value.
+ * @param hasRest - Whether metadata and lone exemplars go with them.
+ */
 function select(
   batch: SeriesBatch,
   all: ArrayLike<number>,
@@ -166,7 +178,10 @@ function select(
   return selection.finish(scratch);
 }
 
-/** What remote write 2.0 would add to a part of a batch. Only one with native histograms has to be read again. */
+/**
+ * What remote write 2.0 would add to a part of a batch. Only one with native histograms has to be
+ * read again.
+ */
 function extrasOfBatch(part: SeriesBatch, { compressed, hasStartTimes }: SeriesBatch): Extras {
   const { bytes, histograms, metadata, sampleCount } = part;
   // Senders of 1.0 put metadata into requests without samples.

@@ -20,7 +20,10 @@ interface Held {
 export class ReorderBuffer {
   readonly #tenants = new Map<string, Held>();
 
-  /** Buffers the contents of a request. `endMillis` identifies the flush that the request belongs to. */
+  /**
+   * Buffers the contents of a request. `endMillis` identifies the flush that the request belongs
+   * to.
+   */
   add(request: QueuedRequest, endMillis: number): void {
     const { tenant } = request.destination;
     const held: Held = this.#tenants.get(tenant) ?? { series: new Map(), metadata: [] };
@@ -52,11 +55,11 @@ export class ReorderBuffer {
   }
 
   /**
-   * Removes and returns the samples of the flushes up to `endMillis`, and all older samples of the same
-   * series.
+   * Removes and returns the samples of the flushes up to `endMillis`, and all older samples of the
+   * same series.
    *
-   * @returns Two rounds of requests. The first has the late samples, which the receiver may reject as
-   *   out of order. They are sent apart so that their rejection does not affect the others.
+   * @returns Two rounds of requests. The first has the late samples, which the receiver may reject
+   *   as out of order. They are sent apart so that their rejection does not affect the others.
    */
   release(endMillis: number): readonly (readonly QueuedRequest[])[] {
     const doubtful: QueuedRequest[] = [];
@@ -89,8 +92,8 @@ export class ReorderBuffer {
 }
 
 /**
- * Sorts one series' samples and exemplars by timestamp, and drops exact duplicates. Different values for
- * one timestamp are all kept, for the receiver to reject.
+ * Sorts one series' samples and exemplars by timestamp, and drops exact duplicates. Different
+ * values for one timestamp are all kept, for the receiver to reject.
  */
 function inOrder(points: HeldPoint[]): HeldPoint[] {
   if (points.every((point, at) => at === 0 || point.timeMillis > (points[at - 1]?.timeMillis ?? 0)))

@@ -1,4 +1,7 @@
-/** Finds series in queued pass-through requests by 30 bits of their hashes, mostly without decompressing those. */
+/**
+ * Finds series in queued pass-through requests by 30 bits of their hashes, mostly without
+ * decompressing those.
+ */
 import {
   BatchSelection,
   hashedLayoutOf,
@@ -45,7 +48,10 @@ function hashesOf(request: QueuedRequest): Int32Array {
   return known.get(encodeQueued(request))?.all ?? hashesOfBatch(rereadBatch(plainBody(request)));
 }
 
-/** Splits a request into the series with some hashes, and all the rest. Either is undefined if it is empty. */
+/**
+ * Splits a request into the series with some hashes, and all the rest. Either is undefined if it is
+ * empty.
+ */
 export function splitByHashes(
   request: QueuedRequest,
   wanted: Pick<ReadonlySet<number>, "has">,

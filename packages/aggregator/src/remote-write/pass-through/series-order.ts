@@ -1,26 +1,27 @@
 /**
- * Finds out which pass-through samples have been seen before, which arrived out of order, and which requests
- * may be sent in parallel. It allocates no string or object for a series.
+ * Finds out which pass-through samples have been seen before, which arrived out of order, and which
+ * requests may be sent in parallel. It allocates no string or object for a series.
  *
- * A table holds a 64-bit hash of each recent series, and the number of the last request that had it. Requests
- * are grouped into rounds that share no series: a request with a series of the current round begins the next.
+ * A table holds a 64-bit hash of each recent series, and the number of the last request that had
+ * it. Requests are grouped into rounds that share no series: a request with a series of the current
+ * round begins the next.
  *
  * ```text
  * requests   a b   c d   e  |  a b   c d  |  c
  * round      1     1     1  |  2     2    |  3
  * ```
  *
- * The table also holds each series' _run_: its last samples, as far back as they came at equal steps. A
- * sample that falls on one of those steps is a duplicate, from a retry or from a sender that writes to every
- * replica.
+ * The table also holds each series' _run_: its last samples, as far back as they came at equal
+ * steps. A sample that falls on one of those steps is a duplicate, from a retry or from a sender
+ * that writes to every replica.
  *
  * ```text
  * seen       0   15        45   60   75     the run is 45 to 75, in 2 steps
  * arriving            30        60          30 is late and is sent; 60 is repeated
  * ```
  *
- * Entries are stored in the order in which their series first arrived. Senders repeat that order, so the
- * next entry is tried before the hash table, which is seldom in the processor's cache.
+ * Entries are stored in the order in which their series first arrived. Senders repeat that order,
+ * so the next entry is tried before the hash table, which is seldom in the processor's cache.
  */
 import { randomInt } from "node:crypto";
 import { hashedLayoutOf, type SeriesBatch, seriesLayout } from "@quorate/samples";
@@ -43,13 +44,18 @@ export interface Position {
   readonly request: number;
   /** The latest end of a wait among the last requests of its series; see `overtaking.ts`. */
   waitEndMillis: number;
-  /** Whether the request may share a series with the current round, and so must wait until that is sent. */
+  /**
+   * Whether the request may share a series with the current round, and so must wait until that is
+   * sent.
+   */
   beginsRound: boolean;
   /** Whether a sample to send is older than one that its series had earlier. */
   isLate: boolean;
   /** The index of the series of each such sample. */
   readonly lateSeries: number[];
-  /** How many samples skip a step of their series' run, and the oldest timestamp before such a hole. */
+  /**
+   * How many samples skip a step of their series' run, and the oldest timestamp before such a hole.
+   */
   holes: number;
   holeMillis: number;
   /** One of {@link verdicts} for each sample; undefined if all are to be sent. */
@@ -72,8 +78,8 @@ export class SeriesOrder {
   #request = 1;
   #roundBegin = 0;
   /**
-   * The series of requests up to this sequence number may be missing from the table. A new request might
-   * share a series with them, so it must not be sent in parallel with them.
+   * The series of requests up to this sequence number may be missing from the table. A new request
+   * might share a series with them, so it must not be sent in parallel with them.
    */
   #forgottenUntil = 0;
   /** The 64-bit hashes of a run of series in a request, as two words each. */
@@ -239,7 +245,10 @@ export class SeriesOrder {
     words[at + word.steps] = ((isKept ? (fits ? steps + 1 : 1) : 0) << 16) | checksum;
   }
 
-  /** Whether a late series is as late after a step of `millis`: its clock is behind, and it has no backlog. */
+  /**
+   * Whether a late series is as late after a step of `millis`: its clock is behind, and it has no
+   * backlog.
+   */
   #isSteadilyLate(at: number, millis: number, { nowMillis, heldMillis }: Time): boolean {
     const { words, times } = this.#table.entries;
     const waitedMillis = 1_000 * ((secondOf(nowMillis) - (words[at + word.second] ?? 0)) | 0);
@@ -281,7 +290,10 @@ export class SeriesOrder {
   }
 }
 
-/** Keeps senders from choosing labels that collide in the table. Nothing that is sent depends on the seed. */
+/**
+ * Keeps senders from choosing labels that collide in the table. Nothing that is sent depends on the
+ * seed.
+ */
 const randomSeed = randomInt(2 ** 32) | 0;
 
 interface Time {
@@ -291,8 +303,8 @@ interface Time {
 }
 
 /**
- * Whether a checksum is that of a staleness marker, with or without the NaN's "quiet" bit. The few other
- * values that share it do no harm, since a wait needs holes in most series of a request.
+ * Whether a checksum is that of a staleness marker, with or without the NaN's "quiet" bit. The few
+ * other values that share it do no harm, since a wait needs holes in most series of a request.
  */
 function isOfMarker(checksum: number): boolean {
   return checksum === 0x7ff2 || checksum === 0x7ffa;

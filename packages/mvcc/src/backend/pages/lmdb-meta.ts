@@ -129,8 +129,8 @@ export function pickMeta(head: Uint8Array): LmdbMeta | string {
 }
 
 /**
- * The meta pages of a compact copy, as LMDB writes them: the first is that of an empty file, and the
- * second has no free pages and the root of the names on the last page.
+ * The meta pages of a compact copy, as LMDB writes them: the first is that of an empty file, and
+ * the second has no free pages and the root of the names on the last page.
  *
  * @param head - The first bytes of the file that is copied; `meta` was picked from them.
  * @param pages - Pages of the copy.

@@ -19,7 +19,10 @@ export class PageMap {
   readonly #lastPage: number;
   readonly #refuse: RefusePage;
   readonly #roles: Uint8Array;
-  /** A number for each page: a leaf has its branch, the first page of a value has the value's page count. */
+  /**
+   * A number for each page: a leaf has its branch, the first page of a value has the value's page
+   * count.
+   */
   readonly #details: Uint32Array;
   /** The position of each leaf among the children of its branch. */
   readonly #children: Uint16Array;

@@ -7,8 +7,8 @@ const maxAheadBytes = 256 * 1024;
 const maxGapPages = 8;
 
 /**
- * Reads pages of a file into one buffer. While they are asked for in the order of the file, it reads
- * further and further ahead; a page elsewhere costs only itself.
+ * Reads pages of a file into one buffer. While they are asked for in the order of the file, it
+ * reads further and further ahead; a page elsewhere costs only itself.
  */
 export class PageReader {
   readonly pageBytes: number;

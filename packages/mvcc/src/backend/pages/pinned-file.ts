@@ -39,7 +39,9 @@ export type RowCheck = (tree: string, key: Key, value: Uint8Array) => void;
 
 const chunkBytes = 256 * 1024;
 
-/** The newest transaction of a file, at the time when this is made. No commit may be under way then. */
+/**
+ * The newest transaction of a file, at the time when this is made. No commit may be under way then.
+ */
 export class PinnedFile {
   /** Size of the compact copy. */
   readonly sizeBytes: number;

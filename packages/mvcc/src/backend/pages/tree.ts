@@ -20,7 +20,9 @@ export type KeyOrder = (a: Buffer, b: Buffer) => number;
 /** The order of the keys of rows, and of names. */
 export const byteOrder: KeyOrder = (a, b) => a.compare(b);
 
-/** The order of the list of free pages: keys are numbers of 8 bytes, others are out of any order. */
+/**
+ * The order of the list of free pages: keys are numbers of 8 bytes, others are out of any order.
+ */
 export const numberOrder: KeyOrder = (a, b) => {
   if (a.length !== 8 || b.length !== 8) return Number.NaN;
   const difference = a.readBigUInt64LE(0) - b.readBigUInt64LE(0);

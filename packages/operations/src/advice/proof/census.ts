@@ -86,7 +86,8 @@ async function countSeries(
 
 /**
  * Finds the metrics whose latest samples have not reached the aggregated side within the delay.
- * A sender that begins to drop a metric sends no stale markers, so queries show it for minutes more.
+ * A sender that begins to drop a metric sends no stale markers, so queries show it for minutes
+ * more.
  */
 async function stoppedOf(
   servers: Servers,
@@ -124,7 +125,9 @@ export function selectorOfNames(names: Iterable<string>): string {
   return `{__name__=~${JSON.stringify(escaped.join("|"))}}`;
 }
 
-/** @param largest - The sizes of the server's largest metrics. No other one is larger than these. */
+/**
+ * @param largest - The sizes of the server's largest metrics. No other one is larger than these.
+ */
 function* batchesOf(
   names: readonly string[],
   largest: ReadonlyMap<string, number>,

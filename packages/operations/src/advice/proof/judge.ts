@@ -41,7 +41,9 @@ export interface Outcome {
     Record<"both" | "near", number>;
   /** The sample, if only some of the query's series were compared. */
   readonly sample?: NonNullable<SizedQuery["sample"]>;
-  /** The routes whose lines were left out of the comparison, because rules have folded their paths. */
+  /**
+   * The routes whose lines were left out of the comparison, because rules have folded their paths.
+   */
   readonly foldedRoutes?: readonly string[];
   /** The setting that is the likely cause, if the servers differ here whatever the rules do. */
   readonly serverSetting?: string;
@@ -146,7 +148,8 @@ export class Judge {
 
   /**
    * A panel by path has one line for a folded route, where the raw side has one for each id. So a
-   * panel that differs there is compared again without those routes, and its outcome has that query.
+   * panel that differs there is compared again without those routes, and its outcome has that
+   * query.
    */
   async #compareUnfolded(
     query: string,
@@ -179,7 +182,9 @@ export class Judge {
     return "verdict" in responses ? responses : this.#outcomeOf(query, responses, range);
   }
 
-  /** A quiet alert has no values, and noise decides near a threshold. So its operands are judged. */
+  /**
+   * A quiet alert has no values, and noise decides near a threshold. So its operands are judged.
+   */
   async #compareAlert(
     query: string,
     { timing }: PlacedExpression,

@@ -3,8 +3,9 @@
  *
  * A reader looks at one pod, or at one instant. Its comparison would read all pods at every step,
  * and Prometheus holds all of that in memory. So the size of a response is counted first. One that
- * is too large is narrowed to a sample, and a query that reads many series is asked in pieces of time.
- * Counting loads all series too, so a query on a very large metric is first narrowed by the index.
+ * is too large is narrowed to a sample, and a query that reads many series is asked in pieces of
+ * time. Counting loads all series too, so a query on a very large metric is first narrowed by the
+ * index.
  */
 import { analyzeExpression } from "@quorate/rule-tools";
 import {
@@ -54,7 +55,9 @@ export class Sizer {
     this.#census = census;
   }
 
-  /** A selector for a part of another one's series, if that has so many that loading them is a risk. */
+  /**
+   * A selector for a part of another one's series, if that has so many that loading them is a risk.
+   */
   async partOf(selector: string, range: Allowance): Promise<string> {
     return (await this.#narrowByIndex(selector, range)) ?? selector;
   }
@@ -169,7 +172,9 @@ interface Count {
   readonly atMillis: number;
 }
 
-/** The values of each label, those of the largest series first. The label with most values is first. */
+/**
+ * The values of each label, those of the largest series first. The label with most values is first.
+ */
 function valuesByLabel(curves: readonly Curve[]): ReadonlyArray<readonly [string, string[]]> {
   const valueOf = ({ points }: Curve): number => points[0]?.[1] || 0;
   const all = new Map<string, Set<string>>();

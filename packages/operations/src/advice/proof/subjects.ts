@@ -230,7 +230,9 @@ async function lostLabelsOf(name: string, servers: Servers, range: Allowance): P
   return lost;
 }
 
-/** The dry run's reasons begin with their selector. The others are about the delay of live results. */
+/**
+ * The dry run's reasons begin with their selector. The others are about the delay of live results.
+ */
 function isAbout(reason: string, { text }: Use): boolean {
   return reason.startsWith(`${text} `) || reason.startsWith(`${text},`);
 }

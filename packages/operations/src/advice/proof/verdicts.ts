@@ -2,7 +2,8 @@
  * Decides whether a rule is proved, from what the comparison and the analysis say of its readers.
  *
  * Either can find harm. The comparison sees only today's data, in which a label that an alert needs
- * may have one value; the analysis sees only what it can parse, and not what the aggregator has done.
+ * may have one value; the analysis sees only what it can parse, and not what the aggregator has
+ * done.
  */
 import type { Outcome } from "./judge.ts";
 import { type Reader, readersThrough } from "./readers.ts";
@@ -12,7 +13,10 @@ import type { Subject } from "./subjects.ts";
 export interface Evidence {
   readonly reader: string;
   readonly verdict: "agrees" | "broken" | "unknown";
-  /** What has decided. `recording`: it reads a recorded series, and is as good as the rule that records it. */
+  /**
+   * What has decided. `recording`: it reads a recorded series, and is as good as the rule that
+   * records it.
+   */
   readonly by?: "comparison" | "analysis" | "recording";
   /** Why it was not compared, or how the analysis finds it broken. */
   readonly reason?: string;
@@ -40,7 +44,10 @@ export function reads({ metrics }: Reader, subject: Subject): boolean {
   return [...metrics].some((name) => subject.metrics.has(name));
 }
 
-/** The rules that a difference counts against: those that the analysis blames, or else all that it reads. */
+/**
+ * The rules that a difference counts against: those that the analysis blames, or else all that it
+ * reads.
+ */
 export function culpritsOf(reader: Reader, subjects: readonly Subject[]): readonly Subject[] {
   const blamed = subjects.filter((each) => each.whyBroken(reader) !== undefined);
   return blamed.length > 0 ? blamed : subjects.filter((each) => reads(reader, each));

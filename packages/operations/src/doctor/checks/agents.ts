@@ -126,7 +126,10 @@ export function checkAgents(facts: Facts): readonly Finding[] {
   ];
 }
 
-/** Without data directories, nothing tells a clone from a second agent that is meant to serve the node. */
+/**
+ * Without data directories, nothing tells a clone from a second agent that is meant to serve the
+ * node.
+ */
 function checkSharedNodes(agents: readonly AgentReport[]): readonly Finding[] {
   const stateless = agents.filter(({ hasDataDirectory }) => !hasDataDirectory);
   const counts = new Map<string, number>();

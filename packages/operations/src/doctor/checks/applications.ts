@@ -2,7 +2,10 @@
 import type { Facts } from "../facts/gather.ts";
 import { type Finding, findingIfAny, step } from "../finding.ts";
 
-/** A finding about applications with further roles. It is a notice if an operator may have meant them. */
+/**
+ * A finding about applications with further roles. It is a notice if an operator may have meant
+ * them.
+ */
 export function checkApplications({ applications = [] }: Facts): readonly Finding[] {
   const all = applications.flatMap(({ name, otherRoles }) =>
     otherRoles.map((role) => ({ name, role })),

@@ -35,8 +35,8 @@ export function checkSpace(facts: Facts): readonly Finding[] {
   const history = checkHistory(members, facts.nowMillis);
   return [
     ...checkCorruption(facts.cluster.members),
-    // The remedy for the quota includes compacting and defragmenting, so those findings are then left
-    // out.
+    // The remedy for the quota includes compacting and defragmenting, so those findings are then
+    // left out.
     ...(quota.length > 0 ? quota : [...history, ...checkFragmentation(members)]),
   ];
 }
@@ -67,7 +67,9 @@ function checkCorruption(members: readonly MemberFacts[]): readonly Finding[] {
   });
 }
 
-/** The way to make room in a store at revision `present` without losing the keys of these deletions. */
+/**
+ * The way to make room in a store at revision `present` without losing the keys of these deletions.
+ */
 export function keepingSteps(
   deletions: readonly { readonly revision: number; readonly range?: { readonly prefix: string } }[],
   present: number,
@@ -178,8 +180,8 @@ function checkFragmentation(members: readonly ScrapedMember[]): readonly Finding
 }
 
 /**
- * The compact command. It needs `--physical`, or the following defragmentation would copy history that
- * is not yet removed.
+ * The compact command. It needs `--physical`, or the following defragmentation would copy history
+ * that is not yet removed.
  */
 function compact(members: readonly ScrapedMember[]): string {
   return `quoratectl compact ${Math.max(...members.map(({ revision = 0 }) => revision))} --physical`;
@@ -251,8 +253,8 @@ export function checkBackups(facts: Facts): readonly Finding[] {
     const last =
       lastAtMillis === undefined ? "it has none" : `its last is ${roughDuration(ageMillis)} old`;
     const line = `${name} should save one every ${roughDuration(intervalMillis)}; ${last}`;
-    // The failure count may be old, so it matters only if a backup is due. A running backup gets up to
-    // five minutes.
+    // The failure count may be old, so it matters only if a backup is due. A running backup gets up
+    // to five minutes.
     const isDue =
       lastAtMillis === undefined || ageMillis > intervalMillis + Math.min(intervalMillis, 300_000);
     if (failures > 0 && isDue) failing.push(`${line}, after ${counted(failures, "failure")}`);

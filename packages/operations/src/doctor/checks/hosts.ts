@@ -16,7 +16,10 @@ const minSlowSyncs = 5;
 export const hungMillis = 5_000;
 const maxOffsetMillis = 1_000;
 const renewMillis = 7 * 86_400_000;
-/** Less than the 30 days at which tools renew by themselves. Only a notice, since some certificates last no longer. */
+/**
+ * Less than the 30 days at which tools renew by themselves. Only a notice, since some certificates
+ * last no longer.
+ */
 const noticeMillis = 28 * 86_400_000;
 
 /** Findings about free space and slow syncs. */

@@ -18,8 +18,8 @@ export function checkMembers(facts: Facts): readonly Finding[] {
   if (waiting !== undefined) return [waiting];
   if (members.length === 0)
     return [facts.hasQuorum === false ? unreachable(facts) : refused([listError ?? "", ...errors])];
-  // With two clusters, report nothing else: advice to replace a member could destroy data of the wrong
-  // one.
+  // With two clusters, report nothing else: advice to replace a member could destroy data of the
+  // wrong one.
   if (foreignEndpoints.length > 0) return [twoClusters(foreignEndpoints, members)];
   // Without any metrics, nothing is known about the single members.
   if (!members.some(({ isReachable }) => isReachable))

@@ -49,7 +49,8 @@ export function checkReaders({ readers, nowMillis }: Facts): readonly Finding[] 
 function toFinding(conflict: Conflict): Finding {
   const { namespace, rule, loss, mend } = conflict;
   const operands = `${shellWord(namespace, "NAMESPACE")} ${shellWord(rule.name, "RULE")}`;
-  // A rule that drops only some series, such as those of tests, is often meant to hide them from readers.
+  // A rule that drops only some series, such as those of tests, is often meant to hide them from
+  // readers.
   const isPartial = loss === "series";
   return {
     code: isPartial ? "reader-misses-series" : "rule-breaks-reader",

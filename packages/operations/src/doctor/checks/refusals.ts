@@ -1,4 +1,7 @@
-/** Checks for programs that cannot leave a key in the store, because it refuses them or they refuse it. */
+/**
+ * Checks for programs that cannot leave a key in the store, because it refuses them or they refuse
+ * it.
+ */
 import type { Facts } from "../facts/gather.ts";
 import { type Finding, findingIfAny, type Step, step } from "../finding.ts";
 import { acceptCommand, recoverCommand } from "../place.ts";
@@ -108,7 +111,10 @@ export function checkRefusals(facts: Facts): readonly Finding[] {
   ];
 }
 
-/** The members that could require users, because they verify the certificates of clients, and do not. */
+/**
+ * The members that could require users, because they verify the certificates of clients, and do
+ * not.
+ */
 function unguardedMembers(facts: Facts): readonly string[] {
   return scrapedMembers(facts).flatMap(({ name, lacksRequireUsers, certificates }) => {
     const hasCa = certificates.some(

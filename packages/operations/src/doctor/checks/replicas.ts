@@ -1,4 +1,6 @@
-/** Checks that the aggregator's replicas can replace each other, and that their totals are complete. */
+/**
+ * Checks that the aggregator's replicas can replace each other, and that their totals are complete.
+ */
 import type { AggregatorStatus } from "@quorate/placement/internal";
 import { type Finding, findingIfAny, step } from "../finding.ts";
 import { roughDuration, timeOf } from "../wording.ts";

@@ -5,7 +5,10 @@ import type { RuleChange } from "../facts/rule-changes.ts";
 import { type Finding, step } from "../finding.ts";
 import { firstOf, timeOf } from "../wording.ts";
 
-/** Reports recent changes of rules as notices, since only their author can tell whether they are mistakes. */
+/**
+ * Reports recent changes of rules as notices, since only their author can tell whether they are
+ * mistakes.
+ */
 export function checkRuleChanges({ ruleChanges, nowMillis }: Facts): readonly Finding[] {
   return "error" in ruleChanges ? [] : ruleChanges.map((change) => toNotice(change, nowMillis));
 }

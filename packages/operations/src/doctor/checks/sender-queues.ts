@@ -3,7 +3,9 @@ import type { Facts } from "../facts/gather.ts";
 import { type Finding, findingIfAny, step } from "../finding.ts";
 import { recentMillis } from "./replicas.ts";
 
-/** Names the senders' settings if a receiver of pass-through samples rejects some as out of order. */
+/**
+ * Names the senders' settings if a receiver of pass-through samples rejects some as out of order.
+ */
 export function checkSenderQueues({ aggregators, nowMillis }: Facts): readonly Finding[] {
   if ("error" in aggregators) return [];
   const urls = aggregators.instances

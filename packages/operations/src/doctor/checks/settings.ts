@@ -6,10 +6,16 @@ import { nameOf } from "../wording.ts";
 import { lacksRequiredUsers } from "./refusals.ts";
 import { scrapedMembers } from "./scraped-members.ts";
 
-/** An election takes two round trips. The advice leaves room for jitter, as that in a member's log does. */
+/**
+ * An election takes two round trips. The advice leaves room for jitter, as that in a member's log
+ * does.
+ */
 const roundTripsPerElection = { min: 2.5, advised: 5 };
 
-/** Findings about the settings of members, agents and aggregators. A cluster on loopback is for trying things, and has none. */
+/**
+ * Findings about the settings of members, agents and aggregators. A cluster on loopback is for
+ * trying things, and has none.
+ */
 export function checkSettings(facts: Facts): readonly Finding[] {
   const { members } = facts.cluster;
   if (members.every(({ clientUrls }) => clientUrls.every(isLocal))) return [];
@@ -70,7 +76,10 @@ function checkDistances(facts: Facts): readonly Finding[] {
   );
 }
 
-/** Missing upkeep is only a notice, because a client may do the same work. Members of etcd do not report their settings. */
+/**
+ * Missing upkeep is only a notice, because a client may do the same work. Members of etcd do not
+ * report their settings.
+ */
 function checkUpkeep(facts: Facts): readonly Finding[] {
   const members = scrapedMembers(facts);
   const isKnown =

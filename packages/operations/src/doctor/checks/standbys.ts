@@ -3,7 +3,10 @@ import type { Facts } from "../facts/gather.ts";
 import { type Finding, step } from "../finding.ts";
 import { recoverCommand, releaseOf } from "../place.ts";
 
-/** The finding that outweighs all others about members; undefined if the processes that wait are no more than members that are down. */
+/**
+ * The finding that outweighs all others about members; undefined if the processes that wait are no
+ * more than members that are down.
+ */
 export function checkStandbys({ cluster: { standbys = [], members } }: Facts): Finding | undefined {
   const has = (reason: string): boolean => standbys.some((each) => each.reason === reason);
   const critical = (code: string, summary: string, ...steps: Finding["steps"]): Finding => {

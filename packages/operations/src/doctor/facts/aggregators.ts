@@ -20,7 +20,10 @@ export interface AggregatorFacts extends Omit<FoundInstances, "instances"> {
   readonly routers?: readonly RouterReport[];
 }
 
-/** Finds the aggregator instances, and reads the status of each. @throws Errors of the store, unless URLs are given. */
+/**
+ * Finds the aggregator instances, and reads the status of each.
+ * @throws Errors of the store, unless URLs are given.
+ */
 export async function readAggregatorFacts(
   client: Client,
   options: RequestOptions & {
@@ -51,7 +54,10 @@ export async function readAggregatorFacts(
   return { ...found, instances: [...elected, ...unreplaced], routers };
 }
 
-/** A router responds at the URL of an aggregator with `--workers`, too. It names the instances behind it. */
+/**
+ * A router responds at the URL of an aggregator with `--workers`, too. It names the instances
+ * behind it.
+ */
 async function readGiven(
   urls: readonly string[],
   options: StatusOptions,

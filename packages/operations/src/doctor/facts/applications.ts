@@ -19,7 +19,8 @@ export async function readApplications(
   const names = users.filter((name) => roles.includes(`app-${name}`));
   const found = names.map(async (name) => {
     const own = (await auth.userGet({ name }, call)).roles;
-    // init names a role after each client. That of "app-web" is also the role of the application "web".
+    // init names a role after each client. That of "app-web" is also the role of the application
+    // "web".
     const isShared = names.some((other) => `app-${other}` === name);
     const otherRoles = own.filter((role) => role !== `app-${name}` && (role !== name || isShared));
     return own.includes(`app-${name}`) ? [{ name, otherRoles }] : [];

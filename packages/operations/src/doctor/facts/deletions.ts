@@ -17,8 +17,8 @@ export interface DeletionFacts extends MassDeletion {
   /** Whether the revision before the deletion can still be read. */
   readonly isInHistory: boolean;
   /**
-   * The deleted range; absent if the history is compacted, the deletion too large, or the user may not
-   * read all keys.
+   * The deleted range; absent if the history is compacted, the deletion too large, or the user may
+   * not read all keys.
    */
   readonly range?: {
     /** The common prefix of the deleted keys. */
@@ -30,12 +30,18 @@ export interface DeletionFacts extends MassDeletion {
   };
 }
 
-/** Larger deletions are not looked up, because all events of a revision arrive in one watch response. */
+/**
+ * Larger deletions are not looked up, because all events of a revision arrive in one watch
+ * response.
+ */
 const maxKeysRead = 200_000;
 
 const maxSettled = 100;
 
-/** Ends the findings about the deletions in these revisions. @throws {@link OperationError} for a future one. */
+/**
+ * Ends the findings about the deletions in these revisions.
+ * @throws {@link OperationError} for a future one.
+ */
 export async function settleDeletions(client: Client, revisions: readonly number[]): Promise<void> {
   const {
     revision,
@@ -65,7 +71,8 @@ export async function settleDeletions(client: Client, revisions: readonly number
 }
 
 /**
- * Takes the unsettled mass deletions from the members' metrics, and looks their keys up in the history.
+ * Takes the unsettled mass deletions from the members' metrics, and looks their keys up in the
+ * history.
  *
  * @param client - Undefined if the store serves no reads.
  * @param restored - Keys in Latin-1 that count as back, since a restore has written or named them.

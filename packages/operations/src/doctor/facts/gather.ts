@@ -1,4 +1,6 @@
-/** Gathers the facts that the doctor checks. A part that cannot be read is replaced by the error. */
+/**
+ * Gathers the facts that the doctor checks. A part that cannot be read is replaced by the error.
+ */
 import { X509Certificate } from "node:crypto";
 import { recentEventMillis } from "@quorate/api/internal";
 import { type Client, EtcdError } from "@quorate/client";
@@ -45,8 +47,8 @@ export interface Facts {
   readonly nowMillis: number;
   readonly cluster: ClusterFacts;
   /**
-   * Whether a linearizable read has just succeeded; undefined if the store rejected the request, as for
-   * a wrong password.
+   * Whether a linearizable read has just succeeded; undefined if the store rejected the request, as
+   * for a wrong password.
    */
   readonly hasQuorum: boolean | undefined;
   /** Whether authentication is enabled; undefined if the store does not tell. */
@@ -80,7 +82,8 @@ export async function gatherFacts(client: Client, options: DoctorOptions): Promi
   const { agentPrefix = "/quorate/" } = options;
   const call = callOptionsOf(options);
   const cluster = await readMemberFacts(client, options, options.metricsUrls);
-  // The quorum is tested second, so that connecting and signing in do not count against its time limit.
+  // The quorum is tested second, so that connecting and signing in do not count against its time
+  // limit.
   const hasQuorum = await testQuorum(client, options);
   const nowMillis = now();
   const store = hasQuorum === false ? undefined : client;
@@ -103,7 +106,8 @@ export async function gatherFacts(client: Client, options: DoctorOptions): Promi
     auth?.enabled === true
       ? await readApplications(client, call).catch(() => undefined)
       : undefined;
-  // Parsing PromQL holds the event loop, which must not count against the time limits of other reads.
+  // Parsing PromQL holds the event loop, which must not count against the time limits of other
+  // reads.
   const readers = await read(() => readReaderFacts(client, call));
   options.signal?.throwIfAborted();
   const own = readCertificate(options.tls?.cert);

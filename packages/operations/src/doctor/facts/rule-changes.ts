@@ -18,8 +18,8 @@ export interface RuleChange {
 }
 
 /**
- * The last change of each namespace that was made, or takes effect, after `afterMillis`. A namespace
- * whose changes cancel each other out is skipped.
+ * The last change of each namespace that was made, or takes effect, after `afterMillis`. A
+ * namespace whose changes cancel each other out is skipped.
  *
  * @throws Errors of the store.
  */

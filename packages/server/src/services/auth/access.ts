@@ -40,7 +40,9 @@ export interface AccessOptions {
   readonly bcryptCost: number;
   /** Whether the common name of a client's certificate names its user. */
   readonly hasCertificateUsers: boolean;
-  /** Whether only root's certificate is served while authentication is not enabled. @default false */
+  /**
+   * Whether only root's certificate is served while authentication is not enabled. @default false
+   */
   readonly requiresUsers?: boolean;
 }
 
@@ -72,10 +74,14 @@ export class Access implements AuthListener {
   readonly #tokens: SimpleTokens;
   readonly #onChange: (() => void)[] = [];
   /**
-   * The first auth revision at which a sign-in is valid, for users that were deleted or have a new password.
+   * The first auth revision at which a sign-in is valid, for users that were deleted or have a new
+   * password.
    */
   readonly #validFrom = new Map<string, number>();
-  /** The same for all other users, since this member does not know what changed before that revision. */
+  /**
+   * The same for all other users, since this member does not know what changed before that
+   * revision.
+   */
   #allValidFrom: number;
   /** Whether users must sign in. Hot: asked for every call. */
   isEnabled: boolean;
@@ -112,8 +118,8 @@ export class Access implements AuthListener {
   }
 
   /**
-   * The identity at the current auth revision; undefined if its user may have been deleted or has a new
-   * password.
+   * The identity at the current auth revision; undefined if its user may have been deleted or has a
+   * new password.
    */
   renew(identity: Identity): Identity | undefined {
     const { user, authRevision } = identity;
@@ -128,7 +134,9 @@ export class Access implements AuthListener {
     for (const listener of this.#onChange) listener();
   }
 
-  /** @param listener - Runs while users or roles are being changed; must neither throw nor write. */
+  /**
+   * @param listener - Runs while users or roles are being changed; must neither throw nor write.
+   */
   onChange(listener: () => void): void {
     this.#onChange.push(listener);
   }
@@ -142,7 +150,9 @@ export class Access implements AuthListener {
     else this.#member.readIndex(listener);
   }
 
-  /** Whether a call is refused because users are required, and authentication is not enabled yet. */
+  /**
+   * Whether a call is refused because users are required, and authentication is not enabled yet.
+   */
   mustAwaitUsers(call: RpcCall): boolean {
     return (
       !this.isEnabled && this.#options.requiresUsers === true && call.peerCommonName !== rootName

@@ -1,6 +1,6 @@
 /**
- * Tokens that say themselves whose they are, signed with a key of the operator. Any member can check
- * them without having seen them, also after a restart, and other programs can issue them.
+ * Tokens that say themselves whose they are, signed with a key of the operator. Any member can
+ * check them without having seen them, also after a restart, and other programs can issue them.
  *
  * The header of a token names an algorithm; only the one that is configured is accepted. A token
  * must have `exp`, and is not valid before its `nbf` (RFC 7519, section 4.1).

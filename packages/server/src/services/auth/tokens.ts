@@ -5,7 +5,9 @@ import type { Clock, Random } from "@quorate/platform";
 /** Who makes a call. */
 export interface Identity {
   readonly user: string;
-  /** The auth revision at which the identity was confirmed; see `Access.renew` for what voids it. */
+  /**
+   * The auth revision at which the identity was confirmed; see `Access.renew` for what voids it.
+   */
   readonly authRevision: number;
 }
 
@@ -17,7 +19,9 @@ export function hashOfToken(token: string): string {
 /** Beyond this many tokens, a {@link TokenCache} starts anew. */
 const maxCachedTokens = 10_000;
 
-/** What was found of valid tokens: hashing one or checking its signature takes longer than a read. */
+/**
+ * What was found of valid tokens: hashing one or checking its signature takes longer than a read.
+ */
 export class TokenCache<T> {
   readonly #found = new Map<string, T>();
 

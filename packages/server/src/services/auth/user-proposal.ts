@@ -1,10 +1,10 @@
 /**
  * Sends the requests of users through the log.
  *
- * A request carries the auth revision at which its caller was identified, and every release refuses it if any
- * user or role has changed by the time it is applied. Usually the change concerned another user. So the
- * member proposes it again, unless the caller's own password has changed; permissions are checked when it is
- * applied.
+ * A request carries the auth revision at which its caller was identified, and every release refuses
+ * it if any user or role has changed by the time it is applied. Usually the change concerned
+ * another user. So the member proposes it again, unless the caller's own password has changed;
+ * permissions are checked when it is applied.
  */
 import type { RpcCall } from "@quorate/grpc";
 import { notQueued, type Member, type MemberProposal, type Proposal } from "@quorate/member";
@@ -51,8 +51,8 @@ function send(context: ProposalContext, proposal: MemberProposal, call: RpcCall 
 }
 
 /**
- * The requests of one user that are under way, all with one auth revision. Those with another wait until
- * they have ended, so that none overtakes a request that is proposed again.
+ * The requests of one user that are under way, all with one auth revision. Those with another wait
+ * until they have ended, so that none overtakes a request that is proposed again.
  */
 export class UserLine {
   readonly #context: ProposalContext;
@@ -79,7 +79,8 @@ export class UserLine {
   }
 
   /**
-   * Queues a retry of a request that was refused for its auth revision. @returns False if the refusal stands.
+   * Queues a retry of a request that was refused for its auth revision.
+   * @returns False if the refusal stands.
    */
   retry(proposal: UserProposal): boolean {
     if (proposal.call?.isCancelled === true || !this.#context.access.renew(proposal.message))

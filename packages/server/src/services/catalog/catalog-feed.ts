@@ -1,4 +1,7 @@
-/** Keeps a {@link PartIndex} at the store's revision, and passes the changes of parts on to their followers. */
+/**
+ * Keeps a {@link PartIndex} at the store's revision, and passes the changes of parts on to their
+ * followers.
+ */
 import { decodeEvent, encodeFollowResponse, encodeKeyValue, EventEventType } from "@quorate/api";
 import { ListenedRead } from "@quorate/member";
 import { type Key, keyFromBytes, keyToBytes, prefixRangeEnd } from "@quorate/mvcc";
@@ -18,7 +21,9 @@ export interface Follower {
 }
 
 const rowsPerSlice = 500;
-/** How often a feed looks whether its watch has caught up, as after the installation of a snapshot. */
+/**
+ * How often a feed looks whether its watch has caught up, as after the installation of a snapshot.
+ */
 const catchUpMillis = 20;
 /** Routine probes within this time share the confirmation of a quorum. */
 const gatherMillis = 200;
@@ -97,8 +102,8 @@ export class CatalogFeed {
   }
 
   /**
-   * Calls back once the index has everything committed before this call; with false if no quorum confirms
-   * that.
+   * Calls back once the index has everything committed before this call; with false if no quorum
+   * confirms that.
    */
   whenCurrent(callback: (isCurrent: boolean) => void): void {
     const { member } = this.#context;

@@ -1,6 +1,7 @@
 /**
- * `quoratepb.Catalog`: parts of the catalog of services, so that an agent need not mirror all of it. A member holds
- * a catalog in memory while agents follow it. Whoever may read `catalog/` and `registry/` may follow.
+ * `quoratepb.Catalog`: parts of the catalog of services, so that an agent need not mirror all of
+ * it. A member holds a catalog in memory while agents follow it. Whoever may read `catalog/` and
+ * `registry/` may follow.
  */
 import { type FollowRequest, services, unknownMethod } from "@quorate/api";
 import type { BidiStream, RpcMethod } from "@quorate/grpc";
@@ -15,8 +16,8 @@ import { FollowStream } from "./follow-stream.ts";
 import type { Roots } from "./indexed-row.ts";
 
 /**
- * The maximum number of catalogs. Agents of any further prefix mirror their whole catalog, as they do on
- * etcd.
+ * The maximum number of catalogs. Agents of any further prefix mirror their whole catalog, as they
+ * do on etcd.
  */
 const maxFeeds = 16;
 
@@ -96,7 +97,8 @@ class CatalogService {
         attempt(() => own.follow(request));
         if (!own.isCancelled) stream.resume();
       };
-      // This member may be behind the client's previous member, or the store may have been restored.
+      // This member may be behind the client's previous member, or the store may have been
+      // restored.
       if (acceptsStale && state.store.currentRevision >= knownRevision)
         feed.whenAt(knownRevision, serve);
       else

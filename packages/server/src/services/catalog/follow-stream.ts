@@ -11,14 +11,16 @@ import { isNodePart } from "./part-index.ts";
 
 const maxParts = 50_000;
 const bytesPerSlice = 128 * 1024;
-/** A client that leaves more changes than this unread is disconnected, and reads its parts again. */
+/**
+ * A client that leaves more changes than this unread is disconnected, and reads its parts again.
+ */
 const maxUnreadBytes = 16 * 1024 * 1024;
 
 /** What a {@link FollowStream} asks of its service. */
 export interface FollowOwner {
   /**
-   * Whether the client is told about failed probes. A client of an earlier release leaves a silent stream
-   * itself.
+   * Whether the client is told about failed probes. A client of an earlier release leaves a silent
+   * stream itself.
    */
   readonly acceptsStale: boolean;
   mayRenew(lease: bigint): boolean;
@@ -26,8 +28,9 @@ export interface FollowOwner {
 }
 
 /**
- * One stream of `Catalog.Follow`. A new part is sent group by group, each as it is at that moment, between the changes
- * of the groups that have been sent. So whatever a client has is at one revision, however long a part takes.
+ * One stream of `Catalog.Follow`. A new part is sent group by group, each as it is at that moment,
+ * between the changes of the groups that have been sent. So whatever a client has is at one
+ * revision, however long a part takes.
  */
 export class FollowStream implements Follower, SlicedTask {
   readonly heldBytes = undefined;
@@ -55,7 +58,9 @@ export class FollowStream implements Follower, SlicedTask {
     });
   }
 
-  /** Adds and removes parts. The feed must have reached the client's revision. @throws ServiceError */
+  /**
+   * Adds and removes parts. The feed must have reached the client's revision. @throws ServiceError
+   */
   follow({ add, remove }: FollowRequest): void {
     for (const part of remove) this.#remove(part);
     if (this.#parts.size + add.length > maxParts) throw new ServiceError("too-many-requests");
@@ -71,7 +76,9 @@ export class FollowStream implements Follower, SlicedTask {
     if (this.#unsent.size > 0) this.#context.slices.add(this);
   }
 
-  /** Renews the leases of a request's probe, if it has one, and responds when the feed is current. */
+  /**
+   * Renews the leases of a request's probe, if it has one, and responds when the feed is current.
+   */
   probe({ probe, isRoutine, lease }: FollowRequest): void {
     if (probe === 0) return;
     const confirm = (): void => this.#confirm(probe, lease.slice(0, maxProbeLeases));
@@ -91,7 +98,9 @@ export class FollowStream implements Follower, SlicedTask {
     this.#owner.fail(error);
   }
 
-  /** Sends rows of new parts: first those of nodes, because an agent needs its own to keep it alive. */
+  /**
+   * Sends rows of new parts: first those of nodes, because an agent needs its own to keep it alive.
+   */
   runSlice(): boolean {
     if (this.#unreadBytes !== undefined) return false;
     const changes: PartChangeInit[] = [];

@@ -1,6 +1,7 @@
 /**
- * What a member needs to know of a row of the catalog: its node, and the parts that it belongs to. The rows are
- * described in `packages/registry/DESIGN.md`. A row that makes no sense is still in its node's part and in the whole.
+ * What a member needs to know of a row of the catalog: its node, and the parts that it belongs to.
+ * The rows are described in `packages/registry/DESIGN.md`. A row that makes no sense is still in
+ * its node's part and in the whole.
  */
 import { catalogParts } from "@quorate/api/internal";
 import { crc32c } from "@quorate/encoding";
@@ -22,7 +23,8 @@ export interface IndexedRow {
   /** The parts that this row belongs to directly. */
   readonly parts: readonly string[];
   /**
-   * The rows that those parts include because of this row, if they exist. Those rows may name further ones.
+   * The rows that those parts include because of this row, if they exist. Those rows may name
+   * further ones.
    */
   readonly companions: readonly Key[];
   /** The node and the id of an instance. Of two rows that share them, one hides the other. */

@@ -33,8 +33,8 @@ interface Group {
 const noRows: Rows = new Map();
 
 /**
- * A part is a union of pieces, one from each *group*: the rows of one node. A piece depends on its group alone, so
- * the work for a change does not grow with the catalog.
+ * A part is a union of pieces, one from each *group*: the rows of one node. A piece depends on its
+ * group alone, so the work for a change does not grow with the catalog.
  */
 export class PartIndex {
   readonly #alivePrefix: Key;
@@ -121,7 +121,10 @@ export class PartIndex {
     ];
   }
 
-  /** The parts whose pieces may change. A node can have thousands of instances, of which a change concerns one. */
+  /**
+   * The parts whose pieces may change. A node can have thousands of instances, of which a change
+   * concerns one.
+   */
   #partsTouched(name: string, moves: readonly Move[]): readonly string[] {
     const linked = this.#groups.get(name)?.linked;
     const rows = new Set(moves.flatMap(([, before, after]) => [before ?? [], after ?? []].flat()));

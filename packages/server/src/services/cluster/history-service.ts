@@ -1,4 +1,7 @@
-/** `quoratepb.History`: reports which history the store has, and whether an operator has accepted it. */
+/**
+ * `quoratepb.History`: reports which history the store has, and whether an operator has accepted
+ * it.
+ */
 import { services } from "@quorate/api";
 import { acceptedStoreKey } from "@quorate/api/internal";
 import type { RpcMethod } from "@quorate/grpc";
@@ -22,7 +25,8 @@ export function historyMethod(context: ServiceContext): RpcMethod {
         const { isEnabled, revision } = member.state.auth;
         reply.ok({
           header: headerOf(context),
-          // A restored cluster that has not checked for other clusters must not attract their clients.
+          // A restored cluster that has not checked for other clusters must not attract their
+          // clients.
           generation: isUnstarted ? 0 : generation,
           vouchedMillis: Math.max(
             generation,

@@ -17,7 +17,8 @@ export interface StreamReceiver {
 
 /**
  * A stream inside the server: one side for the method that serves it, one for its caller. As over a
- * connection, an exception of either side ends the stream with INTERNAL and never reaches the other.
+ * connection, an exception of either side ends the stream with INTERNAL and never reaches the
+ * other.
  */
 export class EmbeddedStream implements BidiStream, UnaryCall {
   readonly #caller: Caller;

@@ -90,7 +90,10 @@ export function composeRangeResponse(
   return chunks;
 }
 
-/** Makes an array without filling it with zeros, which would take a tenth of the time of a long list. */
+/**
+ * Makes an array without filling it with zeros, which would take a tenth of the time of a long
+ * list.
+ */
 function createArray(size: number): Uint8Array {
   return new Uint8Array(Buffer.allocUnsafeSlow(size).buffer);
 }

@@ -3,7 +3,9 @@ import type { ServiceContext } from "../service-context.ts";
 import { failCall } from "../calls.ts";
 import { checkInstalled } from "./range-slices.ts";
 
-/** Runs a possibly long read when its client has its turn. An error thrown by `read` fails the call. */
+/**
+ * Runs a possibly long read when its client has its turn. An error thrown by `read` fails the call.
+ */
 export function admitRead(context: ServiceContext, call: RpcCall, read: () => void): void {
   const begin = (): void => {
     try {
@@ -17,9 +19,9 @@ export function admitRead(context: ServiceContext, call: RpcCall, read: () => vo
 }
 
 /**
- * Postpones a read whose response may be large while its connection has too much to send. The read has
- * had its read round, and the member's state only gets newer, so it needs no second one. It counts as
- * in progress meanwhile, so that the further reads of its connection stay in their queue.
+ * Postpones a read whose response may be large while its connection has too much to send. The read
+ * has had its read round, and the member's state only gets newer, so it needs no second one. It
+ * counts as in progress meanwhile, so that the further reads of its connection stay in their queue.
  *
  * @returns Whether it is postponed. `readAgain` then runs when its turn has come.
  */

@@ -1,6 +1,7 @@
 /**
  * `Maintenance.Hash`: a checksum of the whole database of this member. As in etcd it is meant for
- * tests: it only means something if nothing is written meanwhile. `HashKV` compares members that work.
+ * tests: it only means something if nothing is written meanwhile. `HashKV` compares members that
+ * work.
  */
 import { services, type HashResponseInit } from "@quorate/api";
 import { crc32c } from "@quorate/encoding";

@@ -28,7 +28,9 @@ export class SpaceReclaimer {
   #isClosed = false;
   /** Whether there was an alarm at the last look. */
   #wasFull: boolean;
-  /** The compaction after which the file was last defragmented in this alarm, or that has failed. */
+  /**
+   * The compaction after which the file was last defragmented in this alarm, or that has failed.
+   */
   #triedCompactRevision: number | undefined;
   /** The last reason for waiting that was logged in this alarm. */
   #loggedReason: string | undefined;

@@ -114,7 +114,9 @@ class WatchConnection {
   #progressTimer: Timer | undefined;
   #isClosed = false;
 
-  /** @param onError - Ends the stream. Events are sent while the log is applied: nothing may throw. */
+  /**
+   * @param onError - Ends the stream. Events are sent while the log is applied: nothing may throw.
+   */
   constructor(
     context: ServiceContext,
     messages: WatchMessages,
