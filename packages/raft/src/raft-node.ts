@@ -59,13 +59,7 @@ import type {
   TransferResult,
 } from "./results.ts";
 import { describeLeadership, describeLog, type RaftStatus } from "./status.ts";
-import type { LogWrite } from "./write-tracker.ts";
-
-/** A Ready that is not yet durable. */
-interface PendingReady {
-  readonly ready: Ready;
-  readonly write: LogWrite;
-}
+import type { PendingReady } from "./write-tracker.ts";
 
 /**
  * One member of a Raft group. See {@link Ready} for what the caller has to do.

@@ -18,6 +18,7 @@
  */
 import { assert } from "@quorate/encoding";
 import type { SnapshotMark } from "./configuration.ts";
+import type { Ready } from "./ready.ts";
 
 /** One write handed to the caller. */
 export interface LogWrite {
@@ -77,4 +78,10 @@ export class WriteTracker {
     this.#handedOutIndex = index;
     for (const write of this.#inFlight) write.throughIndex = 0;
   }
+}
+
+/** A Ready that is not yet durable. */
+export interface PendingReady {
+  readonly ready: Ready;
+  readonly write: LogWrite;
 }
