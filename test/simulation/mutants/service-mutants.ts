@@ -273,8 +273,8 @@ export const serviceMutants: readonly Mutant[] = [
     row: "C52",
     fault: "begins to lead without regard to what the last leader has sent",
     file: "packages/aggregator/src/replication/delivery.ts",
-    find: "const { sentMillis } = lane;",
-    replace: "const sentMillis = leftMillis > 0 ? 0 : lane.sentMillis;",
+    find: "const { sentMillis } = lane;\n      const endMillis",
+    replace: "const sentMillis = leftMillis > 0 ? 0 : lane.sentMillis;\n      const endMillis",
   },
   {
     name: "late-sample-counted-twice",
