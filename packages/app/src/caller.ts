@@ -187,12 +187,12 @@ export class Caller implements Disposable {
         const isTimeout = name === "TimeoutError" || codeOf(cause) === "UND_ERR_HEADERS_TIMEOUT";
         // ky and axios abort a request that takes too long, without a TimeoutError as the reason.
         const isOverdue = clock.monotonicMillis() - sentMillis > 2 * pool.responseMillis;
-        const isGivenUp = isTimeout || (init.signal?.aborted === true && isOverdue);
-        // If the instance has responded to other requests meanwhile, only this one was slow.
+        const isGivenUp = init.signal?.aborted === true && isOverdue;
+        // If the instance has responded to other requests meanwhile, a user may have lost patience.
         const isSilent = this.#responses.get(instance) === responsesBefore;
-        const isAtFault = isGivenUp ? isSilent : isNetwork;
+        const isAtFault = isTimeout || (isGivenUp ? isSilent : isNetwork);
         if (isAtFault) picker.reportFailure(instance);
-        if (isAtFault || isTimeout)
+        if (isAtFault)
           this.#metrics.add("quorate_client_requests_total", { service, outcome: "failure" });
         if (!isNetwork || hasStream(init)) throw error;
         const other = this.#pickOther(picker, service, tags, tried.add(hostPortOf(instance)));

@@ -166,15 +166,16 @@ test("a request that its caller gives up or spoils does not count against an ins
     await failed;
   };
 
-  for (const reason of [undefined, new DOMException("Too late", "TimeoutError")]) {
+  const abortLate = (reason?: unknown): Promise<void> => {
     const user = new AbortController();
-    await fail({ signal: user.signal }, async () => {
+    return fail({ signal: user.signal }, async () => {
       await isNear();
       nowMillis += 100;
       user.abort(reason);
     });
-    assert.ok(await isNear(), `after a late abort with ${reason}`);
-  }
+  };
+  await abortLate();
+  assert.ok(await isNear(), "after a late abort");
   const hasty = new AbortController();
   await fail({ signal: hasty.signal }, () => hasty.abort());
   assert.ok(await isNear(), "after an abort before any response was due");
@@ -188,6 +189,9 @@ test("a request that its caller gives up or spoils does not count against an ins
   assert.ok(await isNear(), "after a header that cannot be sent");
   await assert.rejects(app.fetch("http://zoned/", { headers: { upgrade: "h2c" }, method: "PUT" }));
   assert.ok(await isNear(), "after such a header in a request that is not repeated");
+  // An instance whose database hangs may still serve its cached routes.
+  await abortLate(new DOMException("Too late", "TimeoutError"));
+  assert.ok(!(await isNear()), "but a timeout counts");
 });
 
 test("fetch chooses by tag, and prefers its own zone while an instance there responds", async () => {
