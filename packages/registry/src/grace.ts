@@ -8,7 +8,8 @@
  *
  * The same goes for statuses that have expired while this catalog was cut off. Their agents may
  * have been cut off with it, and are about to write them again. Of instances that register
- * themselves, whose rows vanish with their leases, only the last of each service is kept.
+ * themselves, whose rows vanish with their leases, those of a service that has no others are
+ * kept.
  */
 import type { MirrorUpdate } from "@quorate/client";
 import type { Timer, Timers } from "@quorate/platform";
@@ -45,11 +46,12 @@ const restoreJump = 500_000_000;
 export class Grace {
   readonly #timers: Timers;
   readonly #onEnd: (changes: readonly Change[]) => void;
-  /**
-   * The delayed changes: the instance as it is shown, and as the store has it. Their key is the
-   * node and id, or the service if the instance registers itself.
-   */
+  /** The delayed changes, by node and id: the instance as it is shown, and as the store has it. */
   readonly #held = new Map<string, Change>();
+  /** The instances of each service that register themselves, and have left since an outage. */
+  readonly #left = new Map<string, Instance[]>();
+  /** The services that still show those. */
+  readonly #emptied = new Set<string>();
   #timer: Timer | undefined;
   /** Whether the current grace period follows a restore. */
   #isRestoring = false;
@@ -116,13 +118,16 @@ export class Grace {
 
   /** Notes that the store is away, or has just been replaced. */
   noteAbsence(nowMillis: number): void {
+    // Those that left after an earlier outage are gone for good.
+    if (nowMillis >= this.#absentMillis + graceMillis && this.#emptied.size === 0)
+      this.#left.clear();
     this.#absentMillis = nowMillis;
   }
 
   /**
    * Filters the change of an instance that registers itself. The expiry of its lease looks like a
    * deregistration, so only a service that would be left without instances soon after an outage
-   * keeps its last one, and only until it has another.
+   * keeps those that it has lost, and only until it has another. Any of them may be dead.
    *
    * @returns The changes to show now.
    */
@@ -131,18 +136,26 @@ export class Grace {
     { lateMillis, nowMillis, hasLease, isLast }: Circumstances,
   ): readonly Change[] {
     const [previous, next] = change;
-    const key = JSON.stringify([(previous ?? next)?.definition.service.toLowerCase()]);
-    const [kept] = this.#held.get(key) ?? [];
-    if (kept !== undefined && (isAvailable(next) || next?.key === kept.key)) {
-      this.#held.delete(key);
-      return [[kept, undefined], change];
-    }
+    const key = (previous ?? next)?.definition.service.toLowerCase() ?? "";
     this.noteAge(lateMillis, nowMillis);
-    const mayReturn = hasLease && isLast && nowMillis < this.#absentMillis + graceMillis;
-    if (next !== undefined || !isAvailable(previous) || !mayReturn) return [change];
-    this.#held.set(key, change);
+    const left = this.#left.get(key) ?? [];
+    if (isAvailable(next) || left.some((each) => each.key === next?.key))
+      return [...this.#release(key), change];
+    const isRecent = nowMillis < this.#absentMillis + graceMillis;
+    if (previous === undefined || next !== undefined) return [change];
+    if (!isAvailable(previous) || !hasLease || !isRecent) return [change];
+    this.#left.set(key, [...left, previous]);
+    if (!isLast) return [change];
+    this.#emptied.add(key);
     this.#timer ??= this.#timers.setTimer(graceMillis, () => this.#end());
-    return [];
+    return left.map((each) => [undefined, each]);
+  }
+
+  /** Forgets the instances that a service has lost. @returns Their removals, if they are shown. */
+  #release(service: string): readonly Change[] {
+    const left = this.#left.get(service) ?? [];
+    this.#left.delete(service);
+    return this.#emptied.delete(service) ? left.map((each) => [each, undefined]) : [];
   }
 
   close(): void {
@@ -150,7 +163,8 @@ export class Grace {
   }
 
   #end(): void {
-    const changes = [...this.#held.values()];
+    const removals = [...this.#emptied].flatMap((service) => this.#release(service));
+    const changes = [...this.#held.values(), ...removals];
     this.#held.clear();
     this.#timer = undefined;
     this.#isRestoring = false;

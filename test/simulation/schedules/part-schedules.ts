@@ -238,6 +238,26 @@ export const partSchedules: readonly Schedule[] = [
       await expectOnly("successor");
     },
   },
+  {
+    name: "all instances that register themselves expire in an outage, and the last one is dead",
+    rows: ["H11"],
+    plan,
+    script: async (stage) => {
+      const provider = stage.client(...stage.world.present);
+      const registry = new Registry(provider.client);
+      await registry.register({ service: "web", id: "alive", address: "a:80" }, { ttlSeconds: 5 });
+      await registry.register({ service: "web", id: "dead", address: "b:80" }, { ttlSeconds: 10 });
+      const caller = await startCaller(stage);
+      cutOff(stage, provider);
+      const reconnect = cutOff(stage, caller.machine);
+      await stage.wait(16_000);
+      reconnect();
+      await stage.insist("a current catalog", () => caller.catalog.sync(5_000));
+      stage.expect(caller.offered() === "alive,dead", `H11: the caller offers ${caller.offered()}`);
+      await stage.wait(11_000);
+      stage.expect(caller.offered() === "", `H11: the caller still offers ${caller.offered()}`);
+    },
+  },
   ...Object.entries({ before: 5_000, after: 15_000 }).map(([when, millis]): Schedule => ({
     name: `a caller returns from an outage ${when} the lease of a living instance expires`,
     rows: ["H11"],
