@@ -19,6 +19,8 @@ export interface MetricsPages {
   instances(call: Call): Promise<void>;
 }
 
+const retryMillis = 2_000;
+
 /** Serves an agent's metrics apart from its API. */
 export class MetricsPort {
   readonly routes: readonly Route[];
@@ -26,6 +28,8 @@ export class MetricsPort {
   readonly #logger: Logger;
   readonly #listener: HttpListener;
   #problem: string | undefined;
+  #retry: NodeJS.Timeout | undefined;
+  #trying: Promise<void> | undefined;
 
   constructor(options: AgentOptions, pages: MetricsPages, logger: Logger) {
     const routes = [
@@ -52,20 +56,29 @@ export class MetricsPort {
     return this.#problem;
   }
 
-  /** Listens, if it has an address. A failure is only logged: the host needs its DNS and checks. */
+  /**
+   * Listens, if it has an address. A failure is only logged, since the host needs its DNS and
+   * checks. The port may become free, or the address appear, so it goes on trying.
+   */
   async start(): Promise<void> {
     if (this.#address === undefined) return;
     try {
       await this.#listener.listen(this.#address.host, this.#address.port);
+      if (this.#problem !== undefined) this.#logger.info("listening on --metrics-address");
+      this.#problem = undefined;
     } catch (error) {
+      if (this.#problem === undefined)
+        this.#logger.error("cannot listen on --metrics-address, so the agent serves without it", {
+          error: messageOf(error),
+        });
       this.#problem = messageOf(error);
-      this.#logger.error("cannot listen on --metrics-address, so the agent serves without it", {
-        error: this.#problem,
-      });
+      this.#retry = setTimeout(() => void (this.#trying = this.start()), retryMillis).unref();
     }
   }
 
-  close(): Promise<void> {
-    return this.#listener.close();
+  async close(): Promise<void> {
+    await this.#trying;
+    clearTimeout(this.#retry);
+    await this.#listener.close();
   }
 }

@@ -8,6 +8,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import { connect as connectTcp } from "node:net";
 import { test, type TestContext } from "node:test";
+import { until } from "../../../test/support/deadline.ts";
 import { CallError, type ChannelFactory, services } from "@quorate/client/sim";
 import { parseCheck } from "@quorate/consul-api";
 import { noopLogger, toFields } from "@quorate/platform";
@@ -174,4 +175,6 @@ test("agent-without-metrics-port: a port that is taken, while the agent serves",
   const { dnsPort } = await site.start(`--metrics-address=${address}`);
   await queryWeb(dnsPort);
   assert.equal(await site.problemsAfter(6_000), "agent-without-metrics-port");
+  other.close();
+  await until(30_000, "the port", () => fetch(`http://${address}/metrics`).catch(() => undefined));
 });
