@@ -38,9 +38,9 @@ export function testLosses(client: Client, { run, ok }: AtStore, directory: stri
       deleteRange: async (begin: number, end: number) =>
         (await client.delete({ begin: key(begin), end: key(end) })).revision,
       /** Checks which orders exist after a restore. @returns Its notes. */
-      restore: async (expected: readonly number[], flags = "--yes") => {
+      restore: async (expected: readonly number[], flags = "--yes", exitCode = 0) => {
         const { code, stderr } = await run(`${line} ${flags}`);
-        assert.equal(code, 0, stderr);
+        assert.equal(code, exitCode, stderr);
         assert.deepEqual(await orders(), expected, stderr);
         return stderr;
       },
@@ -63,7 +63,11 @@ export function testLosses(client: Client, { run, ok }: AtStore, directory: stri
       assert.doesNotMatch(notes, /older than the loss/);
       await deleteEach(2, 4);
       const later = await deleteRange(10, 40);
-      assert.match(await restore(numbers(4, 10)), RegExp(`It stays; --rev ${later - 1} undoes it`));
+      // A script must not take it for success that nothing came back.
+      assert.match(
+        await restore(numbers(4, 10), "--yes", 1),
+        RegExp(`It stays; --rev ${later - 1} undoes it`),
+      );
     });
 
   test("the deletion right after the revision is undone without a doubt", async () => {
@@ -104,7 +108,7 @@ export function testLosses(client: Client, { run, ok }: AtStore, directory: stri
     assert.match(await restore(numbers(1, 40)), /Cannot tell whether each of these deletions/);
     await deleteEach(18, 22);
     await deleteRange(25, 40);
-    await restore([...numbers(1, 18), 22, 23, 24]);
+    await restore([...numbers(1, 18), 22, 23, 24], "--yes", 1);
   });
 
   test("a single key is restored once", async () => {

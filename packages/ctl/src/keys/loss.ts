@@ -25,6 +25,8 @@ const maxRevisionsNamed = 10;
 export class Loss {
   /** The revisions whose deletions {@link Loss.review} has left in place. */
   readonly upheld: Set<number> = new Set();
+  /** The last mass deletion, if the review has left it in place and found no other loss. */
+  missedRevision: number | undefined;
   readonly #context: Context;
   readonly #source: Export;
   readonly #history: KeyHistory;
@@ -64,6 +66,9 @@ export class Loss {
     const revisions = [...new Set(lost)].filter((each) => each !== unknownRevision);
     revisions.sort((one, other) => one - other);
     const doubtful = [...this.upheld].filter((revision) => !settled.has(revision));
+    const large = doubtful.filter((each) => this.#isLarge(each));
+    if (lost.length === 0 && large.length > 0)
+      this.missedRevision = large.reduce((last, each) => Math.max(last, each));
     const lines = [
       ...describeLoss(lost, revisions),
       ...this.#describeDoubts(revisions, doubtful),
@@ -85,6 +90,10 @@ export class Loss {
       const last = this.#deletionsOf(key).at(-1);
       return last !== unknownRevision && last !== before[at];
     });
+  }
+
+  #isLarge(revision: number): boolean {
+    return (this.#history.sizes.get(revision) ?? 0) >= this.#history.massSize;
   }
 
   #deletionsOf(missingKey: Uint8Array): readonly number[] {
@@ -115,7 +124,7 @@ export class Loss {
    * @param doubtful - Those that do not, although nobody has called them meant.
    */
   #describeDoubts(undone: readonly number[], doubtful: readonly number[]): readonly string[] {
-    const { sizes, massSize } = this.#history;
+    const { sizes } = this.#history;
     const lines: string[] = [];
     const [first] = undone;
     const isNamed = first === this.#source.revision + 1;
@@ -129,7 +138,7 @@ export class Loss {
         "Cannot tell whether that deletion was the mistake. If the keys that are left out are " +
           "the lost ones instead, give a longer PREFIX that fits only them.",
       );
-    const large = doubtful.filter((revision) => (sizes.get(revision) ?? 0) >= massSize);
+    const large = doubtful.filter((revision) => this.#isLarge(revision));
     for (const revision of large.slice(0, maxRevisionsNamed))
       lines.push(
         `Cannot tell whether the deletion of ${counted(sizes.get(revision) ?? 0, "key")} in ` +
