@@ -50,7 +50,10 @@ test("a partial list of series fails, and a remark on the query does not", async
     streamSeries({ prometheus: source }, () => {});
   for (more of [{ isPartial: true }, { warnings: ["PromQL info: odd", "a store is away"] }])
     await assert.rejects(read(), { code: "unreachable", message: /its response is partial/ });
-  more = { isPartial: false, warnings: ["PromQL info: odd", "PromQL warning: odder"] };
+  more = {
+    isPartial: false,
+    warnings: ["PromQL info: odd", "PromQL warning: odder", "not implemented"],
+  };
   assert.deepEqual((await read()).gaps, []);
 });
 

@@ -46,6 +46,10 @@ for (let atMillis = 0; atMillis <= endMillis; atMillis += 15_000) {
     }
   };
   add({ __name__: "up" }, 1, ["raw", "aggregated"]);
+  add({ __name__: "targets" }, 1, ["raw", "aggregated"]);
+  add({ __name__: "targets", job: "other" }, 1, ["aggregated"]);
+  add({ __name__: "halved", pod: "a" }, 10, ["raw"]);
+  add({ __name__: "halved" }, 5, ["aggregated"]);
   add({ __name__: "job:lone" }, 1, ["aggregated"]);
   add({ __name__: "lone", pod: "a" }, 1, ["raw"]);
   add({ __name__: "lone" }, 1, ["aggregated"]);
@@ -172,7 +176,7 @@ test("the report has the saving first, and an alert is as good as the rule that 
   });
   const { code, stdout } = await verify(rules.codeless, readersOf("codeless_total"));
   assert.equal(code, 1);
-  assert.match(stdout, /^5427 series become 5424: 3 fewer \(0 %\)\.\n1 rule: 0 proved, 1 harmful/);
+  assert.match(stdout, /^5429 series become 5426: 3 fewer \(0 %\)\.\n1 rule: 0 proved, 1 harmful/);
   assert.match(stdout, /codeless_total: 4 series become 1; 3 readers: 1 compared, 1 judged by an/);
   assert.match(stdout, /job:errors:ratio .* breaks, by analysis: .*label code is gone/);
   assert.match(stdout, /BudgetBurns .* reads what a broken rule records/);
@@ -260,6 +264,13 @@ test("a difference that no rule can have caused names its likely setting, and fa
   ]);
   assert.ok(serverDifferences.some(({ metric }) => metric === "filtered_total"));
   assert.equal(code, 0);
+});
+
+test("a difference in another metric of a query does not prove a rule whose results differ", async () => {
+  const rule = { match: "halved", without: ["pod"], interval: "15s" };
+  const panels = ['sum(halved) / count(targets{job="api"})'];
+  const { rules: verdicts } = await judge(rule, { panels });
+  assert.equal(verdicts[0]?.verdict, "unproved");
 });
 
 test("a query with many series is compared by a sample, and one pod's panel by that pod", async () => {

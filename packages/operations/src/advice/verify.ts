@@ -94,18 +94,23 @@ export async function verify(request: VerifyRequest): Promise<Verification> {
   const judge = new Judge(servers, new Sizer(servers.raw, census), settings, range);
   const concerned = readers.filter((reader) => subjects.some((each) => reads(reader, each)));
   const outcomes = new Map<Reader, Outcome>();
+  const unexplained = new Set<Reader>();
   for (const reader of concerned) {
     onProgress(`${outcomes.size} of ${concerned.length} expressions are compared`);
     const { expression } = reader;
     const reason = reader.reason ?? whyOneSided(reader, census);
     const outcome = reason ? notRun(expression.text, reason) : await judge.judge(expression);
     request.raw.signal.throwIfAborted();
+    // Without one of its metrics, a query has nothing to compare.
+    const lacksMetric = [...reader.metrics].some((name) => census.get(name)?.aggregated === 0);
+    if (outcome.verdict === "differs" && outcome.serverSetting === undefined && !lacksMetric)
+      unexplained.add(reader);
     outcomes.set(reader, withoutServerDifference(outcome, reader, serverDifferences));
   }
 
   const problems = [...ruler.problems, ...(found?.problems ?? [])];
   if (found?.expressions.length === 0) problems.push("the given readers have no expression");
-  const findings = { subjects, readers, outcomes, lacksReaders: problems.length > 0 };
+  const findings = { subjects, readers, outcomes, unexplained, lacksReaders: problems.length > 0 };
   const rules = subjects.map((each) => verdictOf(each, findings));
   const changed = sumOf(census, new Set(subjects.flatMap(({ metrics }) => [...metrics])));
   const isDifferent = [...outcomes.values()].some(({ verdict }) => verdict === "differs");

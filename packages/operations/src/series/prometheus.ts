@@ -261,10 +261,13 @@ export function checked(
 
 /**
  * VictoriaMetrics marks a partial response. Prometheus, Thanos and Mimir warn of one in any words,
- * and only their remarks on the query itself begin with "PromQL".
+ * and only their remarks on the query itself begin with "PromQL". A Prometheus with `remote_read`
+ * says "not implemented" whenever it lists labels.
  */
 function whole({ url }: RemoteSource, fields: Fields): Fields {
-  const warning = listOf(fields["warnings"]).find((each) => !String(each).startsWith("PromQL "));
+  const warning = listOf(fields["warnings"]).find(
+    (each) => !/^PromQL |^not implemented$/.test(String(each)),
+  );
   if (warning === undefined && fields["isPartial"] !== true) return fields;
   const told = warning === undefined ? "" : ` (it warns: ${JSON.stringify(warning).slice(0, 300)})`;
   throw new OperationError(

@@ -36,6 +36,8 @@ export interface Findings {
   readonly readers: readonly Reader[];
   /** The outcomes of the readers that read a metric of a subject. */
   readonly outcomes: ReadonlyMap<Reader, Outcome>;
+  /** The readers whose values differ, and not only by a known setting of the servers. */
+  readonly unexplained: ReadonlySet<Reader>;
   /** Whether some dashboards or alerts could not be read, and may read any metric. */
   readonly lacksReaders: boolean;
 }
@@ -87,7 +89,7 @@ function whyUnproved(subject: Subject, { readers, lacksReaders }: Findings): str
 function evidenceOf(
   reader: Reader,
   subject: Subject,
-  { subjects, outcomes }: Findings,
+  { subjects, outcomes, unexplained }: Findings,
 ): Omit<Evidence, "reader"> {
   const outcome = outcomes.get(reader);
   const differs = outcome?.verdict === "differs";
@@ -99,6 +101,8 @@ function evidenceOf(
   const reason = differs
     ? `the rule ${culprits[0]?.name} changes it`
     : (outcome?.reason ?? "it has no data to compare");
-  const isSafe = outcome?.verdict !== "failed" && subject.isAnalyzed(reader);
+  // That the servers differ in one of its metrics does not show that this is the only cause.
+  const isInDoubt = outcome?.verdict === "failed" || (!differs && unexplained.has(reader));
+  const isSafe = !isInDoubt && subject.isAnalyzed(reader);
   return isSafe ? { verdict: "agrees", by: "analysis", reason } : { verdict: "unknown", reason };
 }
