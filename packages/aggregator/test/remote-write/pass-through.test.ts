@@ -354,6 +354,26 @@ test("a backlog that has overtaken its oldest requests waits for them, once in a
   assert.deepEqual(sent(), [90, 120]);
 });
 
+test("during a wait, a series that has overtaken its own samples waits among healthy ones too", async () => {
+  const { rounds, pass, add, sender } = await createSetting();
+  sender.mayOvertake = true;
+  const at = (name: string, seconds: number) => sample(name, 1.8e12 + 1_000 * seconds);
+  for (const seconds of [0, 10, 20, 30]) {
+    add(["a", "b", "c", "d"].map((name) => at(name, seconds)));
+    await pass(10_000);
+  }
+  rounds.length = 0;
+  await pass(40_000);
+  add([at("a", 60)]);
+  add([at("b", 50), at("c", 40), at("d", 40)]);
+  await pass(30_000);
+  add([at("b", 40)]);
+  await pass(41_000);
+  const rows = rounds.flatMap(({ requests }) => rowsOf(requests));
+  const times = rows.filter(([series]) => series === key("b")).map(([, time]) => time);
+  assert.deepEqual(times, [1.8e12 + 40_000, 1.8e12 + 50_000]);
+});
+
 test("neither a backlog in order nor a sender's restart delays pass-through samples", async () => {
   for (const times of [[40, 50, 60, 70, 80], [80]]) {
     const { send, sent, pass } = await afterSteadySamples();

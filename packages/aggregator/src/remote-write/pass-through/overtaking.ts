@@ -89,8 +89,10 @@ export class Overtaking {
   ): boolean {
     // Around a move of shards, the gate is that of the move.
     if (movedMillis !== undefined) return false;
-    if (!mayOvertake || 2 * holes <= request.seriesCount || nowMillis - holeMillis > acceptedMillis)
-      return false;
+    if (!mayOvertake || holes === 0 || nowMillis - holeMillis > acceptedMillis) return false;
+    // Once an outage has shown, a small target counts too, which shares its request with larger ones.
+    const hasShown = this.#ends.some((endMillis) => endMillis > nowMillis);
+    if (!hasShown && 2 * holes <= request.seriesCount) return false;
     const isNewLeader = nowMillis - (this.#firstRequestMillis ?? nowMillis) < this.#usualMillis;
     // A process or a sender that restarts leaves a hole too, but then delivers on time.
     return isNewLeader || nowMillis - (request.numbers[0] ?? 0) > this.#usualMillis;
