@@ -1,4 +1,11 @@
-import { type Census, recordsPerPiece, sampling, seriesLabel, splitKey } from "./census.ts";
+import {
+  type Census,
+  noRoute,
+  recordsPerPiece,
+  sampling,
+  seriesLabel,
+  splitKey,
+} from "./census.ts";
 
 /** The estimated size of one metric in one job. */
 export interface Cell {
@@ -59,8 +66,11 @@ function routesOf(
   const found = new Map<string, Map<string, readonly string[]>>();
   for (const [labelKey, all] of byLabel) {
     const [label, cell] = splitKey(labelKey);
-    const largest = all.sort((one, other) => other.count - one.count).slice(0, routesMax);
+    const routed = all.filter(({ route }) => route !== noRoute);
+    const largest = routed.sort((one, other) => other.count - one.count).slice(0, routesMax);
     const values = largest.reduce((sum, { count }) => sum + count, 0);
+    // The paths that stay as they are must be too few to explode.
+    if (all.reduce((sum, { count }) => sum + count, 0) - values > routesMax) continue;
     if (values < routedShare * (sampled.get(cell)?.get(label) ?? Infinity)) continue;
     const routes = largest.map(({ route }) => route).sort();
     found.set(cell, (found.get(cell) ?? new Map<string, readonly string[]>()).set(label, routes));

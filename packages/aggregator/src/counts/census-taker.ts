@@ -2,7 +2,7 @@ import { routeOf } from "@quorate/rules/internal";
 import { hashLabels } from "@quorate/samples/internal";
 import { mix } from "../model/mix.ts";
 import { contentOf, fieldEnd, isMetricName } from "../series/series-ref.ts";
-import { Census, joinKey, sampling, seriesLabel } from "./census.ts";
+import { Census, joinKey, noRoute, sampling, seriesLabel } from "./census.ts";
 import { ScrapeTimes } from "./scrape-times.ts";
 import type { Sketch } from "./sketch.ts";
 
@@ -90,8 +90,8 @@ export class CensusTaker {
   }
 
   #addPath(cell: Entry, bytes: DataView, label: number): void {
-    const route = routeOf(valueOf(bytes, label));
-    if (route === undefined || route.includes("\n")) return;
+    const found = routeOf(valueOf(bytes, label));
+    const route = found === undefined || found.includes("\n") ? noRoute : found;
     const key = joinKey(route, joinKey(textOf(bytes, contentOf(bytes, label)), cell.key));
     this.census.sketchOf("routes", key)?.add(this.#hashOf(bytes, label));
   }

@@ -55,6 +55,9 @@ export const sampling = 16;
 /** In the table `labels`, this name stands for the series whose labels were read. */
 export const seriesLabel = "";
 
+/** In the table `routes`, this route stands for the paths that have none. */
+export const noRoute = "";
+
 export class Census {
   readonly tables: Readonly<Record<Table, Map<string, Sketch>>> = {
     total: new Map(),

@@ -42,6 +42,19 @@ test("metric names beyond the bound count only in the total", () => {
   assert.ok(Math.abs((countsOf(counter, "total")[""] ?? 0) - 25_000) < 600);
 });
 
+test("a label has routes only if the paths that they leave out are few", () => {
+  const routesWith = (names: number) => {
+    const counter = new SeriesCounter("job");
+    const paths = [
+      ...range(8_000).map((id) => `/users/${id}`),
+      ...range(names).map((id) => `/profile/name${id}`),
+    ];
+    counter.add("", batchOf(paths.map((path) => [`x{path="${path}"}`, 1, 1])));
+    return [...atOnce(cellsOf(unionOf(counter))).values()][0]?.routes?.get("path");
+  };
+  assert.deepEqual([routesWith(10), routesWith(1_000)], [["/users/:id"], undefined]);
+});
+
 /** The series of some pods of a job, each with some routes. */
 const fleet = (pods: readonly number[], routes: number, job = "api") =>
   pods.flatMap((pod) =>
