@@ -207,6 +207,7 @@ describe("the chart", { skip }, () => {
     const embed = (more: string) =>
       run("helm", "template", "cart", parentChart(), `--set=etcd.security.enabled=false,${more}`);
     assert.equal((await embed("etcd.prefix=/a,etcd.service.port=1,etcd.replicaCount=3")).code, 0);
+    assert.match((await embed("etcd.networkpolicy.enabled=true")).stderr, /expected networkPolicy/);
     assert.match((await embed("etcd.replicaCount=5")).stderr, /the same in member.replicas/);
     assert.match((await embed("etcd.member.replica=5")).stderr, /additional propert.*replica/i);
   });
@@ -315,6 +316,13 @@ describe("an API server", { skip }, () => {
     "accepts the chart, keeps its secrets over upgrades and a new installation, and renews what is due",
     checkSecrets,
   );
+
+  test("keeps root's password while existingSecret names a secret that is not there", async () => {
+    for (const name of ["missing", ""]) {
+      const change = `--set=security.existingSecret=${name}`;
+      assert.deepEqual(await secretsChangedBy("helm", ...upgrade, change), []);
+    }
+  });
 
   test("rejects an upgrade that would stop the store", async () => {
     for (const [change, complaint] of [

@@ -6,10 +6,16 @@
 {{- if not (kindIs "string" (printf "name: %s" $store | fromYaml).name) }}
 {{- fail (printf "YAML does not read the release's name %q as text: expected another name" $store) }}
 {{- end }}
-{{- /* Only a parent chart has a reason for values that this one does not read. */}}
-{{- if .Chart.IsRoot }}
-{{- range omit .Values "enabled" "nameOverride" "fullnameOverride" "global" "image" "receiver" "clients" "security" "networkPolicy" "monitoring" "admissionPolicy" "userId" "clusterDomain" "listenAddress" "storageClass" "member" "agent" "aggregator" "router" "admin" | keys | sortAlpha }}
-{{- fail (printf "%s: the chart has no such value; expected one of those in values.yaml" .) }}
+{{- /* Only a parent chart has a reason for values that this one does not read, unless they look like typos. */}}
+{{- $known := list "enabled" "nameOverride" "fullnameOverride" "global" "image" "receiver" "clients" "security" "networkPolicy" "monitoring" "admissionPolicy" "userId" "clusterDomain" "listenAddress" "storageClass" "member" "agent" "aggregator" "router" "admin" }}
+{{- range $key := keys .Values | sortAlpha }}
+{{- range $known }}
+{{- if and (ne $key .) (eq (trimSuffix "s" (lower $key)) (trimSuffix "s" (lower .))) }}
+{{- fail (printf "%s: the chart has no such value; expected %s" $key .) }}
+{{- end }}
+{{- end }}
+{{- if and $.Chart.IsRoot (not (has $key $known)) }}
+{{- fail (printf "%s: the chart has no such value; expected one of those in values.yaml" $key) }}
 {{- end }}
 {{- end }}
 {{- /* These values of Bitnami's chart are about the store, so they must not contradict ours. */}}

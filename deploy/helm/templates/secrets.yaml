@@ -43,7 +43,8 @@ metadata:
   name: {{ $name }}-passwords
   annotations: {{- toYaml $keep | nindent 4 }}
 data:
-  {{- range include "quorate.passwordKeys" . | splitList " " }}
+  {{- /* A stored password stays, since existingSecret may turn out to name the wrong secret. */}}
+  {{- range include "quorate.passwordKeys" . | splitList " " | concat (keys (pick $passwords "root-password")) | uniq }}
   {{ . }}: {{ get $passwords . | default (randAlphaNum 40 | b64enc) }}
   {{- end }}
 
