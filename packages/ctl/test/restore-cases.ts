@@ -63,6 +63,7 @@ export function testLosses(client: Client, { run, ok }: AtStore, directory: stri
       assert.doesNotMatch(notes, /older than the loss/);
       await deleteEach(2, 4);
       const later = await deleteRange(10, 40);
+      await restore(numbers(4, 10), "--dry-run");
       // A script must not take it for success that nothing came back.
       assert.match(
         await restore(numbers(4, 10), "--yes", 1),

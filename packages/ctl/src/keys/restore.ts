@@ -79,13 +79,13 @@ export async function restoreKeys(
       header?.revision ?? 0,
     );
   });
+  if (flags.dryRun) return;
   if (loss.missedRevision !== undefined)
     throw new Failure(
       "error",
       `Cannot restore the keys that revision ${loss.missedRevision} deleted: that may have been ` +
         `meant. If it was a mistake, use --rev ${loss.missedRevision - 1}, or add --overwrite.`,
     );
-  if (flags.dryRun) return;
   // Otherwise the doctor would miss the keys that were left out, and those that their application
   // deletes later.
   const undone = (await readDeletions(context, source.pairs)).filter(
