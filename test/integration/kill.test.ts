@@ -6,11 +6,14 @@ import { rm } from "node:fs/promises";
 import { after, before, test } from "node:test";
 import { checkLoad } from "../support/check-load.ts";
 import { ClusterProcesses } from "../support/cluster-processes.ts";
-import { leaderOf, write } from "../support/cluster-requests.ts";
+import { leaderOf, metricOf, write } from "../support/cluster-requests.ts";
+import { until } from "../support/deadline.ts";
 import { Load } from "../support/load.ts";
+import type { MemberProcess } from "../support/member-process.ts";
 
 // Members keep so little of the log that one which is behind needs a copy of the state.
 const flags = ["--snapshot-count=40", "--snapshot-catchup-entries=10"];
+const waitMillis = 120_000;
 let cluster: ClusterProcesses;
 
 before(async () => {
@@ -19,6 +22,13 @@ before(async () => {
 after(async () => {
   await cluster.close();
 });
+
+/** Waits until the member has written its store's file once more. */
+async function nextCommit(member: MemberProcess): Promise<void> {
+  const commits = () => metricOf(member, "etcd_disk_backend_commit_duration_seconds_count");
+  const earlier = await commits();
+  await until(waitMillis, "a commit", async () => (await commits()) > earlier || undefined);
+}
 
 test("the leader is killed, then all members at once", async () => {
   await using load = new Load("killed", cluster.endpoints);
@@ -39,6 +49,9 @@ test("a member that was away catches up while others write, also after another k
   const late = cluster.member(2);
   await late.kill();
   await write([cluster.member(0)], 200, 2_000);
+  // A log is cut only up to what the store's file has, and only while entries are applied.
+  await Promise.all([cluster.member(0), cluster.member(1)].map(nextCommit));
+  await write([cluster.member(0)], 40, 2_000);
   await late.start();
   await late.logged(/installed snapshot/);
   await late.restart();
