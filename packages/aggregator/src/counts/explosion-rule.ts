@@ -105,20 +105,23 @@ export function planRemoval(growth: Growth, context: PlanContext): Plan {
       "removed",
       `by the rule ${overlapping.map(({ name }) => JSON.stringify(name)).join(", ")}`,
     );
-  if (folds.length > 0 && routes === undefined)
+  if (folds.length > 0 && amended.length > 0)
     return stop("manual", "other rules replace a part of its series");
 
   const obstacle =
     amended.map((rule) => obstacleIn(rule, growth, names, context)).find(Boolean) ??
     (alternatives.length > 0 ? obstacleToNewRule(growth, names, alternatives, context) : undefined);
   if (obstacle !== undefined) return stop("manual", obstacle);
-  const after = [...matching, ...folds];
+  // If the other paths explode too, one rule for all series takes the place of those for routes.
+  const outgrown = routes === undefined ? folds : [];
+  const after = [...matching, ...folds.filter((rule) => !outgrown.includes(rule))];
   const changes = amended.map((rule): RuleChange => {
     const labels = [...new Set([...rule.aggregate.labels, ...growth.labels])].sort(compareUtf8);
     const aggregate = { ...rule.aggregate, labels };
     after[matching.indexOf(rule)] = { ...rule, aggregate };
     return { kind: "aggregation", op: "change", id: rule.id ?? "", rule: { ...rule, aggregate } };
   });
+  for (const { id = "" } of outgrown) changes.push({ kind: "aggregation", op: "delete", id });
   for (const rule of added) {
     if (stored?.some(({ name }) => name === rule.name) === true)
       return stop(

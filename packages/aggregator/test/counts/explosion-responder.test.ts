@@ -104,6 +104,18 @@ test("the proposed rules keep the totals of counters, histograms and gauges, and
   assert.ok(Object.keys(harness.passed).some((key) => /db.*user/.test(key)));
 });
 
+test("one rule replaces those for routes when the other paths explode too", async () => {
+  await apply("rules: []");
+  const cell = { metric: "hits_total", job: "api", series: 20_000, labels: new Map() };
+  const folded = { ...cell, routes: new Map([["path", ["/carts/:id", "/users/:id"]]]) };
+  await explode("hits_total", { label: "path", cells: [folded] });
+  assert.equal((await stored()).length, 2);
+  for (const later of [cell, folded]) {
+    const { state } = await explode("hits_total", { label: "path", cells: [later] });
+    assert.deepEqual([state, await stored()], ["removed", ['hits_total{job="api"} -path total']]);
+  }
+});
+
 test("paths with ids get a rule for each route, also for one that appears later, and keep their label", async () => {
   await apply("rules: []");
   const cellsWith = (...prefixes: string[]) => {
