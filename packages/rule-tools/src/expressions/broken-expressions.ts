@@ -25,7 +25,7 @@ import { rawStream, type Stream } from "../delay/result-age.ts";
 import type { Effect, Sent, SentResult } from "../effect.ts";
 import { nameLabel } from "../labels.ts";
 import type { PlacedExpression } from "./find-expressions.ts";
-import { afterFolding } from "./folding.ts";
+import { afterFolding, isFolded } from "./folding.ts";
 import { Policy, waiverOfWhole, waiverTexts } from "./policy.ts";
 import { counterAdvice, whyValueChanges, type Cadence, type Replacement } from "./replacement.ts";
 import { labelOf, SelectorIndex } from "./selector-index.ts";
@@ -91,12 +91,17 @@ export class ExpressionCheck {
   readonly #index: SelectorIndex<Selection>;
   readonly #forms = new Map<string, Form>();
   readonly #supposed: SupposedSeries;
+  /** What the rules fold labels into, such as `path=/users/:id`. */
+  readonly #folds = new Set<string>();
   readonly #policy: Policy;
   readonly #delayCheck: DelayCheck;
 
   constructor(expressions: readonly PlacedExpression[], options: CheckOptions) {
     this.#options = options;
     this.#supposed = new SupposedSeries(options.rules);
+    for (const rule of options.rules)
+      for (const { name, value } of rule.tags)
+        if (isFolded(rule, name)) this.#folds.add(`${name}=${value}`);
     this.#policy = new Policy(expressions);
     this.#delayCheck = this.#policy.delayCheck;
     const selections = new Map<string, Selection>();
@@ -307,7 +312,8 @@ export class ExpressionCheck {
         (labelOf(metric, name) === value ? keptLabels : removedLabels).push(name);
     for (const { name } of metric.labels) if (labelOf(input, name) === "") removedLabels.push(name);
     const foldedLabels = removedLabels.filter(
-      (label) => labelOf(input, label) !== "" && labelOf(metric, label) !== "",
+      (label) =>
+        labelOf(input, label) !== "" && this.#folds.has(`${label}=${labelOf(metric, label)}`),
     );
     const { meaning, cap } = result ?? {};
     const parts = [

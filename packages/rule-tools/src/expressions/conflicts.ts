@@ -21,7 +21,7 @@ import {
 import { nameLabel } from "../labels.ts";
 import { type Reader, Readers } from "../suggest/readers.ts";
 import type { PlacedExpression } from "./find-expressions.ts";
-import { afterFolding } from "./folding.ts";
+import { afterFolding, isFolded } from "./folding.ts";
 import {
   difference,
   except,
@@ -312,13 +312,6 @@ function removedBy(rule: AggregationDefinition): LabelSet {
   );
   const own = [nameLabel, overflowLabel, replicaLabel, ...added, ...tags.map(({ name }) => name)];
   return difference(grouping === "by" ? except(labels) : only(labels), only(own));
-}
-
-/** Whether a label that a rule sets takes the place of values by which the rule selects. */
-function isFolded({ filter }: AggregationDefinition, label: string): boolean {
-  return parseSelector(filter)
-    .alternatives.flat()
-    .some((each) => each.label === label && each.operator === "=~");
 }
 
 /**

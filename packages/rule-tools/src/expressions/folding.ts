@@ -4,7 +4,7 @@
  * A panel that only groups by the label then shows one line for those values, and its other lines
  * stay. Whatever selects, counts, compares or joins by the old values would change silently.
  */
-import type { LabelMatcher } from "@quorate/rules";
+import { type AggregationDefinition, type LabelMatcher, parseSelector } from "@quorate/rules";
 import type { PlacedExpression } from "./find-expressions.ts";
 import { difference, except, hasLabel, only } from "./label-set.ts";
 import { negationOf, type Use } from "./uses.ts";
@@ -30,6 +30,13 @@ export function afterFolding(
   if (selectsOld || hasLabel(bound, label) || (rule !== undefined && hasLabel(shown, label)))
     return use;
   return { ...use, labels: difference(use.labels, only([label])) };
+}
+
+/** Whether a label that a rule sets takes the place of values by which the rule selects. */
+export function isFolded({ filter }: AggregationDefinition, label: string): boolean {
+  return parseSelector(filter)
+    .alternatives.flat()
+    .some((each) => each.label === label && each.operator === "=~");
 }
 
 /** The values that a matcher accepts or excludes; undefined if they cannot be listed. */
