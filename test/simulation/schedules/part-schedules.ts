@@ -215,27 +215,23 @@ export const partSchedules: readonly Schedule[] = [
     },
   },
   {
-    name: "instances that register themselves are replaced while a caller is cut off, and just after",
+    name: "one of two instances that register themselves outlasts an outage, and may not serve",
     rows: ["H11"],
     plan,
     script: async (stage) => {
-      const registry = new Registry(stage.anyone);
-      const register = (id: string) => registry.register({ service: "web", id, address: "a:80" });
-      const staying = await register("staying");
-      const leaving = await register("leaving");
+      const provider = stage.client(...stage.world.present);
+      await new Registry(stage.anyone).register({ service: "web", id: "first", address: "a:80" });
+      const late = { service: "web", id: "late", address: "b:80" };
+      await new Registry(provider.client).register(late, { ttlSeconds: 5 });
       const caller = await startCaller(stage);
-      const expectOnly = async (id: string): Promise<void> => {
-        await stage.insist("a current catalog", () => caller.catalog.sync(5_000));
-        stage.expect(caller.offered() === id, `H11: the caller offers ${caller.offered()}`);
-      };
+      cutOff(stage, provider);
       const reconnect = cutOff(stage, caller.machine);
-      await leaving.close();
-      await stage.wait(6_000);
+      await stage.wait(10_000);
       reconnect();
-      await expectOnly("staying");
-      await staying.close();
-      await register("successor");
-      await expectOnly("successor");
+      await stage.insist("a current catalog", () => caller.catalog.sync(5_000));
+      stage.expect(caller.offered() === "first,late", `H11: the caller offers ${caller.offered()}`);
+      await stage.wait(11_000);
+      stage.expect(caller.offered() === "first", `H11: it still offers ${caller.offered()}`);
     },
   },
   {
