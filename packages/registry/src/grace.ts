@@ -7,9 +7,8 @@
  * was, until it is repaired or the grace period ends.
  *
  * The same goes for statuses that have expired while this catalog was cut off. Their agents may
- * have been cut off with it, and are about to write them again. Of instances that register
- * themselves, whose rows vanish with their leases, those of a service that has no others are
- * kept.
+ * have been cut off with it, and are about to write them again. It also goes for instances that
+ * register themselves, whose rows vanish with their leases.
  */
 import type { MirrorUpdate } from "@quorate/client";
 import type { Timer, Timers } from "@quorate/platform";
@@ -48,10 +47,6 @@ export class Grace {
   readonly #onEnd: (changes: readonly Change[]) => void;
   /** The delayed changes, by node and id: the instance as it is shown, and as the store has it. */
   readonly #held = new Map<string, Change>();
-  /** The instances of each service that register themselves, and have left since an outage. */
-  readonly #left = new Map<string, Instance[]>();
-  /** The services that still show those. */
-  readonly #emptied = new Set<string>();
   #timer: Timer | undefined;
   /** Whether the current grace period follows a restore. */
   #isRestoring = false;
@@ -118,44 +113,31 @@ export class Grace {
 
   /** Notes that the store is away, or has just been replaced. */
   noteAbsence(nowMillis: number): void {
-    // Those that left after an earlier outage are gone for good.
-    if (nowMillis >= this.#absentMillis + graceMillis && this.#emptied.size === 0)
-      this.#left.clear();
     this.#absentMillis = nowMillis;
   }
 
   /**
-   * Filters the change of an instance that registers itself. The expiry of its lease looks like a
-   * deregistration, so only a service that would be left without instances soon after an outage
-   * keeps those that it has lost, and only until it has another. Any of them may be dead.
+   * Filters the change of an instance that registers itself. Its removal is delayed if the catalog
+   * learns of it late, even beside another instance: the first to return may be unable to serve.
+   * If the catalog returns before the instance does, it sees the lease expire, which looks like a
+   * deregistration. So for a while it still keeps the last instance of each service.
    *
    * @returns The changes to show now.
    */
   filterRegistered(
-    change: Change,
+    [previous, next]: Change,
     { lateMillis, nowMillis, hasLease, isLast }: Circumstances,
   ): readonly Change[] {
-    const [previous, next] = change;
-    const key = (previous ?? next)?.definition.service.toLowerCase() ?? "";
-    this.noteAge(lateMillis, nowMillis);
-    const left = this.#left.get(key) ?? [];
-    if (isAvailable(next) || left.some((each) => each.key === next?.key))
-      return [...this.#release(key), change];
-    const isRecent = nowMillis < this.#absentMillis + graceMillis;
-    if (previous === undefined || next !== undefined) return [change];
-    if (!isAvailable(previous) || !hasLease || !isRecent) return [change];
-    this.#left.set(key, [...left, previous]);
-    if (!isLast) return [change];
-    this.#emptied.add(key);
+    const key = (previous ?? next)?.key ?? "";
+    const shown = this.#held.get(key)?.[0] ?? previous;
+    this.#held.delete(key);
+    const mayReturn =
+      lateMillis > cutOffMillis || (isLast && nowMillis < this.#absentMillis + graceMillis);
+    if (next !== undefined || !hasLease || !isAvailable(shown) || !mayReturn)
+      return [[shown, next]];
+    this.#held.set(key, [shown, next]);
     this.#timer ??= this.#timers.setTimer(graceMillis, () => this.#end());
-    return left.map((each) => [undefined, each]);
-  }
-
-  /** Forgets the instances that a service has lost. @returns Their removals, if they are shown. */
-  #release(service: string): readonly Change[] {
-    const left = this.#left.get(service) ?? [];
-    this.#left.delete(service);
-    return this.#emptied.delete(service) ? left.map((each) => [each, undefined]) : [];
+    return [];
   }
 
   close(): void {
@@ -163,8 +145,7 @@ export class Grace {
   }
 
   #end(): void {
-    const removals = [...this.#emptied].flatMap((service) => this.#release(service));
-    const changes = [...this.#held.values(), ...removals];
+    const changes = [...this.#held.values()];
     this.#held.clear();
     this.#timer = undefined;
     this.#isRestoring = false;
