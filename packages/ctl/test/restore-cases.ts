@@ -112,6 +112,22 @@ export function testLosses(client: Client, { run, ok }: AtStore, directory: stri
     await restore([...numbers(1, 18), 22, 23, 24], "--yes", 1);
   });
 
+  test("a script right after the revision is undone, although a mass deletion follows it", async () => {
+    const { deleteEach, deleteRange, restore } = await openQueue();
+    await deleteEach(0, 20);
+    await deleteRange(20, 35);
+    await deleteEach(35, 36);
+    const notes = await restore([...numbers(0, 35), ...numbers(36, 40)]);
+    assert.match(notes, /Cannot tell whether each of these deletions/);
+  });
+
+  test("orders that were paid one by one after a backup stay deleted, however many", async () => {
+    const { deleteEach, deleteRange, restore } = await openQueue("backup");
+    await deleteEach(0, 20);
+    await deleteRange(20, 40);
+    await restore(numbers(20, 40));
+  });
+
   test("a single key is restored once", async () => {
     const { deleteEach, restore } = await openQueue();
     await deleteEach(0, 1);

@@ -7,10 +7,12 @@
  * - It ends with the first restore, so a restore that is repeated finds the same loss.
  * - If there are mass deletions, or deletions that the history no longer shows, it consists of
  *   those, and of a deletion of several keys that directly follows the source.
+ * - A given revision that is followed by enough small deletions names a script. Those before the
+ *   first mass deletion then belong to the loss too.
  * - Otherwise it consists of all deletions, as after a script that deleted key by key.
  * - A key that existed again after its loss, and is missing now, was deleted on purpose.
  */
-import { parseSettledDeletions, settledDeletionsKey } from "@quorate/api/internal";
+import { isMassDeletion, parseSettledDeletions, settledDeletionsKey } from "@quorate/api/internal";
 import { counted } from "@quorate/operations/text";
 import type { Context } from "../program/context.ts";
 import { type Export, idOf } from "./export-file.ts";
@@ -29,11 +31,14 @@ export class Loss {
   missedRevision: number | undefined;
   readonly #context: Context;
   readonly #source: Export;
+  readonly #isRevisionGiven: boolean;
   readonly #history: KeyHistory;
 
-  constructor(context: Context, source: Export) {
+  /** @param isRevisionGiven - Whether the user has chosen the source's revision, with `--rev`. */
+  constructor(context: Context, source: Export, isRevisionGiven: boolean) {
     this.#context = context;
     this.#source = source;
+    this.#isRevisionGiven = isRevisionGiven;
     this.#history = new KeyHistory(context, source);
   }
 
@@ -114,6 +119,11 @@ export class Loss {
     const chosen = new Set(large.length > 0 ? large : candidates);
     const next = this.#source.revision + 1;
     if (sizeOf(next) > 1) chosen.add(next);
+    const firstLarge = large.reduce((first, each) => Math.min(first, each), Infinity);
+    const small = candidates.filter((each) => each < firstLarge);
+    const smallSize = small.reduce((sum, each) => sum + sizeOf(each), 0);
+    const isScript = small.includes(next) && isMassDeletion(smallSize, this.#source.pairs.size);
+    if (this.#isRevisionGiven && isScript) for (const each of small) chosen.add(each);
     return (revision) => chosen.has(revision);
   }
 

@@ -65,7 +65,7 @@ export async function restoreKeys(
       `Cannot restore ${quote(prefix)}: that source has no key with this prefix`,
     );
   const own = flags.rev ? [{ revision: flags.rev + 1, range: { prefix: text } }] : [];
-  const loss = new Loss(context, source);
+  const loss = new Loss(context, source, Boolean(flags.rev));
   await writeSource(context, source, loss, flags).catch(async (error: unknown) => {
     if (codeOf(error) !== "no-space") throw error;
     const others = (await readDeletions(context)).filter(
