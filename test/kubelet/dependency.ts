@@ -8,6 +8,7 @@ import { dirname, join } from "node:path";
 import type { TestContext } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 import { parse } from "yaml";
+import { ChildProgram } from "../support/child-program.ts";
 import { chartDirectory, writeParentChart } from "../support/manifests.ts";
 import { stepsOf } from "../support/steps.ts";
 import { eventually, nodeAddress, run, start, toolsImage, write } from "./node.ts";
@@ -127,6 +128,15 @@ export async function embed(t: TestContext): Promise<void> {
     await operator.quoratectl("recover --backup /tmp/backup.db --yes");
     assert.equal(await read(), "yes\n");
   };
+  /** Runs the manual's job once. @param image - Replaces that of rclone, which no node has. */
+  const startJob = async (name: string, image?: string): Promise<void> => {
+    const job = valuesWith("CronJob");
+    const [copy] = job.spec.jobTemplate.spec.template.spec.containers;
+    copy.image = image ?? copy.image;
+    const text = JSON.stringify(job).replaceAll('"quorate-', '"shop-etcd-');
+    await operator.kubectl("apply --filename=-", text);
+    await operator.kubectl(`create job ${name} --from=cronjob/shop-etcd-backup`);
+  };
   const { etcd } = valuesWith("rootPassword");
   // All releases must fit on two cores.
   etcd.member = { resources: { requests: { cpu: "20m", memory: "64Mi" } } };
@@ -146,7 +156,16 @@ export async function embed(t: TestContext): Promise<void> {
     const own = await operator.quoratectl(`${member} get kept --print-value-only --consistency=s`);
     assert.deepEqual([await read(), own], ["yes\n", "yes\n"]);
   });
-  await step("a client's token lasts through a rolling restart", async () => {
+  await step("clients with a password go on through a rolling restart", async () => {
+    // Neither etcdctl's watch nor a caller of the JSON API signs in again.
+    const words = ["-n", operator.namespace, ..."exec shop -- etcdctl watch seen".split(" ")];
+    await using watch = new ChildProgram("kubectl", words, { timeoutMillis: 300_000 });
+    const see = (value: string) =>
+      eventually(30, `the watch to show ${value}`, async () => {
+        await etcdctl(`put seen ${value}`);
+        assert.ok(watch.stdout.includes(value), watch.stderr);
+      });
+    await see("before");
     const { clusterIP } = JSON.parse(await operator.kubectl("get service shop-etcd -o=json")).spec;
     const call = (path: string, body: object, authorization = "") =>
       fetch(`http://${clusterIP}:2379/v3/${path}`, {
@@ -168,6 +187,16 @@ export async function embed(t: TestContext): Promise<void> {
     await restart;
     assert.ok(!statuses.includes(401), statuses.join());
     assert.equal(statuses.at(-1), 200);
+    await see("after");
+  });
+  await step("the manual's job cannot pull its image, and takes no member out", async () => {
+    await startJob("unpulled");
+    await eventually(90, "the failure", async () =>
+      assert.match(await operator.kubectl("get pods"), /unpulled.* (ErrImage|ImagePull)/),
+    );
+    const ready = "--selector=kubernetes.io/service-name=shop-etcd -o=jsonpath={..ready}";
+    assert.equal(await operator.kubectl(`get endpointslices ${ready}`), "true true true");
+    await operator.kubectl("delete job unpulled");
   });
   await step("a sidecar without its secret takes no member out of service", async () => {
     const { backupSidecar } = valuesWith("backupSidecar").member;
@@ -198,14 +227,19 @@ export async function embed(t: TestContext): Promise<void> {
     await eventually(90, "a copy", async () => assert.ok((await copies()).length > 1));
     await operator.awaitHealth();
   });
-  await step("the newest copy restores a new, empty installation", async () => {
+  await step("the copies of the sidecar and the job restore a new installation", async () => {
     const timeOf = (name: string) => name.slice("shop-etcd-0".length);
-    const [file] = (await copies()).toSorted((a, b) => timeOf(b).localeCompare(timeOf(a)));
-    await operator.kubectl(`delete namespace ${operator.namespace}`);
-    await helm("install", { etcd });
-    assert.equal(await read(), "");
-    await restore(`${rclone} cat :s3:backups/${file}`);
-    await operator.awaitHealth();
+    const [newest] = (await copies()).toSorted((a, b) => timeOf(b).localeCompare(timeOf(a)));
+    await startJob("first", toolsImage);
+    await operator.kubectl("wait --for=condition=complete job/first --timeout=90s");
+    const ofJob = (await copies()).find((name) => /^\d{8}T\d{6}Z\.db$/.test(name));
+    for (const file of [newest, ofJob]) {
+      await operator.kubectl(`delete namespace ${operator.namespace}`);
+      await helm("install", { etcd });
+      assert.equal(await read(), "");
+      await restore(`${rclone} cat :s3:backups/${file}`);
+      await operator.awaitHealth();
+    }
   });
   await step("it replaces a running etcd by the manual, with its keys and password", async () => {
     await operator.kubectl(`delete namespace ${operator.namespace}`);

@@ -25,8 +25,9 @@ trusted-ca-file: /etc/quorate/tls/ca.crt
 client-cert-auth: true
 require-users: true
 {{- if include "quorate.takesPasswords" . }}
-# A signed token is valid at every member, also after a restart.
-auth-token: jwt,sign-method=HS256,priv-key=/etc/quorate/signing/key,ttl=10m
+# A signed token is valid at every member, also after a restart. Some clients never sign in again,
+# so it ends with its user's password, and not after minutes.
+auth-token: jwt,sign-method=HS256,priv-key=/etc/quorate/signing/key,ttl=87600h
 {{- end }}
 peer-cert-file: /etc/quorate/peer/tls.crt
 peer-key-file: /etc/quorate/peer/tls.key

@@ -1,7 +1,7 @@
 {{- $store := include "quorate.fullname" . -}}
 {{- if (.Values.networkPolicy).enabled -}}
 {{- $names := list $store -}}
-{{- range list "agent" "aggregator" "router" "admin" "users" "setup" }}{{ $names = append $names (printf "%s-%s" $store .) }}{{ end -}}
+{{- range list "agent" "aggregator" "router" "admin" "users" "setup" "backup" }}{{ $names = append $names (printf "%s-%s" $store .) }}{{ end -}}
 {{- $pods := dict "matchExpressions" (list (dict "key" "app.kubernetes.io/name" "operator" "In" "values" $names)) -}}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
