@@ -15,6 +15,10 @@ const maxRunning = 2;
 const maxWaiting = 10_000;
 const maxRemembered = 10_000;
 
+/** One import serves all checks. With a module loader, each would take turns of the event loop. */
+const loadBcrypt = () => (loaded ??= import("@node-rs/bcrypt"));
+let loaded: Promise<typeof import("@node-rs/bcrypt")> | undefined;
+
 export class Passwords {
   readonly #cost: number;
   #running = 0;
@@ -42,7 +46,7 @@ export class Passwords {
   async hash(password: string, user: string = ""): Promise<string> {
     if (Buffer.byteLength(password) > maxPasswordBytes) throw new ServiceError("password-too-long");
     if (password.includes("\0")) throw new ServiceError("invalid-auth-management");
-    const bcrypt = await import("@node-rs/bcrypt");
+    const bcrypt = await loadBcrypt();
     const isOfToken = user.startsWith("token:") && /^[\da-f]{64}$/.test(password);
     return await this.#run(() => bcrypt.hash(password, isOfToken ? minCost : this.#cost));
   }
@@ -55,7 +59,7 @@ export class Passwords {
   async isRight(password: string, hash: string): Promise<boolean> {
     const known = createHmac("sha256", this.#key).update(`${hash}\0${password}`).digest("base64");
     if (this.#right.has(known)) return true;
-    const bcrypt = await import("@node-rs/bcrypt");
+    const bcrypt = await loadBcrypt();
     const compared = hash === "" ? await (this.#decoy ??= this.hash("decoy")) : hash;
     return await this.#run(async () => {
       // After a restart, all clients of a user sign in at once.
