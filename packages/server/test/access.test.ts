@@ -281,6 +281,16 @@ test("users, roles and whether they count are the same on all members, and after
   }
 });
 
+test("a signed token ends with its cluster, unless it names none", () => {
+  const identity = { user: "ann", authRevision: 7 };
+  const key = { method: "HS256", privateKey: keyOf("HS256"), publicKey: undefined };
+  const tokens = new JwtTokens({ ...key, ttlMillis: 60_000 });
+  const token = tokens.issue(identity, 0, "former") ?? "";
+  assert.deepEqual(tokens.identify(token, 0, "former"), identity);
+  assert.equal(tokens.identify(token, 0, "recovered"), undefined);
+  assert.deepEqual(tokens.identify(tokens.issue(identity, 0) ?? "", 0, "recovered"), identity);
+});
+
 test("signed tokens are good as they are, with one method of signing, until they expire", () => {
   const identity = { user: "ann", authRevision: 7 };
   const keys = new Map(jwtMethods.map((method) => [method, keyOf(method)] as const));

@@ -69,6 +69,8 @@ export class Access implements AuthListener {
   /** The requests under way, by their user. */
   readonly lines: Map<string, UserLine> = new Map();
   readonly #member: Member;
+  /** The cluster's id, as signed tokens name it. */
+  readonly #cluster: string;
   readonly #clock: Clock;
   readonly #options: AccessOptions;
   readonly #tokens: SimpleTokens;
@@ -92,6 +94,7 @@ export class Access implements AuthListener {
     options: AccessOptions = defaultAccessOptions,
   ) {
     this.#member = member;
+    this.#cluster = member.clusterId.toString(16);
     this.#clock = clock;
     this.#options = options;
     this.passwords = new Passwords(random, options.bcryptCost);
@@ -174,7 +177,7 @@ export class Access implements AuthListener {
       const user = this.#options.jwt === undefined ? this.#tokens.userOf(token) : undefined;
       const identity =
         user === undefined
-          ? this.#options.jwt?.identify(token, this.#clock.wallMillis())
+          ? this.#options.jwt?.identify(token, this.#clock.wallMillis(), this.#cluster)
           : { user, authRevision: revision };
       if (identity === undefined) throw new ServiceError("invalid-auth-token");
       const current = this.renew(identity);
@@ -200,7 +203,7 @@ export class Access implements AuthListener {
       const token = `${this.#tokens.create()}~${Buffer.from(identity.user).toString("base64url")}`;
       return { token, announcement: { name: identity.user, password: hashOfToken(token) } };
     }
-    const token = this.#options.jwt.issue(identity, this.#clock.wallMillis());
+    const token = this.#options.jwt.issue(identity, this.#clock.wallMillis(), this.#cluster);
     if (token === undefined) throw new ServiceError("token-key-verify-only");
     return { token, announcement: undefined };
   }

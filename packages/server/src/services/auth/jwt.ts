@@ -4,6 +4,9 @@
  *
  * The header of a token names an algorithm; only the one that is configured is accepted. A token
  * must have `exp`, and is not valid before its `nbf` (RFC 7519, section 4.1).
+ *
+ * A member's tokens also name their cluster. A recovery makes another cluster, whose auth revision
+ * may be lower than a token's, so that a new password would not end that token.
  */
 import {
   constants,
@@ -42,6 +45,8 @@ interface Claims {
   readonly identity: Identity;
   readonly fromMillis: number;
   readonly untilMillis: number;
+  /** Undefined in the tokens of other programs and of releases before 0.6.0. */
+  readonly cluster: unknown;
 }
 
 /** Signs and checks tokens. */
@@ -82,20 +87,21 @@ export class JwtTokens {
   }
 
   /** @returns Undefined if this member has no key to sign with. */
-  issue({ user, authRevision }: Identity, nowMillis: number): string | undefined {
+  issue({ user, authRevision }: Identity, nowMillis: number, cluster?: string): string | undefined {
     const exp = Math.floor((nowMillis + this.#ttlMillis) / 1_000);
     const parts = [
       { alg: this.#method, typ: "JWT" },
-      { username: user, revision: authRevision, exp },
+      { username: user, revision: authRevision, exp, quorate_cluster: cluster },
     ].map((part) => Buffer.from(JSON.stringify(part)).toString("base64url"));
     const signature = this.#sign(Buffer.from(parts.join(".")));
     return signature && [...parts, signature.toString("base64url")].join(".");
   }
 
   /** Whose token this is; undefined if it is not valid. */
-  identify(token: string, nowMillis: number): Identity | undefined {
+  identify(token: string, nowMillis: number, cluster?: string): Identity | undefined {
     const claims = this.#claims.get(token, (unknown) => this.#claimsOf(unknown));
     if (claims === undefined) return undefined;
+    if (claims.cluster !== undefined && claims.cluster !== cluster) return undefined;
     const isCurrent = claims.fromMillis <= nowMillis && nowMillis < claims.untilMillis;
     return isCurrent ? claims.identity : undefined;
   }
@@ -110,10 +116,16 @@ export class JwtTokens {
     // No extension is understood, so none may be critical (RFC 7515, section 4.1.11).
     const { alg, crit } = fieldsOf(head);
     if (alg !== this.#method || crit !== undefined) return undefined;
-    const { username: user, revision: authRevision, exp, nbf = -Infinity } = fieldsOf(claims);
+    const fields = fieldsOf(claims);
+    const { username: user, revision: authRevision, exp, nbf = -Infinity } = fields;
     if (typeof user !== "string" || typeof authRevision !== "number") return undefined;
     if (typeof exp !== "number" || typeof nbf !== "number") return undefined;
-    return { identity: { user, authRevision }, fromMillis: nbf * 1_000, untilMillis: exp * 1_000 };
+    return {
+      identity: { user, authRevision },
+      fromMillis: nbf * 1_000,
+      untilMillis: exp * 1_000,
+      cluster: fields["quorate_cluster"],
+    };
   }
 
   #sign(data: Buffer): Buffer | undefined {
