@@ -224,6 +224,19 @@ test("a change of one user fails no write of another and keeps their order; a ne
     assert.deepEqual(status, wireErrors["auth-revision-old"]);
 });
 
+test("a signed token from before a restart and a change of users is invalid, as a simple one is", async () => {
+  const { cluster, member } = await startWithUsers();
+  const key = { method: "HS256", privateKey: keyOf("HS256"), publicKey: undefined };
+  const jwt = new JwtTokens({ ...key, ttlMillis: 60_000 });
+  const access = { jwt, tokenTtlMillis: 1_000, bcryptCost: 4, hasCertificateUsers: false };
+  const restarted = new ServiceSetting(cluster, member, { access });
+  const identity = { user: "root", authRevision: member.state.auth.revision - 1 };
+  const token = jwt.issue(identity, restarted.context.clock.wallMillis()) ?? "";
+  const call = restarted.call(kv.put, kv.put.encodeRequest({ key: Buffer.from("a") }), { token });
+  await cluster.advance(200);
+  assert.deepEqual(call.status, wireErrors["invalid-auth-token"]);
+});
+
 test("a name that is too long for a row is refused, also if it is in the log", async () => {
   const setting = await ServiceSetting.start();
   const request = { name: "r".repeat(1_979) };

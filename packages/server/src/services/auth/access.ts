@@ -181,8 +181,11 @@ export class Access implements AuthListener {
           : { user, authRevision: revision };
       if (identity === undefined) throw new ServiceError("invalid-auth-token");
       const current = this.renew(identity);
-      if (current === undefined) throw new ServiceError("auth-revision-old");
-      return current;
+      if (current !== undefined) return current;
+      // A token that this member only cannot vouch for, as after a restart, is refused like a
+      // simple one. Some clients sign in again after no other error.
+      const isUnknown = identity.authRevision < this.#allValidFrom;
+      throw new ServiceError(isUnknown ? "invalid-auth-token" : "auth-revision-old");
     }
     const name = this.#options.hasCertificateUsers ? call.peerCommonName : undefined;
     if (!name) throw new ServiceError("user-empty");
