@@ -112,8 +112,9 @@ export function testLosses(client: Client, { run, ok }: AtStore, directory: stri
     await restore([...numbers(1, 18), 22, 23, 24], "--yes", 1);
   });
 
-  test("a script right after the revision is undone, although a mass deletion follows it", async () => {
+  test("a script after the revision is undone, although a mass deletion follows it", async () => {
     const { deleteEach, deleteRange, restore } = await openQueue();
+    await client.put("elsewhere", "");
     await deleteEach(0, 20);
     await deleteRange(20, 35);
     await deleteEach(35, 36);
@@ -126,6 +127,15 @@ export function testLosses(client: Client, { run, ok }: AtStore, directory: stri
     await deleteEach(0, 20);
     await deleteRange(20, 40);
     await restore(numbers(20, 40));
+  });
+
+  test("a guess that leaves more keys out than it brings back is no success, and names the way on", async () => {
+    const { key, deleteEach, deleteRange, restore, orders } = await openQueue("backup");
+    await deleteRange(30, 40);
+    await deleteEach(0, 30);
+    const notes = await restore(numbers(30, 40), "--yes", 1);
+    await ok(`restore ${key(0).slice(0, -2)} ${/use (--rev \d+)/.exec(notes)?.[1]} --yes`);
+    assert.deepEqual(await orders(), numbers(0, 40));
   });
 
   test("a single key is restored once", async () => {

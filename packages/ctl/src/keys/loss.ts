@@ -7,8 +7,8 @@
  * - It ends with the first restore, so a restore that is repeated finds the same loss.
  * - If there are mass deletions, or deletions that the history no longer shows, it consists of
  *   those, and of a deletion of several keys that directly follows the source.
- * - A given revision that is followed by enough small deletions names a script. Those before the
- *   first mass deletion then belong to the loss too.
+ * - A given revision that is followed by enough small deletions points at a script. Those before
+ *   the first mass deletion then belong to the loss too.
  * - Otherwise it consists of all deletions, as after a script that deleted key by key.
  * - A key that existed again after its loss, and is missing now, was deleted on purpose.
  */
@@ -27,7 +27,11 @@ const maxRevisionsNamed = 10;
 export class Loss {
   /** The revisions whose deletions {@link Loss.review} has left in place. */
   readonly upheld: Set<number> = new Set();
-  /** The last mass deletion, if the review has left it in place and found no other loss. */
+  /**
+   * Where a deletion begins that may be the real loss, although the review has left it in place:
+   * the last mass deletion if nothing comes back, or else the first of many small ones that
+   * outweigh a guess.
+   */
   missedRevision: number | undefined;
   readonly #context: Context;
   readonly #source: Export;
@@ -72,8 +76,11 @@ export class Loss {
     revisions.sort((one, other) => one - other);
     const doubtful = [...this.upheld].filter((revision) => !settled.has(revision));
     const large = doubtful.filter((each) => this.#isLarge(each));
+    const leftCount = spared.filter(({ revision = 0 }) => !settled.has(revision + 1)).length;
     if (lost.length === 0 && large.length > 0)
       this.missedRevision = large.reduce((last, each) => Math.max(last, each));
+    else if (this.#isGuess(revisions) && this.#outweighs(leftCount, lost.length))
+      this.missedRevision = doubtful.reduce((first, each) => Math.min(first, each));
     const lines = [
       ...describeLoss(lost, revisions),
       ...this.#describeDoubts(revisions, doubtful),
@@ -95,6 +102,16 @@ export class Loss {
       const last = this.#deletionsOf(key).at(-1);
       return last !== unknownRevision && last !== before[at];
     });
+  }
+
+  /** Whether neither the user's revision nor an earlier restore shows where the loss lies. */
+  #isGuess(undone: readonly number[]): boolean {
+    const isNamed = this.#isRevisionGiven && undone[0] === this.#source.revision + 1;
+    return !isNamed && this.#history.firstRestore === Infinity;
+  }
+
+  #outweighs(leftCount: number, lostCount: number): boolean {
+    return leftCount > lostCount && isMassDeletion(leftCount, this.#source.pairs.size);
   }
 
   #isLarge(revision: number): boolean {
@@ -122,7 +139,7 @@ export class Loss {
     const firstLarge = large.reduce((first, each) => Math.min(first, each), Infinity);
     const small = candidates.filter((each) => each < firstLarge);
     const smallSize = small.reduce((sum, each) => sum + sizeOf(each), 0);
-    const isScript = small.includes(next) && isMassDeletion(smallSize, this.#source.pairs.size);
+    const isScript = isMassDeletion(smallSize, this.#source.pairs.size);
     if (this.#isRevisionGiven && isScript) for (const each of small) chosen.add(each);
     return (revision) => chosen.has(revision);
   }

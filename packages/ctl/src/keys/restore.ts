@@ -83,8 +83,8 @@ export async function restoreKeys(
   if (loss.missedRevision !== undefined)
     throw new Failure(
       "error",
-      `Cannot restore the keys that revision ${loss.missedRevision} deleted: that may have been ` +
-        `meant. If it was a mistake, use --rev ${loss.missedRevision - 1}, or add --overwrite.`,
+      `Cannot restore the keys that were deleted from revision ${loss.missedRevision} on: that may ` +
+        `have been meant. If it was a mistake, use --rev ${loss.missedRevision - 1}, or add --overwrite.`,
     );
   // Otherwise the doctor would miss the keys that were left out, and those that their application
   // deletes later.
