@@ -245,3 +245,10 @@ test("rules verify counts a metric as gone once only the raw side gets its sampl
   assert.match(stdout, / b: 2 series become 1/);
   assert.equal(code, 1);
 });
+
+test("rules verify counts no metric as gone if the server hides its latest samples", async () => {
+  const { stdout } = await verify(["a"], (query, isRaw) =>
+    query.startsWith("silent") && !isRaw ? silent : { value: 1 },
+  );
+  assert.match(stdout, / a: 2 series become 1/);
+});

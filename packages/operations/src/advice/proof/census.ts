@@ -96,6 +96,8 @@ async function stoppedOf(
 ): Promise<ReadonlySet<string>> {
   const { endMillis, delayMillis } = range;
   const arriving = await sampledOf(servers.aggregated, names, range, endMillis, 2 * delayMillis);
+  // VictoriaMetrics shows nothing at all for the last 30 seconds.
+  if (arriving.size === 0) return arriving;
   const silent = names.filter((name) => !arriving.has(name));
   return await sampledOf(servers.raw, silent, range, endMillis - delayMillis, delayMillis);
 }
