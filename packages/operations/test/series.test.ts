@@ -136,13 +136,9 @@ describe("readPrometheus", () => {
       "status/tsdb",
       'query?query=# quoratectl lists series\n{__name__="keys_total", job="a"}&time=4000',
     ];
-    const whole = "partial_response=false&deny_partial_response=1";
     assert.deepEqual(
       asked,
-      paths.map(
-        (path) =>
-          `Basic ${btoa("me:x y")} t /p/api/v1/${path}${path.includes("?") ? "&" : "?"}${whole}`,
-      ),
+      paths.map((path) => `Basic ${btoa("me:x y")} t /p/api/v1/${path}`),
     );
   });
 

@@ -262,7 +262,8 @@ export function checked(
 /**
  * VictoriaMetrics marks a partial response. Prometheus, Thanos and Mimir warn of one in any words,
  * and only their remarks on the query itself begin with "PromQL". A Prometheus with `remote_read`
- * says "not implemented" whenever it lists labels.
+ * says "not implemented" whenever it lists labels. No parameter forbids a partial response, since
+ * Google's API refuses those that it does not know.
  */
 function whole({ url }: RemoteSource, fields: Fields): Fields {
   const warning = listOf(fields["warnings"]).find(

@@ -26,13 +26,9 @@ export interface RemoteSource {
   readonly onProgress?: ((line: string) => void) | undefined;
 }
 
-/** Thanos and VictoriaMetrics otherwise leave out the data of a store that is away. */
-const wholeResponse = { partial_response: "false", deny_partial_response: "1" };
-
 /**
  * A request for a path below the address of a source. It is retried, unless it has a ticket, which
- * works once. A request to the API of Prometheus refuses a partial response, and is not sent again
- * once it has timed out.
+ * works once. A request to the API of Prometheus is not sent again once it has timed out.
  */
 export function requestTo(
   { url: base, tenant, token, ticket, tls, reach, signal, onProgress }: RemoteSource,
@@ -48,8 +44,6 @@ export function requestTo(
   url.pathname = `${url.pathname.replace(/\/$/, "")}/${path}`;
   for (const [name, value] of parameters) url.searchParams.append(name, value);
   const isPrometheus = path.startsWith("api/v1/");
-  if (isPrometheus)
-    for (const [name, value] of Object.entries(wholeResponse)) url.searchParams.set(name, value);
   const headers = {
     ...(login !== "" && { authorization: `Basic ${Buffer.from(login).toString("base64")}` }),
     ...(token !== undefined && { authorization: `Bearer ${token}` }),
