@@ -142,6 +142,22 @@ test("a large metric is read in parts that have each series once", async (contex
   assert.ok(asked.every(({ href }) => href.length < 4_000));
 });
 
+for (const [name, status, listing] of [
+  ["cuts its list of values", { totalSeries: 6_000 }, success(["a", "b"])],
+  ["does not list labels", {}, [404, "not found"]],
+] as const)
+  test(`a large metric is read whole from a server that ${name}`, async (context) => {
+    const result = ["a", "b", "c"].map((id) => ({ metric: { __name__: "x", a: id } }));
+    const sizes = { ...status, seriesCountByMetricName: [{ name: "x", value: 6_000 }] };
+    const { source } = await serve(context, (path, query) => {
+      if (query === "vector(1)") return now;
+      if (path === "query") return success({ result: query.includes("a=") ? [] : result });
+      if (path === "label/__name__/values") return success(["x"]);
+      return path.startsWith("label") ? listing : success(sizes);
+    });
+    assert.equal((await streamSeries({ prometheus: source }, () => {})).count, 3);
+  });
+
 const panel: PlacedExpression = { file: "shop.json", line: 1, place: "Shop", text: "sum(x)" };
 const alert: PlacedExpression = { ...panel, rule: { kind: "alert", name: "Busy" } };
 const inGrafana: PlacedExpression = {

@@ -2,7 +2,7 @@
  * Divides a large metric into parts, by the values of a label. A server holds a whole response in
  * memory, at about 3 KiB a series, so a single query for such a metric would endanger it.
  */
-import { toFields } from "@quorate/platform";
+import { codeOf, toFields } from "@quorate/platform";
 import type { LabelMatcher } from "@quorate/rules";
 import { listOf } from "./prometheus-forms.ts";
 
@@ -23,15 +23,26 @@ const patternBytesMax = 3_000;
  *   ten largest metrics. Any other has less than a tenth of the server's series.
  */
 export function largeMetricsOf(status: ReturnType<typeof toFields>): ReadonlyMap<string, number> {
+  // Only VictoriaMetrics has this field. It streams its responses, and silently cuts a long list of
+  // values, whose other series no part would have.
+  if (status["totalSeries"] !== undefined) return new Map();
   const counts = listOf(status["seriesCountByMetricName"])
     .map(toFields)
     .map(({ name, value }) => [String(name), Number(value)] as const);
   return new Map(counts.filter(([, count]) => count > seriesOfPart));
 }
 
-/** Parts that together have each series of a metric once. @param count - Its number of series. */
+/**
+ * Parts that together have each series of a metric once. If the server does not list labels, the
+ * only part is the whole.
+ *
+ * @param count - The metric's number of series.
+ */
 export async function partsOf(count: number, list: List): Promise<readonly Part[]> {
-  const { label, values } = await finestLabelOf(list);
+  const { label, values } = await finestLabelOf(list).catch((error: unknown) => {
+    if (codeOf(error) !== "bad-response") throw error;
+    return { label: "", values: [] };
+  });
   if (values.length < 2) return [[]];
   const valuesOfPart = Math.ceil((values.length * seriesOfPart) / count);
   const groups: string[][] = [];
