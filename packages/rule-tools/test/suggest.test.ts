@@ -538,6 +538,21 @@ test("suggestRules names the readers that cost the most, also if two need the sa
   );
 });
 
+test("suggestRules does not fold the paths of a gauge, such as numbered disks", () => {
+  const table = new SeriesTable();
+  for (let disk = 1; disk <= 200; disk++)
+    table.add(parseMetric(`free{job="j",mountpoint="/data/${disk}"}`));
+  const text = "sum by (mountpoint) (free)";
+  const readers = new Readers([{ file: "f", line: 1, place: "A", text, timing: {} }]);
+  const types = new FamilyTypes();
+  types.declare("free", "gauge");
+  const { suggestions } = suggestRules(
+    { table, types, readers, covered: new Map(), ruleNames: new Set(), cadences: new Map() },
+    usual,
+  );
+  assert.deepEqual(suggestions, []);
+});
+
 test("suggestRules folds every route of a metric that has many", () => {
   const table = new SeriesTable();
   for (let route = 1; route <= 60; route++)

@@ -21,7 +21,9 @@ export function splitByRoutes(
   options: SuggestOptions,
 ): readonly Advised[] {
   const { family, readers, verdict } = whole;
-  if ("isDropped" in verdict) return [whole];
+  // Requests are counted. The paths of a gauge are rather things, such as the disks /data/1 and
+  // /data/2, and their sum would hide a full one.
+  if ("isDropped" in verdict || family.role === "gauge") return [whole];
   const removed = "replacement" in verdict ? verdict.replacement.removedLabels : [];
   const label = findIds(family, readers, removed, options.leastSaving)?.label;
   if (label === undefined || valuesOf(family, "job").some((job) => input.ownJobs.has(job)))
