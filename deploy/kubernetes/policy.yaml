@@ -1,4 +1,4 @@
-# The output of deploy/helm (fe742f1681e5); test/README.md says how to renew it.
+# The output of deploy/helm (78b45506c400); test/README.md says how to renew it.
 ---
 # Source: quorate/templates/policy.yaml
 apiVersion: admissionregistration.k8s.io/v1

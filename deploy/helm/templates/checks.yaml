@@ -19,7 +19,10 @@
 {{- end }}
 {{- end }}
 {{- /* These values of Bitnami's chart are about the store, so they must not contradict ours. */}}
-{{- $bitnami := pick .Values "replicaCount" "persistence" "auth" }}
+{{- $bitnami := pick .Values "replicaCount" }}
+{{- range $key, $section := pick .Values "persistence" "auth" }}
+{{- if kindIs "map" $section }}{{ $_ := set $bitnami $key $section }}{{ end }}
+{{- end }}
 {{- range list
   (list "replicaCount" $bitnami.replicaCount "member.replicas" .Values.member.replicas)
   (list "persistence.size" (dig "persistence" "size" "" $bitnami) "member.storage" .Values.member.storage)
