@@ -82,8 +82,17 @@ export function hasGaps({ gaps }: Window): boolean {
   return (gaps?.size ?? 0) > 0;
 }
 
+/** Whether a gap has begun by the end of a window, and ends in one of the later ones. */
+export function isInGap(
+  window: Window | undefined,
+  endMillis: number,
+  later: readonly Window[],
+): boolean {
+  return window?.isInGap === true || later.some((each) => hasGapBefore(each, endMillis));
+}
+
 /** Whether a gap that ends in a window has begun before a time. */
-export function hasGapBefore({ gaps }: Window, millis: number): boolean {
+function hasGapBefore({ gaps }: Window, millis: number): boolean {
   let isEarlier = false;
   gaps?.forEach((_row, _increase, { fromMillis }) => (isEarlier ||= fromMillis < millis));
   return isEarlier;

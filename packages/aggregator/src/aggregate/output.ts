@@ -6,7 +6,7 @@ import { emptied } from "./counter.ts";
 import type { FeedContext, Feeder } from "./feeds/feeder.ts";
 import { feederOf } from "./feeds/index.ts";
 import type { Gap } from "./gap-table.ts";
-import { countAtOnce, hasGapBefore, hasGaps } from "./gaps.ts";
+import { countAtOnce, hasGaps, isInGap } from "./gaps.ts";
 import {
   addToTotal,
   type HistogramAdjustment,
@@ -294,14 +294,17 @@ export class Output {
    * Whether a total repeats its value if a window has no samples. Before the end of a gap it has no
    * result instead, so that `rate()` divides the gap's increase by the gap's whole length.
    */
-  #isFlat(endMillis: number, results: Results): boolean {
-    if (!this.#isLive) return false;
-    const last = this.#windows.findIndex((window) => hasGapBefore(window, endMillis));
-    if (last < 0) return true;
-    // If the shard leaves before that window, the missing samples may have gone to its next owner,
-    // and this total never counts their increase.
-    const until = this.#windows.slice(0, last + 1);
-    return until.some(({ period }) => !results.wants(this, period.startMillis));
+  #isFlat(window: Window | undefined, endMillis: number, results: Results): boolean {
+    return this.#isLive && !isInGap(window, endMillis, this.#laterWindows(results));
+  }
+
+  /**
+   * The open windows before the shard leaves. Samples that are missing at that time may have gone
+   * to its next owner, and this output never counts their increase.
+   */
+  #laterWindows(results: Results): readonly Window[] {
+    const end = this.#windows.findIndex(({ period }) => !results.wants(this, period.startMillis));
+    return end < 0 ? this.#windows : this.#windows.slice(0, end);
   }
 
   /** Whether it sums counters into one total that it sends itself. */
@@ -560,7 +563,7 @@ export class Output {
     if (isLate && !this.#writeCompanion(window, results)) countAtOnce(window);
     const resumes = isLate && this.#resultMillis > -Infinity && this.hasTotals;
     noteMixedBuckets(window, results);
-    const isFlat = this.#isFlat(endMillis, results);
+    const isFlat = this.#isFlat(window, endMillis, results);
     this.#finishAll(window, { startMillis, endMillis, resumes, isFlat }, results);
   }
 
@@ -582,7 +585,12 @@ export class Output {
     this.#liveSeries = this.canLag ? (window?.liveSeries ?? 0) : 0;
     if (window !== undefined) countAtOnce(window);
     noteMixedBuckets(window, results);
-    feeder.close(window, endMillis, results.contextOf(this, endMillis));
+    feeder.close(
+      window,
+      endMillis,
+      results.contextOf(this, endMillis),
+      this.#laterWindows(results),
+    );
   }
 
   #endInherited(endMillis: number, results: Results): void {

@@ -58,6 +58,18 @@ test("a total that has waited in vain for its scraper does not claim that nothin
   }
 });
 
+test("nor does a total that has a cap or removes duplicates", () => {
+  for (const options of ["maxSeries: 5", "replicaLabel: r", "maxSeries: 5, replicaLabel: r"]) {
+    const it = new Harness(
+      `rules: [{ match: x_total, without: [pod], interval: 20s, ${options} }]`,
+    );
+    it.add(scrapes("a", 5, 35));
+    it.close(40);
+    it.add(scrapes("a", 105, 135));
+    assert.deepEqual(it.close(140), totals({ 120: 110, 140: 130 }), options);
+  }
+});
+
 test("a series that begins and ends in one window counts, though all others are silent", () => {
   for (const output of ["count_series", "count_samples"]) {
     const rule = `match: x_total, by: [], record: n, outputs: [${output}], dedupInterval: 1s`;

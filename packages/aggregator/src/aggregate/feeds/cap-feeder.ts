@@ -1,6 +1,7 @@
 import { type CapFeed, nameOfKey, overflowKeyOf, type Plan } from "@quorate/planner";
 import { familyKeyOf, familyNameOf } from "@quorate/planner/internal";
 import type { SeriesKey } from "@quorate/samples";
+import { isInGap } from "../gaps.ts";
 import type { Accumulator, Window } from "../kinds/accumulator.ts";
 import type { FeedContext, Feeder } from "./feeder.ts";
 
@@ -37,12 +38,19 @@ export class CapFeeder implements Feeder {
     return this.isAdmitted;
   }
 
-  close(window: Window | undefined, endMillis: number, context: FeedContext): void {
+  close(
+    window: Window | undefined,
+    endMillis: number,
+    context: FeedContext,
+    later: readonly Window[],
+  ): void {
     if (window === undefined) return;
     const { key } = this.#plan;
-    const result = resultOf(window, this.#plan);
+    const hasGap = isInGap(window, endMillis, later);
+    const result = resultOf(window, this.#plan, hasGap);
     const target = context.target(this.isAdmitted ? undefined : overflowKeyOf(key, this.feed));
     target.liveSeries += window.liveSeries;
+    if (hasGap) target.isInGap = true;
     if (typeof result === "number") target.accumulator.add(result, 1, 0, endMillis);
     else if (result !== undefined) target.accumulator.addHistogram?.(result, key);
   }
@@ -55,8 +63,9 @@ export class CapFeeder implements Feeder {
 function resultOf(
   { accumulator, liveSeries }: Window,
   { aggregations }: Plan,
+  hasGap = false,
 ): ReturnType<Accumulator["result"]> {
-  return accumulator.result(aggregations[0] ?? "Sum", liveSeries > 0);
+  return accumulator.result(aggregations[0] ?? "Sum", liveSeries > 0 && !hasGap);
 }
 
 /** The part of an output that {@link admit} reads. */

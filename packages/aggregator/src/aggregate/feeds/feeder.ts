@@ -8,8 +8,16 @@ import type { Window } from "../kinds/accumulator.ts";
 export interface Feeder {
   /** Whether the feeder has values for the next window even if no sample arrives. */
   readonly isActive: boolean;
-  /** @param window - Undefined if the output had no samples in the window. */
-  close(window: Window | undefined, endMillis: number, context: FeedContext): void;
+  /**
+   * @param window - Undefined if the output had no samples in the window.
+   * @param later - The output's next open windows, as far as this instance will send them.
+   */
+  close(
+    window: Window | undefined,
+    endMillis: number,
+    context: FeedContext,
+    later: readonly Window[],
+  ): void;
   /**
    * Returns a copy as plain data for a checkpoint. Its field names are part of the stored format.
    */

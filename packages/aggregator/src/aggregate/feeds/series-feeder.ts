@@ -98,7 +98,12 @@ export class SeriesFeeder implements Feeder {
     return outputKinds[this.#feed.kind].consumes === "increase" && this.#plan.keepsTotal !== true;
   }
 
-  close(window: Window | undefined, endMillis: number, context: FeedContext): void {
+  close(
+    window: Window | undefined,
+    endMillis: number,
+    context: FeedContext,
+    later: readonly Window[],
+  ): void {
     const { rangeMillis, dedupMillis, rule, sinceMillis } = this.#feed;
     const hasEnded = context.endOf(rule, sinceMillis) <= endMillis - this.#plan.windowMillis;
     // After a change of rules, either version may be the first to close a window.
@@ -131,6 +136,20 @@ export class SeriesFeeder implements Feeder {
       if (endMillis - track.lastMillis > Math.max(rangeMillis, 2 * lookbackMillis))
         this.#tracks.delete(id);
     }
+    if (arrived.size === 0 && this.#isInGap(endMillis, later)) context.target().isInGap = true;
+  }
+
+  /** Whether a live series misses a sample before the next window that has any. */
+  #isInGap(endMillis: number, later: readonly Window[]): boolean {
+    const next = later.find(
+      ({ accumulator }) => accumulator instanceof SeriesSamples && accumulator.bySeries.size > 0,
+    );
+    if (next === undefined || !this.#hasGaps) return false;
+    for (const track of this.#tracks.values()) {
+      const isMissed = isGap(next.period.startMillis - track.lastMillis, track.intervalMillis);
+      if (isMissed && track.isRegular && isLive(track, endMillis)) return true;
+    }
+    return false;
   }
 
   save(): unknown {

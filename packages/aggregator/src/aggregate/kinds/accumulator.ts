@@ -77,4 +77,6 @@ export interface Window {
    * rows.
    */
   fedKey?: SeriesKey;
+  /** Whether a feeder knows of a gap that has begun by the window's end, and ends after it. */
+  isInGap?: boolean;
 }
