@@ -1,6 +1,8 @@
 /**
  * Puts pass-through samples and results before the budgets, and holds back those without a place.
  */
+import type { Plan } from "@quorate/planner";
+import { familyKeyOf } from "@quorate/planner/internal";
 import { prometheusMetric } from "@quorate/rules";
 import {
   decodeLabels,
@@ -106,7 +108,8 @@ export function gateResults(budgets: Budgets, emit: Emit): Emit {
 
 /**
  * Hands each companion to `emit` if its budget has room, and otherwise to `refuse`. They keep their
- * places until the last one is judged, since the receiver gets them all at once.
+ * places until the last one is judged, since the receiver gets them all at once. The series of a
+ * histogram get companions all or none, because quantiles need their increases at the same times.
  */
 export function* gateCompanions(
   budgets: Budgets,
@@ -126,15 +129,20 @@ export function* gateCompanions(
     return !hasBudgets || budgets.admit(candidate.setKey(key)) === undefined;
   };
   const admitted: Parameters<Emit>[] = [];
-  let hasRoom = false;
+  const familyOf = ({ tenant, key }: Plan): string => `${tenant}\0${familyKeyOf(key)}`;
+  const withoutRoom = new Set<string>();
   for (const [at, result] of results.entries()) {
     const [key, , , plan] = result;
     const before = results[at - 1];
     if (before?.[0] !== key || before[3] !== plan) {
-      hasRoom = admits(result, false);
-      if (hasRoom) admitted.push(result);
+      if (admits(result, false)) admitted.push(result);
+      else withoutRoom.add(familyOf(plan));
     }
-    (hasRoom ? emit : refuse)(...result);
+    if ((at + 1) % resultsPerSlice === 0) yield;
+  }
+  for (const [at, result] of results.entries()) {
+    const isRefused = withoutRoom.size > 0 && withoutRoom.has(familyOf(result[3]));
+    (isRefused ? refuse : emit)(...result);
     if ((at + 1) % resultsPerSlice === 0) yield;
   }
   for (const result of admitted) admits(result, true);

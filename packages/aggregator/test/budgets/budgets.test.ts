@@ -297,3 +297,17 @@ test("a companion needs room in its pool, and otherwise its total takes the incr
     assert.equal(whole.length, totals - companions);
   }
 });
+
+test("the buckets of a histogram get companions all or none", () => {
+  const { write, wait, close } = instance(
+    `${perJob}\nrules: [{ match: h_bucket, without: [pod] }]`,
+  );
+  const pod = (name: string) =>
+    Array.from({ length: 70 }, (_, le) => `h_bucket{job="a",le="${le}",pod="${name}"}`);
+  for (let minute = 0; minute < 9; minute++) {
+    write([...pod("1"), ...(minute < 4 || minute > 6 ? pod("2") : [])], minute);
+    wait(60);
+    const results = close();
+    if (minute > 0) assert.deepEqual([results.size, new Set(results.values()).size], [70, 1]);
+  }
+});
