@@ -5,6 +5,7 @@
 import { getHeapStatistics } from "node:v8";
 import type { CapacityStatus } from "@quorate/placement/internal";
 import { memoryLimitBytes } from "@quorate/platform/internal";
+import type { SeriesTable } from "./series/series-table.ts";
 
 /** The limits of one process. */
 export interface Room {
@@ -22,6 +23,8 @@ export interface Held {
 
 /** The program, and its requests and garbage under load. Measured by test/bench/aggregator. */
 const baseBytes = 200 * 2 ** 20;
+/** The part of that on V8's heap, with the space for new objects. */
+const heapBaseBytes = 100 * 2 ** 20;
 /** The peak cost of an input series, which lies outside of V8's heap. */
 const inputBytes = 180;
 /** The peak cost of an output series, which lies on V8's heap. */
@@ -47,8 +50,8 @@ export function capacityOf(maxSeries: number, room: Room, held: Held = typical):
     series: Number(count.toPrecision(2)),
   });
   const estimates = [
-    estimate("memory", spareOf(room.memoryBytes) / (inputBytes + heapBytesPerSeries)),
-    estimate("heap", spareOf(room.heapBytes) / heapBytesPerSeries),
+    estimate("memory", spareOf(room.memoryBytes, baseBytes) / (inputBytes + heapBytesPerSeries)),
+    estimate("heap", spareOf(room.heapBytes, heapBaseBytes) / heapBytesPerSeries),
     estimate("index", series / indexFullness),
   ];
   return estimates.reduce((lowest, each) => (each.series < lowest.series ? each : lowest), {
@@ -60,6 +63,19 @@ export function capacityOf(maxSeries: number, room: Room, held: Held = typical):
 /**
  * The bytes that are left for series. Few series bring little load, and so need less than the base.
  */
-function spareOf(limitBytes: number): number {
-  return Math.max(limitBytes - baseBytes, limitBytes / 20);
+function spareOf(limitBytes: number, usedBytes: number): number {
+  return Math.max(limitBytes - usedBytes, limitBytes / 20);
+}
+
+const sampledRows = 1_000;
+
+/** Estimates how many series of a table have ended. They give way when it reaches its limit. */
+export function countEnded({ index, states }: SeriesTable): number {
+  const stride = Math.max(1, index.end / sampledRows);
+  let ended = 0;
+  for (let at = 0; at < index.end; at += stride) {
+    const row = Math.floor(at);
+    if (index.has(row) && states.hasEndedAt(row)) ended += stride;
+  }
+  return Math.round(ended);
 }

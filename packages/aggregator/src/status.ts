@@ -8,7 +8,7 @@ import {
 import { type Clock, redactUrl } from "@quorate/platform";
 import type { Matcher } from "@quorate/rule-store";
 import { formatDuration } from "@quorate/rules";
-import { capacityOf, type Room } from "./capacity.ts";
+import { capacityOf, countEnded, type Room } from "./capacity.ts";
 import { idOf } from "./decide/election.ts";
 import type { LayoutWatch } from "./remote-write/layout-watch.ts";
 import type { RemoteWriter, RemoteWriterStatus } from "./remote-write/remote-writer.ts";
@@ -121,13 +121,17 @@ export class Status {
   /** How many input series the instance can hold. */
   capacity(): CapacityStatus | undefined {
     const { replica, room } = this.#sources;
-    const index = replica.log?.state.aggregation.table.index;
-    const held = index && {
-      series: index.size,
+    if (room === undefined) return undefined;
+    const table = replica.log?.state.aggregation.table;
+    const held = table && {
+      series: table.index.size,
       outputs: this.#outputs(),
-      indexFullness: index.fullness,
+      indexFullness: table.index.fullness,
     };
-    return room && capacityOf(this.#options.maxSeries, room(), held);
+    const capacity = capacityOf(this.#options.maxSeries, room(), held);
+    return capacity.limit === "max-series" && table
+      ? { ...capacity, endedSeries: countEnded(table) }
+      : capacity;
   }
 
   /**

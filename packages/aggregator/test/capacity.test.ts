@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { capacityOf, roomOfProcess } from "../src/capacity.ts";
+import { capacityOf, countEnded, roomOfProcess } from "../src/capacity.ts";
+import { Harness } from "./aggregate/harness.ts";
 
 const roomOf = (memoryMebibytes: number, heapMebibytes = 4_096) => ({
   memoryBytes: memoryMebibytes * 2 ** 20,
@@ -26,6 +27,19 @@ test("an instance's own outputs count, unless it has too few series to tell", ()
 
 test("a small container still has room for a few series", () => {
   assert.ok(capacityOf(2e6, roomOf(192)).series > 10_000);
+});
+
+test("a small heap has room for what was seen to fit", () => {
+  // With --max-old-space-size=128, an instance held 20,000 such series in 66 MB.
+  assert.ok(capacityOf(2e6, roomOf(8_192, 176), oneToOne).series > 20_000);
+});
+
+test("the series that have ended are estimated from a sample", () => {
+  const it = new Harness("rules: [{ match: x_total, without: [pod] }]", { maxSeries: 4_000 });
+  const pods = Array.from({ length: 4_000 }, (_, pod) => `x_total{pod="${pod}"}`);
+  it.add(pods.map((pod) => [pod, 5, 1]));
+  it.add(pods.slice(0, 3_000).map((pod) => [pod, 10, "stale"]));
+  assert.equal(countEnded(it.aggregation.table), 3_000);
 });
 
 test("workers share the memory, and each has a heap of its own", () => {

@@ -17,10 +17,11 @@ const limits: Readonly<Record<CapacityStatus["limit"], { name: string; remedy: s
 
 /** A warning for instances near their lowest limit, and a notice if that is not `--max-series`. */
 export function checkCapacity(all: readonly AggregatorStatus[]): readonly Finding[] {
-  const instances = all.flatMap(({ id, series = 0, capacity }) => {
+  const instances = all.flatMap(({ id, series: held = 0, capacity }) => {
     // A later release may know further limits.
     if (capacity === undefined || !Object.hasOwn(limits, capacity.limit)) return [];
     const { name, remedy } = limits[capacity.limit];
+    const series = held - (capacity.endedSeries ?? 0);
     const isEstimate = capacity.limit !== "max-series";
     const room = `${isEstimate ? "about " : ""}${capacity.series}`;
     const line = `${JSON.stringify(id)} has ${series} series, and ${name} has room for ${room}`;
