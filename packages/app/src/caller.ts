@@ -54,8 +54,8 @@ export class Caller implements Disposable {
   readonly #catalog: Catalog;
   readonly #zone: string | undefined;
   readonly #pools = new Map<string, Pool>();
-  /** How many responses each instance has sent. */
-  readonly #responses = new WeakMap<Instance, number>();
+  /** How many responses each instance has sent, less its requests that were given up late. */
+  readonly #balances = new WeakMap<Instance, number>();
   #starting: Promise<true> | undefined;
   #isStarted = false;
 
@@ -172,11 +172,11 @@ export class Caller implements Disposable {
       const host = hostPortOf(url.port === "" ? instance : withPort(instance, Number(url.port)));
       init.signal?.throwIfAborted();
       const sentMillis = clock.monotonicMillis();
-      const responsesBefore = this.#responses.get(instance);
+      const balanceBefore = this.#balanceOf(instance);
       try {
         const response = await fetch(`${url.protocol}//${host}${url.pathname}${url.search}`, init);
         pool.responseMillis = clock.monotonicMillis() - sentMillis;
-        this.#responses.set(instance, (this.#responses.get(instance) ?? 0) + 1);
+        this.#balances.set(instance, this.#balanceOf(instance) + 1);
         if (failingStatuses.has(response.status)) picker.reportFailure(instance);
         else picker.reportSuccess(instance);
         this.#metrics.add("quorate_client_requests_total", { service, outcome: "response" });
@@ -188,8 +188,10 @@ export class Caller implements Disposable {
         // ky and axios abort a request that takes too long, without a TimeoutError as the reason.
         const isOverdue = clock.monotonicMillis() - sentMillis > 2 * pool.responseMillis;
         const isGivenUp = init.signal?.aborted === true && isOverdue;
-        // If the instance has responded to other requests meanwhile, a user may have lost patience.
-        const isSilent = this.#responses.get(instance) === responsesBefore;
+        // If the instance has responded to most other requests meanwhile, a user may have lost
+        // patience.
+        const isSilent = this.#balanceOf(instance) <= balanceBefore;
+        if (isGivenUp) this.#balances.set(instance, this.#balanceOf(instance) - 1);
         const isAtFault = isTimeout || (isGivenUp ? isSilent : isNetwork);
         if (isAtFault) picker.reportFailure(instance);
         if (isAtFault)
@@ -209,6 +211,10 @@ export class Caller implements Disposable {
         instance = other ?? instance;
       }
     }
+  }
+
+  #balanceOf(instance: Instance): number {
+    return this.#balances.get(instance) ?? 0;
   }
 
   /** An instance at an address that has not been tried. */

@@ -192,6 +192,13 @@ test("a request that its caller gives up or spoils does not count against an ins
   // An instance whose database hangs may still serve its cached routes.
   await abortLate(new DOMException("Too late", "TimeoutError"));
   assert.ok(!(await isNear()), "but a timeout counts");
+  nowMillis += 60_000;
+  const first = new AbortController();
+  await fail({ signal: first.signal }, async () => {
+    await abortLate();
+    first.abort();
+  });
+  assert.ok(!(await isNear()), "and so do as many late aborts as responses");
 });
 
 test("fetch chooses by tag, and prefers its own zone while an instance there responds", async () => {
