@@ -88,6 +88,20 @@ test("behind one proxy, each connection's writes get the same weight in turn", (
   assert.deepEqual(counts, [2, 16]);
 });
 
+test("a single large write waits no longer than in one queue for all connections", () => {
+  const { scheduler, clients, begun, writers, ask } = createMember();
+  const refill = () =>
+    Array.from({ length: 200 }, (_, port) => ask(`proxy:${port}`, 10, { weight: 1 }));
+  refill();
+  ask("proxy:999", 1, { weight: 245 });
+  refill();
+  while (!begun.includes("proxy:999")) {
+    for (const client of writers.splice(0)) clients.release(client, 1, 0);
+    scheduler.advance(1);
+  }
+  assert.ok(begun.indexOf("proxy:999") <= 2_200, `after ${begun.indexOf("proxy:999")} others`);
+});
+
 test("a client has about 4 MiB of writes in progress, which a slow disk takes seconds for", () => {
   const { begun, ask } = createMember();
   ask("job", 1_000, { weight: weightOf(new Uint8Array(256 * 1024)) });

@@ -90,6 +90,8 @@ export class Client {
   readonly writeTurns: Turns;
   /** The number of requests in its queues. */
   waitingCount = 0;
+  /** The number of writes that have left its queues. */
+  settledWrites = 0;
   /** The weight of its writes in progress. */
   writingWeight = 0;
   /** The number of its long reads in progress. */
@@ -107,6 +109,16 @@ export class Client {
 class WriteQueue extends Backlog<QueuedRequest> {
   /** The rounds for which it has waited. A write needs as many as its weight. */
   rounds = 0;
+  /**
+   * For its first write, the client's {@link Client.settledWrites} at which a single queue would
+   * begin it. Beside many connections, a large write's rounds would take much longer.
+   */
+  dueCount: number;
+
+  constructor(dueCount: number) {
+    super();
+    this.dueCount = dueCount;
+  }
 }
 
 /** A connection, with its waiting reads. */
@@ -239,7 +251,8 @@ export class ClientQueues {
   }
 
   #enqueueWrite(client: Client, call: RpcCall, request: QueuedRequest): void {
-    const queue = client.writes.get(call.peer) ?? new WriteQueue();
+    const queue =
+      client.writes.get(call.peer) ?? new WriteQueue(client.settledWrites + client.waitingCount);
     client.writes.set(call.peer, queue);
     this.#enqueue(client, queue, call, request);
     this.#schedule(client.writeTurns);
@@ -297,8 +310,11 @@ export class ClientQueues {
       if (nowMillis >= endMillis) return true;
       if (isWanted && !this.#mayWrite(client)) return false;
       writes.delete(peer);
-      if (!isWanted || ++queue.rounds >= next.request.weight) {
+      const isDue = client.settledWrites >= queue.dueCount;
+      if (!isWanted || isDue || ++queue.rounds >= next.request.weight) {
         queue.rounds = 0;
+        queue.dueCount = Infinity;
+        client.settledWrites += 1;
         queue.remove(next);
         this.#settle(client, next, nowMillis);
         nowMillis = this.#clock.monotonicMillis();
