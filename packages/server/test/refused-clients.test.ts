@@ -24,5 +24,11 @@ test("the metrics show refused programs at once, failing handshakes if they last
   for (let at = 0; at < 99; at += 1) refusedClients.addProgram(`10.0.1.${at}:1`, agent);
   refusedClients.addProgram("10.0.1.98:2", { ...agent, reason: "none" });
   assert.equal((await shownAt(47_000)).length, 49);
+
+  const refusing = { ...agent, reason: "store" };
+  refusedClients.addProgram("10.0.0.3:1", refusing);
+  assert.doesNotMatch((await shownAt(62_000)).join(), /store/, "anybody can say that once");
+  refusedClients.addProgram("10.0.0.3:1", refusing);
+  assert.match((await shownAt(62_000)).join(), /store/);
   metrics.close();
 });

@@ -51,7 +51,9 @@ export class RefusedClients {
     gauge.clear();
     for (const entry of this.#entries.values()) {
       const { labels, firstMillis, lastMillis } = entry;
-      const isLasting = labels.reason !== "tls" || lastMillis - firstMillis >= lastingMillis;
+      // Anybody can announce a refusal of the store, whose remedy is drastic.
+      const isLasting =
+        !["tls", "store"].includes(labels.reason) || lastMillis - firstMillis >= lastingMillis;
       if (isLasting && isRecent(entry, nowMillis)) gauge.with(labels).set(1);
     }
   }
