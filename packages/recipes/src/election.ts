@@ -108,17 +108,14 @@ export class Election {
     const { signal, vacancies = false } = options;
     const callOptions = signal === undefined ? {} : { signal };
     const ended = signal ?? this.client.closed;
+    const look = () => this.#look(callOptions);
     let lastKey: string | undefined = "";
     let lastModRevision = 0;
     for (;;) {
       if (isAborted(signal)) {
         throw new WaitCancelledError(`observe "${this.name}"`, signal?.reason);
       }
-      const { leader, revision } = await untilAvailable(
-        this.client,
-        () => this.#look(callOptions),
-        ended,
-      );
+      const { leader, revision } = await untilAvailable(this.client, look, ended);
       // Compare for a difference, not for a higher revision. The next leader may have written its
       // key before the last one proclaimed a value, and a restored store starts at a lower
       // revision.
@@ -137,8 +134,16 @@ export class Election {
       const watchOptions = { startRevision: revision + 1, resumptions: true, ...callOptions };
       try {
         for await (const batch of this.client.watch(watched, watchOptions).batches()) {
-          // The first candidate has arrived, or the store may have been restored during a break.
-          if (leader === undefined || batch.kind !== "events") break;
+          // The first candidate has arrived.
+          if (leader === undefined) break;
+          if (batch.kind !== "events") {
+            // The store may have been restored during a break. If not, the watch brings what the
+            // leader has proclaimed meanwhile.
+            const { leader: present } = await untilAvailable(this.client, look, ended);
+            const modRevision = present?.key === leader.key ? present.value.modRevision : 0;
+            if (modRevision === lastModRevision || modRevision > batch.revision) continue;
+            break;
+          }
           const deletion = batch.events.findIndex(({ type }) => type === "delete");
           for (const { kv } of deletion < 0 ? batch.events : batch.events.slice(0, deletion)) {
             lastModRevision = kv.modRevision;

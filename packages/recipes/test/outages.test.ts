@@ -173,6 +173,29 @@ test("holders, waiters, observers and registrations notice a restore that has pa
   );
 });
 
+test("an observer gets every value that was proclaimed while its watch was broken", async () => {
+  const { store, scheduler, connectAnother } = start();
+  const settle = settling(scheduler, 100);
+  await using client = connectAnother();
+  const election = new Election(client, "leader");
+  const session = await settle(openSession(client, { ttlSeconds: 600 }));
+  const leadership = await settle(election.campaign(session, "0"));
+  const seen: string[] = [];
+  void (async () => {
+    for await (const leader of election.observe()) seen.push(leader.value.text());
+  })().catch(() => undefined);
+  await scheduler.advanceAndDrain(100);
+  await using other = connectAnother();
+  store.stop();
+  await scheduler.advanceAndDrain(3_000);
+  store.start();
+  for (const value of "123")
+    await settling(scheduler, 5)(other.put(leadership.key, value, { lease: session.leaseId }));
+  assert.deepEqual(seen, ["0"]);
+  await scheduler.advanceAndDrain(10_000);
+  assert.deepEqual(seen, ["0", "1", "2", "3"]);
+});
+
 test("a registration whose watch a compaction has overtaken reads its row once", async () => {
   const { store, scheduler, connectAnother } = start();
   const settle = settling(scheduler, 100);
