@@ -40,7 +40,7 @@ export const shortListBytes: number = 256 * 1024;
 const uncheckedListBytes = new WeakMap<Memory, number>();
 
 const noRoomForLists =
-  "this member has no memory for another list, as when clients are slow to read theirs; try again later, or ask for fewer keys";
+  "this member has no memory for another list, since its keys or unread responses fill it; ask for fewer keys, try again later, or give the member more memory";
 
 /**
  * Counts memory that a list takes. A response stays in memory until its client has read it, so many
