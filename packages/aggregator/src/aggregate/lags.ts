@@ -69,6 +69,7 @@ export function* findLags(
     const count = silent.get(output) ?? 0;
     const slowMillis = slow.get(output);
     const isSilent = count > 0 && count === output.liveSeries;
+    if (count > 0 && isCappedTotal(output)) output.windowAt(endMillis - 1).silentSeries = count;
     if (lag === undefined && !((isSilent || slowMillis !== undefined) && output.canLag)) continue;
     const { closedMillis: fromMillis, lastKey } = output;
     const frontMillis = Math.max(fromMillis, output.lastEndMillis);
@@ -99,6 +100,11 @@ export function* findLags(
       found.set(fed, { fromMillis, untilMillis, lag });
   }
   return found;
+}
+
+/** A total under a cap cannot wait for its inputs, but has no result while all are silent. */
+function isCappedTotal({ plan, consumes }: Output): boolean {
+  return plan.feeds?.[0]?.type === "cap" && consumes === "increase" && plan.keepsTotal !== true;
 }
 
 interface Silence {

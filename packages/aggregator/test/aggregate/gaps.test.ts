@@ -65,6 +65,7 @@ test("nor does a total that has a cap or removes duplicates", () => {
     );
     it.add(scrapes("a", 5, 35));
     it.close(40);
+    assert.deepEqual(it.close(80), {}, options);
     it.add(scrapes("a", 105, 135));
     assert.deepEqual(it.close(140), totals({ 120: 110, 140: 130 }), options);
   }

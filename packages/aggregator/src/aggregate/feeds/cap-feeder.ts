@@ -46,7 +46,7 @@ export class CapFeeder implements Feeder {
   ): void {
     if (window === undefined) return;
     const { key } = this.#plan;
-    const hasGap = isInGap(window, endMillis, later);
+    const hasGap = window.silentSeries === window.liveSeries || isInGap(window, endMillis, later);
     const result = resultOf(window, this.#plan, hasGap);
     const target = context.target(this.isAdmitted ? undefined : overflowKeyOf(key, this.feed));
     target.liveSeries += window.liveSeries;

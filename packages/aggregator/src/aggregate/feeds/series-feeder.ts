@@ -139,14 +139,19 @@ export class SeriesFeeder implements Feeder {
     if (arrived.size === 0 && this.#isInGap(endMillis, later)) context.target().isInGap = true;
   }
 
-  /** Whether a live series misses a sample before the next window that has any. */
+  /**
+   * Whether a live series misses a sample before the next window that has any. An output that feeds
+   * a cap cannot wait for that window, and judges by its present one.
+   */
   #isInGap(endMillis: number, later: readonly Window[]): boolean {
     const next = later.find(
       ({ accumulator }) => accumulator instanceof SeriesSamples && accumulator.bySeries.size > 0,
     );
-    if (next === undefined || !this.#hasGaps) return false;
+    const isCapped = this.#plan.feeds?.[1] !== undefined;
+    const untilMillis = next?.period.startMillis ?? (isCapped ? endMillis : undefined);
+    if (untilMillis === undefined || !this.#hasGaps) return false;
     for (const track of this.#tracks.values()) {
-      const isMissed = isGap(next.period.startMillis - track.lastMillis, track.intervalMillis);
+      const isMissed = isGap(untilMillis - track.lastMillis, track.intervalMillis);
       if (isMissed && track.isRegular && isLive(track, endMillis)) return true;
     }
     return false;

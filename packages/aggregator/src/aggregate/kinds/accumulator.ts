@@ -77,6 +77,8 @@ export interface Window {
    * rows.
    */
   fedKey?: SeriesKey;
-  /** Whether a feeder knows of a gap that has begun by the window's end, and ends after it. */
+  /** Whether the window is known to end within a gap of its inputs. */
   isInGap?: boolean;
+  /** How many of its live series are silent. Set only under a cap, while the window is closed. */
+  silentSeries?: number;
 }
