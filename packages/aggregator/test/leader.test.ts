@@ -21,7 +21,7 @@ async function keepsEntries(behindMebibytes: number, checkpointMebibytes: number
     state: { budgets: { ledger: {} } },
   };
   tail.push({ term: 1, index: 1, encoded: { length: behindMebibytes * mebibyte } as Uint8Array });
-  const leader = new Leader({ term: 1, leader: "a/1", members: ["a/1"] }, undefined, {
+  const leader = new Leader({ term: 1, leader: "a/1", url: "", members: ["a/1"] }, undefined, {
     log,
     logger: new RecordingLogger(),
     timers: new SimTimers(scheduler),

@@ -97,7 +97,7 @@ export interface CapacityStatus {
   readonly limit: "max-series" | "memory" | "heap" | "index";
   /** The number of series at that limit; an estimate, unless the limit is the flag. */
   readonly series: number;
-  /** About how many of the instance's series have ended, if this limit makes them give way. */
+  /** An estimate of the instance's series that have ended, if this limit makes them give way. */
   readonly endedSeries?: number;
 }
 

@@ -45,7 +45,7 @@ interface Claims {
   readonly identity: Identity;
   readonly fromMillis: number;
   readonly untilMillis: number;
-  /** Undefined in the tokens of other programs and of releases before 0.6.0. */
+  /** The cluster's id. The tokens of other programs and of releases before 0.6.0 have none. */
   readonly cluster: unknown;
 }
 

@@ -3,6 +3,7 @@
  * threads, a few at a time: writes to the disk need those threads as well.
  */
 import { createHmac } from "node:crypto";
+import type * as Bcrypt from "@node-rs/bcrypt";
 import type { Random } from "@quorate/platform";
 
 import { ServiceError } from "../status.ts";
@@ -17,7 +18,7 @@ const maxRemembered = 10_000;
 
 /** One import serves all checks. With a module loader, each would take turns of the event loop. */
 const loadBcrypt = () => (loaded ??= import("@node-rs/bcrypt"));
-let loaded: Promise<typeof import("@node-rs/bcrypt")> | undefined;
+let loaded: Promise<typeof Bcrypt> | undefined;
 
 export class Passwords {
   readonly #cost: number;
