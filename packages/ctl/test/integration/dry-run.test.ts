@@ -85,6 +85,19 @@ test("dry-run names an alert that would misfire, unless the query offset mends i
   assert.deepEqual(mended.expressions.broken, []);
 });
 
+test("dry-run lets a panel lose the lines of ids, but not those of other paths", async () => {
+  const text = rule(`match: 'y{path=~".+"}', without: [path], labels: { path: other }`);
+  const panel = file(JSON.stringify({ expr: "sum by (path) (y)" }));
+  for (const [paths, count] of [
+    [["/users/1", "/users/2"], 0],
+    [["/login", "/cart"], 1],
+  ] as const) {
+    const own = file(paths.map((path) => `y{path="${path}"}\n`).join(""));
+    const { expressions } = await dryRun(text, ["--series", own, "--expressions", panel]);
+    assert.equal(expressions.broken.length, count, paths.join());
+  }
+});
+
 /** A selector without a metric name counts only in an alert. */
 function readerFile(expr: string): string {
   const isNameless = /^\{|__name__=~"\.\+"/.test(expr);

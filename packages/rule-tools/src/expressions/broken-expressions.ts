@@ -20,6 +20,7 @@ import {
   type LabelMatcher,
   type Metric,
 } from "@quorate/rules";
+import { routeOf } from "@quorate/rules/internal";
 import { type DelayCheck, describeDelay, type ExpressionDelay } from "../delay/delay-check.ts";
 import { rawStream, type Stream } from "../delay/result-age.ts";
 import type { Effect, Sent, SentResult } from "../effect.ts";
@@ -311,9 +312,11 @@ export class ExpressionCheck {
       if (name !== nameLabel)
         (labelOf(metric, name) === value ? keptLabels : removedLabels).push(name);
     for (const { name } of metric.labels) if (labelOf(input, name) === "") removedLabels.push(name);
+    // Only ids are folded. A rule that merges other paths takes lines from a panel.
     const foldedLabels = removedLabels.filter(
       (label) =>
-        labelOf(input, label) !== "" && this.#folds.has(`${label}=${labelOf(metric, label)}`),
+        this.#folds.has(`${label}=${labelOf(metric, label)}`) &&
+        routeOf(labelOf(input, label)) !== undefined,
     );
     const { meaning, cap } = result ?? {};
     const parts = [
