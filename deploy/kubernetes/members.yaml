@@ -1,4 +1,4 @@
-# The output of deploy/helm (78b45506c400); test/README.md says how to renew it.
+# The output of deploy/helm (c14211cfddb4); test/README.md says how to renew it.
 ---
 # Source: quorate/templates/members.yaml
 apiVersion: policy/v1

@@ -208,7 +208,8 @@ describe("the chart", { skip }, () => {
       run("helm", "template", "cart", parentChart(), `--set=etcd.security.enabled=false,${more}`);
     assert.equal((await embed("etcd.prefix=/a,etcd.service.port=1,etcd.replicaCount=3")).code, 0);
     assert.match((await embed("etcd.networkpolicy.enabled=true")).stderr, /expected networkPolicy/);
-    assert.equal((await embed("etcd.auth=true,etcd.persistence=false")).code, 0);
+    for (const plain of ["etcd.auth=true,etcd.persistence=false", "etcd.auth.rbac=false"])
+      assert.equal((await embed(plain)).code, 0, plain);
     assert.match((await embed("etcd.replicaCount=5")).stderr, /the same in member.replicas/);
     assert.match((await embed("etcd.member.replica=5")).stderr, /additional propert.*replica/i);
   });

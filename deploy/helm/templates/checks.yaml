@@ -21,7 +21,9 @@
 {{- /* These values of Bitnami's chart are about the store, so they must not contradict ours. */}}
 {{- $bitnami := pick .Values "replicaCount" }}
 {{- range $key, $section := pick .Values "persistence" "auth" }}
-{{- if kindIs "map" $section }}{{ $_ := set $bitnami $key $section }}{{ end }}
+{{- if kindIs "map" $section }}
+{{- $_ := set $bitnami $key (kindIs "map" $section.rbac | ternary $section (omit $section "rbac")) }}
+{{- end }}
 {{- end }}
 {{- range list
   (list "replicaCount" $bitnami.replicaCount "member.replicas" .Values.member.replicas)
