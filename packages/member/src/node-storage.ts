@@ -17,6 +17,7 @@ import {
   type FileSystem,
   type Runtime,
 } from "@quorate/platform";
+import { memoryLimitBytes } from "@quorate/platform/internal";
 import { StateMachine } from "@quorate/state-machine";
 import {
   logWalEvents,
@@ -216,6 +217,8 @@ function openBackend(
       commitIntervalMillis:
         options.backendBatchMillis ?? defaultBackendOptions.commitIntervalMillis,
       maxCommitRows: options.backendBatchOperations ?? defaultBackendOptions.maxCommitRows,
+      // A commit is in memory several times over, while the next one is collected.
+      maxCommitBytes: Math.min(defaultBackendOptions.maxCommitBytes, memoryLimitBytes() / 32),
       onFailure,
     },
     { timers, logger, ...(metrics && { meter: { clock, ...metrics.backend } }) },
