@@ -152,6 +152,7 @@ export class SortedCursor implements RangeCursor {
     // for other requests.
     const copyBytes = this.#pairs.size < this.#limit ? (row?.length ?? 0) : 0;
     this.#budget?.take(row?.length ?? key.length, copyBytes);
+    if (copyBytes > 0) this.#budget?.hold(copyBytes);
     this.#pairs.add({ key, main, sub, create, version, row, value });
   }
 

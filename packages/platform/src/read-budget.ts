@@ -45,11 +45,14 @@ const noRoomForLists =
 /**
  * Counts memory that a list takes. A response stays in memory until its client has read it, so many
  * lists can use up the memory, although each is too small to look at it.
+ *
+ * @param wholeBytes - What it needs as one buffer or text, which cannot reuse freed pieces.
  */
-export function hasRoomForList(memory: Memory, bytes: number): boolean {
+export function hasRoomForList(memory: Memory, bytes: number, wholeBytes: number = 0): boolean {
   const unchecked = (uncheckedListBytes.get(memory) ?? 0) + bytes;
   const isDue = unchecked >= smallReadBytes;
-  const hasRoom = !isDue || memory.room(0, "reserve") >= 0;
+  const form = wholeBytes > 0 ? "whole" : "reserve";
+  const hasRoom = !isDue || memory.room(wholeBytes, form) >= wholeBytes;
   uncheckedListBytes.set(memory, isDue && hasRoom ? 0 : unchecked);
   return hasRoom;
 }
@@ -58,10 +61,16 @@ export function hasRoomForList(memory: Memory, bytes: number): boolean {
  * Counts pairs that were read, and their copy in the response.
  *
  * @param listBytes - The size of the whole list, as far as it is known.
+ * @param wholeBytes - As for {@link hasRoomForList}.
  * @throws ReadTooLargeError
  */
-export function countListBytes(memory: Memory, bytes: number, listBytes: number = bytes): void {
-  if (listBytes < shortListBytes || hasRoomForList(memory, 2 * bytes)) return;
+export function countListBytes(
+  memory: Memory,
+  bytes: number,
+  listBytes: number = bytes,
+  wholeBytes: number = 0,
+): void {
+  if (listBytes < shortListBytes || hasRoomForList(memory, 2 * bytes, wholeBytes)) return;
   throw Object.assign(new ReadTooLargeError(0), { message: noRoomForLists });
 }
 
@@ -95,5 +104,14 @@ export class ReadBudget {
     this.#uncheckedBytes = 0;
     if (this.#memory.room(this.#copyBytes, "whole") < this.#copyBytes)
       throw new ReadTooLargeError(this.#bytes);
+  }
+
+  /**
+   * Also counts a pair among those of all lists, since it stays in memory while other reads run.
+   *
+   * @throws ReadTooLargeError
+   */
+  hold(bytes: number): void {
+    countListBytes(this.#memory, bytes, this.#copyBytes);
   }
 }

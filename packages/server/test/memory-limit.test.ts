@@ -74,11 +74,13 @@ test("when unread responses have used up the reserve, only short lists are serve
   const { call, store } = await start(-1);
   const some = { ...all, limit: 7 };
   assert.equal(await call(kv.range, some), "ok");
-  store.memory = { room: () => -1 };
   const inTxn = { success: [{ request: { case: "requestRange", value: some } }] } as const;
+  assert.match(await call(kv.txn, inTxn), /no memory for another list/, "it needs one buffer");
+  store.memory = { room: () => -1 };
   assert.match(await call(kv.range, some), /no memory for another list/);
-  assert.match(await call(kv.txn, inTxn), /no memory for another list/);
   assert.match(await call(kv.rangeStream, some), /no memory for another list/);
+  const byValue = { ...all, rangeEnd: Buffer.of(1, 7), sortTarget: 4, keysOnly: true } as const;
+  assert.match(await call(kv.range, byValue), /no memory for another list/, "a sort holds values");
   assert.equal(await call(kv.range, { ...all, key: Buffer.of(2) }), "ok");
 });
 

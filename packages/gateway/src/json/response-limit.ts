@@ -41,7 +41,7 @@ export function checkHeap(contentBytes: number, objectBytes: number): WireError 
 
 function roomFor(bytes: number): number {
   if (bytes >= smallReadBytes) return nodeMemory.room(bytes, "whole");
-  return hasRoomForList(nodeMemory, bytes) ? bytes : 0;
+  return hasRoomForList(nodeMemory, bytes, bytes) ? bytes : 0;
 }
 
 function countMessages(typeName: string, reader: Reader): number {

@@ -98,9 +98,9 @@ function readTxn(context: ServiceContext, request: TxnRequest, call: UnaryCall):
     const applied = member.state.readTxn(request);
     if (applied.cutBy) throw applied.cutBy;
     const response = composeTxnResponse(headers, applied, member.term);
+    const { length } = response;
     // A longer one has looked at the memory by itself.
-    if (response.length < smallReadBytes)
-      countListBytes(member.state.store.memory, response.length);
+    if (length < smallReadBytes) countListBytes(member.state.store.memory, length, length, length);
     call.respond([response]);
   };
   const fail = (error: unknown): void => call.fail(toStatus(error));
