@@ -96,8 +96,10 @@ async function verify(raw: string, aggregated: string, from: number): Promise<vo
   const expressions = join(directory, "shop.json");
   const panels = [{ title: "Open carts", targets: [{ expr: panel }] }];
   await writeFile(expressions, JSON.stringify({ title: "Shop", panels }));
+  const file = join(directory, "carts.yaml");
+  await writeFile(file, cartsRule);
   const path = fileURLToPath(new URL("../packages/ctl/bin/quoratectl.js", import.meta.url));
-  const flags = { raw, aggregated, expressions, from, delay: "3s", "scrape-interval": "1s" };
+  const flags = { raw, aggregated, file, expressions, from, delay: "3s", "scrape-interval": "1s" };
   const words = [
     "rules",
     "verify",
