@@ -25,6 +25,11 @@ const quoratectl = join(import.meta.dirname, "../../node_modules/.bin/quoratectl
 const intervalMillis = 5_000;
 const outageMillis = 60_000;
 const timeoutMillis = 180_000;
+/**
+ * A scrape that is missed at the end of a window counts in the next one. `rate(…[1m])` then shows
+ * 90 and 110 for 100, as it does with vmagent's own aggregation.
+ */
+const tolerance = "10%";
 
 /** The job `shop` is aggregated, and `mail` passes through. */
 const pods = ["shop", "shop", "mail", "mail"].map((job, at) => ({ job, instance: `pod-${at}` }));
@@ -118,6 +123,19 @@ async function servePods(t: TestContext, port: number): Promise<object> {
   };
 }
 
+/** How fast the shop's total and its companions have grown together since a time. */
+async function meanRateOf(receiver: Prometheus, fromMillis: number): Promise<number> {
+  const all = [...(await receiver.samples('requests_total{job="shop"}')).values()];
+  const times = all.flatMap((samples) => [...samples.keys()]).filter((at) => at >= fromMillis);
+  let increase = 0;
+  for (const samples of all) {
+    const values = [...samples].filter(([at]) => at >= fromMillis).map(([, value]) => value);
+    for (const [at, value] of values.entries())
+      increase += Math.max(0, value - (values[at - 1] ?? value));
+  }
+  return (1_000 * increase) / (Math.max(...times) - Math.min(...times));
+}
+
 async function play(t: TestContext, start: Start): Promise<void> {
   const directory = await mkdtemp(join(tmpdir(), "quorate-senders-"));
   t.after(() => rm(directory, { recursive: true, force: true }));
@@ -161,7 +179,7 @@ async function play(t: TestContext, start: Start): Promise<void> {
     const words = [
       ...[quoratectl, "rules", "verify", `--raw=${raw.url}`, `--aggregated=${receiver.url}`],
       ...[`--expressions=${expressions}`, `--from=${fromMillis}`, `--to=${toMillis}`],
-      ...["--delay=15s", "--scrape-interval=5s"],
+      ...["--delay=15s", "--scrape-interval=5s", `--tolerance=${tolerance}`],
     ];
     const { code, stdout, stderr } = await ChildProgram.run(process.execPath, words, {
       timeoutMillis,
@@ -189,6 +207,8 @@ async function play(t: TestContext, start: Start): Promise<void> {
   await pause(outageMillis);
   await network.listen();
   await verifyAfter("an outage");
+  const rate = await meanRateOf(receiver, fromMillis);
+  assert.ok(Math.abs(rate - 100) <= 2, `the total and its companions grew by ${rate} a second`);
   for (const [series, samples] of await receiver.samples('connections{job="mail"}')) {
     const times = [...samples.keys()]
       .map((at) => at - cutMillis)
