@@ -176,6 +176,39 @@ test("leases wait for a saturated leader, as long as a renewal could be on its w
   }
 });
 
+test("a follower sheds its connections once when it is too late for any request, unless its leader is saturated too", async () => {
+  for (const [leaderSeconds, lates, expected] of [
+    [0, Array<number>(20).fill(2_000), ""],
+    [0, Array<number>(20).fill(8_000), "3"],
+    [0, [2_000, 2_000, 8_000, ...Array<number>(12).fill(0), 2_000, 2_000, 8_000], "3, 18"],
+    [0, [8_000, 0, 8_000, 0, 8_000, 0, 8_000, 0], "7"],
+    [5, [8_000, 8_000, 8_000, 8_000], ""],
+    [0, [60_000, 0, 0, 0], ""],
+    [0, [900, 900, 900, 900], ""],
+  ] as const) {
+    let nowMillis = 0;
+    let ticks = 0;
+    const events: string[] = [];
+    const ignore = () => undefined;
+    const saturation = new Saturation(
+      {
+        clock: { monotonicMillis: () => nowMillis },
+        timing: { electionTicks: 10, tickMillis: 100, requestTimeoutMillis: 7_000 },
+        remoteLeader: () => toMemberId(1n),
+        logger: { warn: ignore, info: ignore },
+      } as never,
+      { ask: () => Promise.resolve({ kind: "ok", payload: encodeSeconds([leaderSeconds]) }) },
+      { applyMillis: () => 0, renewalMillis: () => 0 },
+    );
+    saturation.shedConnections = () => void events.push(String(ticks));
+    for (const lateMillis of [0, ...lates]) {
+      saturation.tick((nowMillis += 100 + lateMillis));
+      ticks += await Promise.resolve(1);
+    }
+    assert.equal(events.join(", "), expected);
+  }
+});
+
 test("a saturated follower delays only the leases that may be renewed through it", () => {
   const { lessor, expiries, grant, saturation, run } = createLessor();
   const slow = toMemberId(2n);

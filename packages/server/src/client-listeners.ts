@@ -84,6 +84,7 @@ export async function openClientListeners(
   reportOverload(runtime.metrics, context);
   const onRefused = createRefusalListener(runtime);
   const { certificates, maxConnections } = runtime;
+  member.saturation.shedConnections = () => held.shed();
   if (member.hasJoined) held.open();
   else void member.joined.then(() => held.open());
   const listen = (

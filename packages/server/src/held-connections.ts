@@ -17,6 +17,7 @@ export class HeldConnections implements Pick<RpcServer, "accept"> {
   readonly #rpc: Pick<RpcServer, "accept">;
   readonly #timers: Timers;
   readonly #held = new Map<Duplex, Timer>();
+  readonly #served = new Set<Duplex>();
   #isOpen = false;
 
   constructor(rpc: Pick<RpcServer, "accept">, timers: Timers) {
@@ -26,7 +27,7 @@ export class HeldConnections implements Pick<RpcServer, "accept"> {
 
   /** Passes a connection to the RPC server, now or after {@link HeldConnections.open}. */
   accept(socket: Duplex): void {
-    if (this.#isOpen) return this.#rpc.accept(socket);
+    if (this.#isOpen) return this.#serve(socket);
     const timer = this.#timers.setTimer(waitMillis, () => socket.destroy());
     this.#held.set(socket, timer);
     socket.once("close", () => {
@@ -40,8 +41,19 @@ export class HeldConnections implements Pick<RpcServer, "accept"> {
     this.#isOpen = true;
     for (const [socket, timer] of this.#held) {
       timer.cancel();
-      if (!socket.destroyed) this.#rpc.accept(socket);
+      if (!socket.destroyed) this.#serve(socket);
     }
     this.#held.clear();
+  }
+
+  /** Closes the served connections, so that clients who know other members move to them. */
+  shed(): void {
+    for (const socket of this.#served) socket.destroy();
+  }
+
+  #serve(socket: Duplex): void {
+    this.#served.add(socket);
+    socket.once("close", () => this.#served.delete(socket));
+    this.#rpc.accept(socket);
   }
 }

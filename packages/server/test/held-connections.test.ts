@@ -22,4 +22,7 @@ test("HeldConnections serves no connection before it opens, and drops those that
   scheduler.advance(60_000);
   assert.deepEqual(served, [patient, late]);
   assert.equal(patient.destroyed, false, "nobody waits any more");
+  held.shed();
+  held.accept(new PassThrough());
+  assert.deepEqual([patient.destroyed, late.destroyed, served.length], [true, true, 3]);
 });

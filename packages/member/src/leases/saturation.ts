@@ -12,8 +12,12 @@
  * A lease waits for a saturated member only as long as a renewal could be on its way, going by the
  * longest recent delay. A member that is dead reports nothing, so the leases of a zone that dies
  * expire on time.
+ *
+ * etcd's clients keep their streams at a member until it is gone. So a follower that is too late to
+ * serve any request in time, while its leader is healthy, *sheds* its connections, once. It does
+ * not do so sooner, because the handshakes of those who know no other member make it slower still.
  */
-import type { MemberId } from "@quorate/raft";
+import type { MemberId, SoftState } from "@quorate/raft";
 import { LeaderRequestKind, type LeaderRequests } from "../leader-requests.ts";
 import type { MemberContext } from "../member-context.ts";
 import type { MemberPart } from "../member-part.ts";
@@ -44,6 +48,11 @@ const maxCatchUpMillis = 10_000;
  * The minimum time between two reports to the leader, unless the last report is about to expire.
  */
 const reportMillis = 1_000;
+/**
+ * A member may shed its connections after this many ticks that are late by an election timeout, and
+ * by a second.
+ */
+const sheddingTicks = 3;
 /** The timeout of a report. It is long because the leader may be saturated too. */
 const responseMillis = 60_000;
 
@@ -51,6 +60,8 @@ const responseMillis = 60_000;
 export class Saturation implements MemberPart {
   /** How far behind the event loop, or the applying of entries, was at the last tick. */
   busyMillis = 0;
+  /** Closes the connections of the member's clients. */
+  shedConnections: () => void = () => undefined;
   readonly #dependencies: Dependencies;
   readonly #requests: Pick<LeaderRequests, "ask">;
   readonly #backlogs: Backlogs;
@@ -68,6 +79,10 @@ export class Saturation implements MemberPart {
   /** The end of the saturation, as last reported to the leader. */
   #reportedMillis = -Infinity;
   #isLogged = false;
+  /** Rises with each very late tick, and falls by a quarter with each that is on time. */
+  #lateTicks = 0;
+  #isLeaderWell = false;
+  #hasShed = false;
 
   constructor(
     dependencies: Dependencies,
@@ -154,6 +169,7 @@ export class Saturation implements MemberPart {
     this.busyMillis = Math.max(this.#lateMillis(nowMillis), this.#backlogs.applyMillis(nowMillis));
     this.note(this.#backlogs.renewalMillis(nowMillis));
     this.look(nowMillis);
+    this.#judgeTick(this.#lateMillis(nowMillis));
     this.#earlierMillis = this.#notedMillis;
     this.#notedMillis = 0;
     this.#tickedMillis = nowMillis;
@@ -161,11 +177,12 @@ export class Saturation implements MemberPart {
     this.#log(nowMillis);
   }
 
-  handleLeader(): void {
+  handleLeader({ role }: SoftState): void {
     this.#reportedMillis = -Infinity;
+    if (role === "leader") this.#isLeaderWell = false;
   }
 
-  /** Records a follower's report. */
+  /** Records a follower's report, and responds with how long this member has been saturated. */
   respond(from: MemberId, payload: Uint8Array): Uint8Array {
     // 0.4.0 does not report its delay.
     const [seconds = 0, delaySeconds = seconds] = decodeSeconds(payload);
@@ -174,7 +191,26 @@ export class Saturation implements MemberPart {
     const leftMillis = Math.min(1_000 * (seconds + 2 * delaySeconds), maxCatchUpMillis);
     const untilMillis = this.#dependencies.clock.monotonicMillis() + leftMillis;
     this.#peers.set(from, { untilMillis, delayMillis: 1_000 * delaySeconds });
-    return new Uint8Array(0);
+    return encodeSeconds([this.lastingMillis / 1_000]);
+  }
+
+  #judgeTick(lateMillis: number): void {
+    const { timing, logger } = this.#dependencies;
+    const timeoutMillis = timing.electionTicks * timing.tickMillis;
+    if (lateMillis >= Math.max(timeoutMillis, 1_000))
+      this.#lateTicks = Math.min(this.#lateTicks + 1, 2 * sheddingTicks);
+    else if (lateMillis < timeoutMillis / 4 && this.#lateTicks > 0) this.#lateTicks -= 0.25;
+    if (this.#lateTicks === 0) {
+      this.#isLeaderWell = false;
+      this.#hasShed = false;
+    }
+    if (this.#hasShed || !this.#isLeaderWell || this.#lateTicks < sheddingTicks) return;
+    if (this.#own.delayMillis < timing.requestTimeoutMillis) return;
+    this.#hasShed = true;
+    logger.warn(
+      "this member is far slower than its leader, so it closes the connections of its clients once",
+    );
+    this.shedConnections();
   }
 
   get #own(): Slowness {
@@ -195,7 +231,11 @@ export class Saturation implements MemberPart {
     this.#reportedMillis = this.#untilMillis;
     const { untilMillis, delayMillis } = this.#own;
     const payload = encodeSeconds([(untilMillis - nowMillis) / 1_000, delayMillis / 1_000]);
-    void this.#requests.ask(leader, LeaderRequestKind.saturation, payload, responseMillis);
+    void this.#requests
+      .ask(leader, LeaderRequestKind.saturation, payload, responseMillis)
+      .then((response) => {
+        if (response.kind === "ok") this.#isLeaderWell = decodeSeconds(response.payload)[0] === 0;
+      });
   }
 
   #log(nowMillis: number): void {
