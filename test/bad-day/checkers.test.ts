@@ -1,7 +1,4 @@
-/**
- * The checkers of the scenarios `disasters` and `patroni` accept right records, and reject made-up
- * wrong ones.
- */
+/** The checkers of the bad day accept right records, and reject made-up wrong ones. */
 import assert from "node:assert/strict";
 import { devNull } from "node:os";
 import { test } from "node:test";
@@ -9,6 +6,7 @@ import { History } from "./history.ts";
 import { addressOf, hostsOf } from "./hosts.ts";
 import { Journal } from "./journal.ts";
 import { consulLock } from "./witnesses/consul-lock.ts";
+import { doctor } from "./witnesses/doctor.ts";
 import { ledger } from "./witnesses/ledger.ts";
 import { lock } from "./witnesses/owners.ts";
 import { patroni } from "./witnesses/patroni.ts";
@@ -44,6 +42,19 @@ test("rights rejects a forbidden request that is granted, and requests that do n
   assert.match(await attempts(false, "failed", "failed"), /was not denied for 30/);
   assert.match(await attempts(true, "denied", "denied"), /was not granted for 30/);
   assert.match(await attempts(true), /nobody tried h1/);
+});
+
+test("doctor rejects a finding before the first trouble, but not while that is being caused", async () => {
+  const findAt = (at: number): Promise<string> => {
+    const examination = { source: "doctor", kind: "finds" };
+    return judge(doctor, [
+      { ...examination, call: 1_000, at: 1_000, findings: [] },
+      { source: "rig", kind: "begins", at: 3_000 },
+      { ...examination, call: at, at, findings: ["quota-near:"] },
+    ]);
+  };
+  assert.match(await findAt(2_000), /before any trouble it finds quota-near/);
+  assert.equal(await findAt(4_000), "");
 });
 
 test("ledger rejects any other loss than the one that recover has said", async () => {

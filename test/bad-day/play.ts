@@ -61,6 +61,7 @@ async function play(step: Step): Promise<void> {
   await Promise.all(
     Object.entries(step).map(async ([name, episode]) => {
       journal.announce(operator, `${name}: ${episode.says}`);
+      journal.note(operator, "begins", { says: name });
       await episode.play(day);
       journal.note(operator, "ends", { says: name });
     }),

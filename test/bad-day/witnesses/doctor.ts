@@ -39,8 +39,8 @@ export function names({ findings }: Examination, { code, mentions }: Symptom): b
 export const doctor: Witness = {
   start: (day, source) => void examine(day, source, 1_000),
   check({ journal }) {
-    const troubles = journal.of<Symptom>("rig", "lasts");
-    const calm = examinationsAfter(journal, 0).findLast(({ at }) => at < (troubles[0]?.at ?? 0));
+    const [firstTrouble] = journal.of("rig", "begins");
+    const calm = examinationsAfter(journal, 0).findLast(({ at }) => at < (firstTrouble?.at ?? 0));
     const needless = calm?.findings.filter((text) => !tolerated.test(text)) ?? ["nothing in time"];
     const wrong = needless.map((text) => ({
       at: calm?.at ?? 0,
