@@ -252,3 +252,13 @@ test("rules verify counts no metric as gone if the server hides its latest sampl
   );
   assert.match(stdout, / a: 2 series become 1/);
 });
+
+test("rules verify takes no metric for gone that the server hid only from its first query", async () => {
+  let asked = 0;
+  const { code, stdout } = await verify(["a"], (query, isRaw) => {
+    const isHidden = query === "silent a" && !isRaw && (asked += 1) === 1;
+    return isHidden ? silent : { value: 1 };
+  });
+  assert.match(stdout, / a: 2 series become 1/);
+  assert.equal(code, 0);
+});

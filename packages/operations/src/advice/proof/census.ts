@@ -95,10 +95,15 @@ async function stoppedOf(
   range: Allowance,
 ): Promise<ReadonlySet<string>> {
   const { endMillis, delayMillis } = range;
-  const arriving = await sampledOf(servers.aggregated, names, range, endMillis, 2 * delayMillis);
-  // VictoriaMetrics shows nothing at all for the last 30 seconds.
-  if (arriving.size === 0) return arriving;
-  const silent = names.filter((name) => !arriving.has(name));
+  const silentOf = async (some: readonly string[]): Promise<readonly string[]> => {
+    const arriving = await sampledOf(servers.aggregated, some, range, endMillis, 2 * delayMillis);
+    return some.filter((name) => !arriving.has(name));
+  };
+  // VictoriaMetrics shows nothing at all for the last 30 seconds, and those may pass between two
+  // queries. So silence counts only in a query that is sent after some metric has shown.
+  const suspects = await silentOf(names);
+  if (suspects.length === names.length) return new Set();
+  const silent = await silentOf(suspects);
   return await sampledOf(servers.raw, silent, range, endMillis - delayMillis, delayMillis);
 }
 
