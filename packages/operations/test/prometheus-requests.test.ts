@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -6,6 +7,8 @@ import { test, type TestContext } from "node:test";
 import { gzipSync } from "node:zlib";
 import type { PlacedExpression } from "@quorate/rule-tools";
 import { parseSelector, prometheusMetric } from "@quorate/rules";
+import { partsOf } from "../src/series/metric-parts.ts";
+import { selectorOfName } from "../src/series/prometheus-forms.ts";
 import { loadedRules } from "../src/advice/loaded-rules.ts";
 import { findReaders, suggest } from "../src/advice/suggest.ts";
 import { request } from "../src/io/index.ts";
@@ -140,6 +143,23 @@ test("a large metric is read in parts that have each series once", async (contex
   assert.equal((await found.cadencesOf(["x"])).size, 1);
   assert.ok(Math.max(...selected) <= 5_000, `a query selects ${Math.max(...selected)} series`);
   assert.ok(asked.every(({ href }) => href.length < 4_000));
+});
+
+test("long values with ids take few parts, and a value that begins others is in just one", async () => {
+  const ids = Array.from({ length: 30_000 }, (_, at) =>
+    createHash("md5").update(`${at}`).digest("hex"),
+  );
+  const paths = ["/", "/😀", "/😀/", "/😀/a\nb", ...ids.map((id) => `/😀/${id}/orders`)];
+  const parts = await partsOf(paths.length, async (path) => (path === "labels" ? ["path"] : paths));
+  assert.ok(parts.length <= 12, `${parts.length} parts`);
+  const selectors = parts.map((part) => parseSelector(selectorOfName("x", part)));
+  for (const value of paths.slice(0, 500)) {
+    const metric = prometheusMetric([
+      { name: "__name__", value: "x" },
+      { name: "path", value },
+    ]);
+    assert.equal(selectors.filter((each) => each.matches(metric)).length, 1, value);
+  }
 });
 
 for (const [name, status, listing] of [

@@ -3,6 +3,7 @@
  * memory, at about 3 KiB a series, so a single query for such a metric would endanger it.
  */
 import { codeOf, toFields } from "@quorate/platform";
+import { literalPattern } from "@quorate/rule-tools/internal";
 import type { LabelMatcher } from "@quorate/rules";
 import { listOf } from "./prometheus-forms.ts";
 
@@ -46,23 +47,58 @@ export async function partsOf(count: number, list: List): Promise<readonly Part[
   if (values.length < 2) return [[]];
   const valuesOfPart = Math.ceil((values.length * seriesOfPart) / count);
   const groups: string[][] = [];
-  let bytes = 0;
-  for (const value of values) {
-    const pattern = value.replace(/[\\.+*?()|[\]{}^$]/g, "\\$&");
-    const size = new URLSearchParams({ "": JSON.stringify(pattern) }).toString().length;
+  const used = { bytes: 0, values: 0 };
+  for (const { pattern, matchCount } of patternsOf([...new Set(values)], valuesOfPart)) {
+    const bytes = new URLSearchParams({ "": JSON.stringify(pattern) }).toString().length;
     const last = groups.at(-1);
-    bytes += size;
-    if (last !== undefined && last.length < valuesOfPart && bytes <= patternBytesMax)
+    used.bytes += bytes;
+    used.values += matchCount;
+    if (last !== undefined && used.values <= valuesOfPart && used.bytes <= patternBytesMax)
       last.push(pattern);
     else {
       groups.push([pattern]);
-      bytes = size;
+      used.bytes = bytes;
+      used.values = matchCount;
     }
   }
   return [
     ...groups.map((group): Part => [{ label, operator: "=~", value: group.join("|") }]),
     [{ label, operator: "=", value: "" }],
   ];
+}
+
+/**
+ * Patterns that together match each of some values once. One pattern stands for all values that
+ * begin alike, since a URL has room for only a few dozen paths with ids.
+ *
+ * @param matchCountMax - The most values for one pattern.
+ */
+function* patternsOf(
+  all: readonly string[],
+  matchCountMax: number,
+): Generator<{ readonly pattern: string; readonly matchCount: number }> {
+  const pending = [...byLongerPrefix(all, "")];
+  for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
+    const [prefix, values] = next;
+    const [first = ""] = values;
+    if (values.length === 1) yield { pattern: literalPattern(first), matchCount: 1 };
+    else if (values.length <= matchCountMax)
+      yield { pattern: `${literalPattern(prefix)}(?s:.*)`, matchCount: values.length };
+    else for (const branch of byLongerPrefix(values, prefix)) pending.push(branch);
+  }
+}
+
+/** Groups distinct values by their prefix and one more character. The prefix itself stays alone. */
+function byLongerPrefix(values: readonly string[], prefix: string): ReadonlyMap<string, string[]> {
+  const groups = new Map<string, string[]>();
+  for (const value of values) {
+    const [character = ""] = value.slice(prefix.length);
+    const longer = prefix + character;
+    const group = groups.get(longer);
+    if (group === undefined) groups.set(longer, [value]);
+    else group.push(value);
+  }
+  return groups;
 }
 
 interface LabelValues {
