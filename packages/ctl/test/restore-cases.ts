@@ -129,14 +129,15 @@ export function testLosses(client: Client, { run, ok }: AtStore, directory: stri
     await restore(numbers(20, 40));
   });
 
-  test("a guess that leaves more keys out than it brings back is no success, and names the way on", async () => {
-    const { key, deleteEach, deleteRange, restore, orders } = await openQueue("backup");
-    await deleteRange(30, 40);
-    await deleteEach(0, 30);
-    const notes = await restore(numbers(30, 40), "--yes", 1);
-    await ok(`restore ${key(0).slice(0, -2)} ${/use (--rev \d+)/.exec(notes)?.[1]} --yes`);
-    assert.deepEqual(await orders(), numbers(0, 40));
-  });
+  for (const kind of ["rev", "backup"] as const)
+    test(`${kind}: leaving more keys out than come back is no success, and names the way on`, async () => {
+      const { key, deleteEach, deleteRange, restore, orders } = await openQueue(kind);
+      await deleteRange(30, 40);
+      await deleteEach(0, 30);
+      const notes = await restore(numbers(30, 40), "--yes", 1);
+      await ok(`restore ${key(0).slice(0, -2)} ${/use (--rev \d+)/.exec(notes)?.[1]} --yes`);
+      assert.deepEqual(await orders(), numbers(0, 40));
+    });
 
   test("a single key is restored once", async () => {
     const { deleteEach, restore } = await openQueue();

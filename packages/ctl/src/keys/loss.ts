@@ -30,7 +30,7 @@ export class Loss {
   /**
    * Where a deletion begins that may be the real loss, although the review has left it in place:
    * the last mass deletion if nothing comes back, or else the first of many small ones that
-   * outweigh a guess.
+   * outweigh what a first restore brings back.
    */
   missedRevision: number | undefined;
   readonly #context: Context;
@@ -79,7 +79,7 @@ export class Loss {
     const leftCount = spared.filter(({ revision = 0 }) => !settled.has(revision + 1)).length;
     if (lost.length === 0 && large.length > 0)
       this.missedRevision = large.reduce((last, each) => Math.max(last, each));
-    else if (this.#isGuess(revisions) && this.#outweighs(leftCount, lost.length))
+    else if (this.#history.firstRestore === Infinity && this.#outweighs(leftCount, lost.length))
       this.missedRevision = doubtful.reduce((first, each) => Math.min(first, each));
     const lines = [
       ...describeLoss(lost, revisions),
@@ -102,12 +102,6 @@ export class Loss {
       const last = this.#deletionsOf(key).at(-1);
       return last !== unknownRevision && last !== before[at];
     });
-  }
-
-  /** Whether neither the user's revision nor an earlier restore shows where the loss lies. */
-  #isGuess(undone: readonly number[]): boolean {
-    const isNamed = this.#isRevisionGiven && undone[0] === this.#source.revision + 1;
-    return !isNamed && this.#history.firstRestore === Infinity;
   }
 
   #outweighs(leftCount: number, lostCount: number): boolean {
