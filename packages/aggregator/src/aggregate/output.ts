@@ -561,7 +561,8 @@ export class Output {
     if (this.#sent !== undefined) this.#takeInSent(this.#sent, window, startMillis);
     const isLate = window !== undefined && hasGaps(window);
     if (isLate && !this.#writeCompanion(window, results)) countAtOnce(window);
-    const resumes = isLate && this.#resultMillis > -Infinity && this.hasTotals;
+    const endsGap = isLate || window?.endsGap === true;
+    const resumes = endsGap && this.#resultMillis > -Infinity && this.hasTotals;
     noteMixedBuckets(window, results);
     const isFlat = this.#isFlat(window, endMillis, results);
     this.#finishAll(window, { startMillis, endMillis, resumes, isFlat }, results);

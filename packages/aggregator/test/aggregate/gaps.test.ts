@@ -44,9 +44,16 @@ test("without a companion, the increase of a gap or a backlog counts at once, ho
 });
 
 test("if all pods were away, their increase goes into the hole", () => {
-  const it = begun("a");
-  it.add([['x_total{pod="a"}', 45, "stale"], ...scrapes("a", 105, 135)]);
-  assert.deepEqual(it.close(140), totals({ 60: "stale", 120: 110, 140: 130 }));
+  const variants = ["", "maxSeries: 5", "replicaLabel: r", "maxSeries: 5, replicaLabel: r"];
+  for (const options of variants) {
+    const it = new Harness(
+      `rules: [{ match: x_total, without: [pod], interval: 20s, ${options} }]`,
+    );
+    it.add(scrapes("a", 5, 35));
+    it.close(40);
+    it.add([['x_total{pod="a"}', 45, "stale"], ...scrapes("a", 105, 135)]);
+    assert.deepEqual(it.close(140), totals({ 60: "stale", 120: 110, 140: 130 }), options);
+  }
 });
 
 test("a total that has waited in vain for its scraper does not claim that nothing happened", () => {

@@ -1,7 +1,7 @@
 import { type CapFeed, nameOfKey, overflowKeyOf, type Plan } from "@quorate/planner";
 import { familyKeyOf, familyNameOf } from "@quorate/planner/internal";
 import type { SeriesKey } from "@quorate/samples";
-import { isInGap } from "../gaps.ts";
+import { hasGaps, isInGap } from "../gaps.ts";
 import type { Accumulator, Window } from "../kinds/accumulator.ts";
 import type { FeedContext, Feeder } from "./feeder.ts";
 
@@ -51,6 +51,7 @@ export class CapFeeder implements Feeder {
     const target = context.target(this.isAdmitted ? undefined : overflowKeyOf(key, this.feed));
     target.liveSeries += window.liveSeries;
     if (hasGap) target.isInGap = true;
+    if (hasGaps(window)) target.endsGap = true;
     if (typeof result === "number") target.accumulator.add(result, 1, 0, endMillis);
     else if (result !== undefined) target.accumulator.addHistogram?.(result, key);
   }

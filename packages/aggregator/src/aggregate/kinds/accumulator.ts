@@ -79,6 +79,8 @@ export interface Window {
   fedKey?: SeriesKey;
   /** Whether the window is known to end within a gap of its inputs. */
   isInGap?: boolean;
+  /** Whether a cap has passed on an increase that began before the window. */
+  endsGap?: boolean;
   /** How many of its live series are silent. Set only under a cap, while the window is closed. */
   silentSeries?: number;
 }
