@@ -10,6 +10,7 @@ import type { SeriesTable } from "./series/series-table.ts";
 /** The limits of one process. */
 export interface Room {
   readonly memoryBytes: number;
+  /** The limit on V8's objects that last. */
   readonly heapBytes: number;
 }
 
@@ -23,8 +24,8 @@ export interface Held {
 
 /** The program, and its requests and garbage under load. Measured by test/bench/aggregator. */
 const baseBytes = 200 * 2 ** 20;
-/** The part of that on V8's heap, with the space for new objects. */
-const heapBaseBytes = 100 * 2 ** 20;
+/** The part of that on V8's heap, without the space for new objects. */
+const heapBaseBytes = 50 * 2 ** 20;
 /** The peak cost of an input series, which lies outside of V8's heap. */
 const inputBytes = 180;
 /** The peak cost of an output series, which lies on V8's heap. */
@@ -37,8 +38,19 @@ const typical: Held = { series: 1_000, outputs: 20, indexFullness: (1_000 * 48) 
 export function roomOfProcess(workers: number = 1): Room {
   return {
     memoryBytes: memoryLimitBytes() / workers,
-    heapBytes: getHeapStatistics().heap_size_limit,
+    heapBytes: heapBytesOf([process.env["NODE_OPTIONS"], ...process.execArgv].join(" ")),
   };
+}
+
+/**
+ * V8 tells only one limit for all objects. By default new objects have a twentieth of it at most,
+ * but their space does not shrink with `--max-old-space-size`: in Node 24 it stays at 192 MiB.
+ *
+ * @param options - Node's flags, of which the last counts.
+ */
+export function heapBytesOf(options: string): number {
+  const given = [...options.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1];
+  return Number(given) * 2 ** 20 || getHeapStatistics().heap_size_limit;
 }
 
 /** The lowest limit on input series, if further ones are like those that the instance holds. */

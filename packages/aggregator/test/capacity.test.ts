@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { capacityOf, countEnded, roomOfProcess } from "../src/capacity.ts";
+import { getHeapStatistics } from "node:v8";
+import { capacityOf, countEnded, heapBytesOf, roomOfProcess } from "../src/capacity.ts";
 import { Harness } from "./aggregate/harness.ts";
 
 const roomOf = (memoryMebibytes: number, heapMebibytes = 4_096) => ({
@@ -31,7 +32,15 @@ test("a small container still has room for a few series", () => {
 
 test("a small heap has room for what was seen to fit", () => {
   // With --max-old-space-size=128, an instance held 20,000 such series in 66 MB.
-  assert.ok(capacityOf(2e6, roomOf(8_192, 176), oneToOne).series > 20_000);
+  assert.ok(capacityOf(2e6, roomOf(8_192, 128), oneToOne).series > 20_000);
+});
+
+test("a heap that a flag limits has no room for what was seen to end an instance", () => {
+  const heapBytes = heapBytesOf("--max-old-space-size=4096 --expose-gc --max_old_space_size=256");
+  const fiveToOne = { ...oneToOne, outputs: 10_000 };
+  // An instance on Node 24 ran out of heap at 560,000 such series.
+  assert.ok(capacityOf(2e6, { ...roomOf(8_192), heapBytes }, fiveToOne).series < 560_000);
+  assert.equal(heapBytesOf(""), getHeapStatistics().heap_size_limit);
 });
 
 test("the series that have ended are estimated from a sample", () => {
