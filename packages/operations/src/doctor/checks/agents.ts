@@ -68,7 +68,7 @@ const kinds: Readonly<Record<AgentProblemCode, Kind>> = {
     summary: "Agents cannot listen on their --metrics-address, so Prometheus cannot scrape them.",
     steps: [
       step(
-        "Give them a free port on an address of their own host, such as 0.0.0.0:8505, and restart them. With init, set metrics-address in the agent's settings.",
+        "If another program has the port, stop that: the agents keep trying. Otherwise give them a free port on an address of their own host, such as 0.0.0.0:8505, and restart them. With init, set metrics-address in the agent's settings.",
       ),
     ],
   },
