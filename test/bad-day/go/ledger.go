@@ -16,7 +16,9 @@ func keepLedger(args []string) {
 	for number := 0; ; number++ {
 		entry := fields{"number": number, "call": now()}
 		record("entry", entry, put(client, fmt.Sprint(prefix, number), "", entry))
-		if number%8 == 7 {
+		// The client asks the members in turn. With eight calls in a round, the lists meet each of
+		// three or five members, and not always the same one.
+		if number%7 == 6 {
 			audit := fields{"call": now()}
 			got, err := call(func(ctx context.Context) (*clientv3.GetResponse, error) {
 				return client.Get(ctx, prefix, clientv3.WithPrefix())

@@ -8,7 +8,7 @@ import { goProgram } from "../prepare.ts";
 import { runClient, type Witness } from "./witness.ts";
 
 const host = "h2";
-/** Eight writes lie between two lists, and each may wait for a member that is cut off. */
+/** Seven writes lie between two lists, and each may wait for a member that is cut off. */
 const silenceMaxMillis = 35_000;
 
 export const ledger: Witness = {
