@@ -309,6 +309,28 @@ describe("the rules", () => {
         "a gap that is filled before it ends": [300, false],
       },
     );
+    // Only an earlier incident shows the rate that the pods have in the gap.
+    const earlier = matrixOf(except(steady, 0, 20, () => 300));
+    check<readonly [value: number, hasIncident: boolean]>(
+      ([value, hasIncident]) => {
+        const results = matrixOf(
+          except(
+            except(steady, 0, 20, () => 300),
+            200,
+            200,
+            () => value,
+          ),
+        );
+        const gap = { beginMillis: 190_000, endMillis: 260_000, lower: 0, upper: 1.1, isGap: true };
+        return judgeRate(ruleOf("job:requests:rate"), [earlier, results], times, {
+          ...terms,
+          excuses: [{ ...gap, hasIncident }],
+          isHindsight: true,
+        });
+      },
+      { "a hidden incident at its true rate": [300, true] },
+      { "a hidden incident that counts twice": [600, true], "an invented incident": [300, false] },
+    );
   });
 
   describe("judgeAlert", () => {

@@ -196,6 +196,7 @@ export class Judge implements AsyncDisposable {
           lower: 1 - count / podCount,
           upper: 1.1,
           isGap: true,
+          hasIncident: this.fleet.hadIncident(beginMillis, Date.now()),
         });
         this.#excuses.push({
           beginMillis: Date.now(),

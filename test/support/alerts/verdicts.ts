@@ -32,6 +32,11 @@ export interface Excuse extends Span {
    * afterwards.
    */
   readonly isGap?: boolean;
+  /**
+   * Whether the pods had an incident in that gap. The raw data may then show its full rate only in
+   * another incident, since a further gap can last until it ends.
+   */
+  readonly hasIncident?: boolean;
 }
 
 export interface Terms {
@@ -174,9 +179,10 @@ export function judgeRate(
       const since = Math.min(at - rangeMillis, ...own.map(({ beginMillis }) => beginMillis));
       const gaps = own.filter(({ isGap }) => isGap === true && isHindsight === true);
       const until = Math.max(at + rangeMillis, ...gaps.map(({ endMillis }) => endMillis));
+      const isHidden = gaps.some(({ hasIncident }) => hasIncident === true);
       return [
         expected.has(at) ? lower * Math.min(...near(at, at)) : 0,
-        upper * Math.max(0, ...near(since, until)),
+        upper * Math.max(0, ...(isHidden ? expected.values() : near(since, until))),
       ];
     };
     const valueAt = (at: number): number => results.get(labels)?.get(at) ?? 0;
