@@ -34,22 +34,24 @@ const outputBytes = 2_000;
 /** The series that stand in for an instance's own until it has as many: 12 labels each. */
 const typical: Held = { series: 1_000, outputs: 20, indexFullness: (1_000 * 48) / 2 ** 30 };
 
-/** The limits of this process, as one of `workers` that share the container or machine. */
-export function roomOfProcess(workers: number = 1): Room {
+/**
+ * The limits of this process, as one of `workers` that share the container or machine.
+ *
+ * @param nodeFlags - Those that Node was started with, of which the last counts.
+ */
+export function roomOfProcess(workers: number = 1, nodeFlags: string = ""): Room {
   return {
     memoryBytes: memoryLimitBytes() / workers,
-    heapBytes: heapBytesOf([process.env["NODE_OPTIONS"], ...process.execArgv].join(" ")),
+    heapBytes: heapBytesOf(nodeFlags),
   };
 }
 
 /**
  * V8 tells only one limit for all objects. By default new objects have a twentieth of it at most,
  * but their space does not shrink with `--max-old-space-size`: in Node 24 it stays at 192 MiB.
- *
- * @param options - Node's flags, of which the last counts.
  */
-export function heapBytesOf(options: string): number {
-  const given = [...options.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1];
+function heapBytesOf(nodeFlags: string): number {
+  const given = [...nodeFlags.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1];
   return Number(given) * 2 ** 20 || getHeapStatistics().heap_size_limit;
 }
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { getHeapStatistics } from "node:v8";
-import { capacityOf, countEnded, heapBytesOf, roomOfProcess } from "../src/capacity.ts";
+import { capacityOf, countEnded, roomOfProcess } from "../src/capacity.ts";
 import { Harness } from "./aggregate/harness.ts";
 
 const roomOf = (memoryMebibytes: number, heapMebibytes = 4_096) => ({
@@ -36,11 +36,12 @@ test("a small heap has room for what was seen to fit", () => {
 });
 
 test("a heap that a flag limits has no room for what was seen to end an instance", () => {
-  const heapBytes = heapBytesOf("--max-old-space-size=4096 --expose-gc --max_old_space_size=256");
+  const flags = "--max-old-space-size=4096 --expose-gc --max_old_space_size=256";
+  const { heapBytes } = roomOfProcess(1, flags);
   const fiveToOne = { ...oneToOne, outputs: 10_000 };
   // An instance on Node 24 ran out of heap at 560,000 such series.
   assert.ok(capacityOf(2e6, { ...roomOf(8_192), heapBytes }, fiveToOne).series < 560_000);
-  assert.equal(heapBytesOf(""), getHeapStatistics().heap_size_limit);
+  assert.equal(roomOfProcess().heapBytes, getHeapStatistics().heap_size_limit);
 });
 
 test("the series that have ended are estimated from a sample", () => {
