@@ -47,8 +47,8 @@ export function roomOfProcess(workers: number = 1, nodeFlags: string = ""): Room
 }
 
 /**
- * V8 tells only one limit for all objects. By default new objects have a twentieth of it at most,
- * but their space does not shrink with `--max-old-space-size`: in Node 24 it stays at 192 MiB.
+ * V8 reports one limit for all objects. By default new objects have a small share of it, but their
+ * space does not shrink with `--max-old-space-size`: Node 24 adds 192 MiB to a limit of 256 MiB.
  */
 function heapBytesOf(nodeFlags: string): number {
   const given = [...nodeFlags.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1];
