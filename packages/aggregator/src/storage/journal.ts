@@ -36,6 +36,8 @@ export class Journal {
    */
   #writers: readonly RecordWriter[] = [];
   #isDirectorySynced = false;
+  /** The number of checkpoints that are being read, such as for a copy to another replica. */
+  #readers = 0;
   /** The sync that is under way; a file must not be closed meanwhile. Never rejects. */
   #syncing: Promise<unknown> = Promise.resolve();
 
@@ -81,9 +83,14 @@ export class Journal {
   async *checkpointRecords(): AsyncGenerator<Uint8Array> {
     const path = this.#path("state", this.#saved);
     if ((await this.#files.stat(path)) === undefined) return;
-    // A checkpoint is synced before it is renamed, so an incomplete record is damage and not a
-    // crash.
-    yield* readRecords(this.#files, path, (rest) => damaged(path, rest));
+    this.#readers += 1;
+    try {
+      // A checkpoint is synced before it is renamed, so an incomplete record is damage and not a
+      // crash.
+      yield* readRecords(this.#files, path, (rest) => damaged(path, rest));
+    } finally {
+      this.#readers -= 1;
+    }
   }
 
   /** Yields the parts of the last checkpoint, and those of format 3's file of admitted series. */
@@ -168,8 +175,10 @@ export class Journal {
     await this.#closeAllBut(1);
     for (const name of await files.list(this.#directory)) {
       const [found = number] = [...numbersOf([name], "state"), ...numbersOf([name], "journal")];
+      // A gradual removal would cut the file under its reader.
+      const isGradual = this.#readers === 0 || !name.startsWith("state");
       if (found < number || name === placesName)
-        await files.remove(`${this.#directory}/${name}`, true);
+        await files.remove(`${this.#directory}/${name}`, isGradual);
     }
   }
 
