@@ -135,6 +135,7 @@ export class Delivery {
     this.freshness = new Freshness(options, {
       log: dependencies.log,
       clock: dependencies.senders.clock,
+      waitGateMillis: dependencies.waitGateMillis,
       awaitedBy: (lane) =>
         this.#unfinished(lane.windowMillis, progressId(lane.windowMillis, lane.receiver)).find(
           ({ cutoverMillis }) =>

@@ -9,7 +9,6 @@ import { passThroughWindow, progressId } from "../model/flush.ts";
 import type { Log } from "../pipeline/log.ts";
 import type { PassThroughDelays } from "../remote-write/pass-through/pass-through-feed.ts";
 import type { SendResult } from "../remote-write/remote-writer.ts";
-import { endOfWait } from "../remote-write/pass-through/overtaking.ts";
 import { type Lane, lanesOf } from "./lane.ts";
 
 interface FreshnessDependencies {
@@ -17,6 +16,8 @@ interface FreshnessDependencies {
   readonly clock: Clock;
   /** The shard set whose last samples a lane waits for, if any. */
   awaitedBy(lane: Lane): number | undefined;
+  /** The gate of the first wait for overtaken requests that is not over, or Infinity. */
+  waitGateMillis(): number;
 }
 
 export class Freshness {
@@ -149,13 +150,14 @@ export class Freshness {
 
   /** What some of a lane's samples are withheld for, if any are. */
   #gateOf(lane: Lane): string | undefined {
-    const { clock, awaitedBy } = this.#dependencies;
+    const { awaitedBy, waitGateMillis } = this.#dependencies;
     const shardSet = awaitedBy(lane);
     if (shardSet !== undefined)
       return `shard set ${shardSet} has not sent its last samples of the shards that moved`;
     const isWaiting =
       lane.windowMillis === passThroughWindow &&
-      lane.ahead.some(({ gateMillis = 0 }) => endOfWait(gateMillis) > clock.wallMillis());
+      lane.ahead.length > 0 &&
+      waitGateMillis() < Infinity;
     return isWaiting ? "a sender's backlog waits for its oldest requests" : undefined;
   }
 

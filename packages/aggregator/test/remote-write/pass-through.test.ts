@@ -8,6 +8,7 @@ import { compressSync } from "snappy";
 import { filterFlush } from "../../src/storage/filter-flush.ts";
 import { defaultDestination } from "../../src/model/destination.ts";
 import { type Flush, passThroughWindow } from "../../src/model/flush.ts";
+import { formerOwnerMillis } from "../../src/model/times.ts";
 import { FlushQueue } from "../../src/storage/flush-queue.ts";
 import { PassThroughWriter } from "../../src/remote-write/pass-through/pass-through-writer.ts";
 import { SeriesOrder } from "../../src/remote-write/pass-through/series-order.ts";
@@ -352,6 +353,19 @@ test("a backlog that has overtaken its oldest requests waits for them, once in a
   send(90, 120);
   await pass(latenessMillis + 500);
   assert.deepEqual(sent(), [90, 120]);
+});
+
+test("a backlog waits after a move of shards too, and the gate of that move does not hold it", async () => {
+  const { queue, pass, add, sender } = await createSetting();
+  Object.assign(sender, { movedMillis: () => 0 });
+  for (const seconds of [0, 10, 20, 30]) add([sample("a", 1.8e12 + 1_000 * seconds)]);
+  await pass(80_000);
+  const afterMillis = queue.lastEndMillis(passThroughWindow);
+  add([sample("a", 1.8e12 + 60_000)]);
+  const flush = await queue.next(passThroughWindow, afterMillis);
+  assert.ok(flush);
+  const movedMillis = flush.requests.map(decodeQueued)[0]?.movedMillis ?? 0;
+  assert.ok(0 < movedMillis && movedMillis <= flush.endMillis - formerOwnerMillis);
 });
 
 test("during a wait, a series that has overtaken its own samples waits among healthy ones too", async () => {

@@ -13,7 +13,7 @@
  * a series with a waiting one. Series tell senders apart even if all come through one proxy.
  */
 import type { SeriesBatch } from "@quorate/samples";
-import { acceptedMillis, patienceMillis } from "../../model/times.ts";
+import { acceptedMillis, formerOwnerMillis, patienceMillis } from "../../model/times.ts";
 import type { Position } from "./series-order.ts";
 
 /**
@@ -29,16 +29,17 @@ const backoffMillis = 70_000;
 const sharedMillis = 3_000;
 
 /**
- * The `movedMillis` of requests that wait until a time. It lies before the wait's beginning, and so
- * before any cut-over that is announced later, whose gate must not hold these requests too.
+ * The `movedMillis` of requests that wait until a time. It lies before every cut-over whose gate can
+ * still be closed, since that gate must not hold these requests too. In turn, the series that have
+ * moved since then share the wait.
  */
 export function gateOfWait(endMillis: number): number {
-  return endMillis - backoffMillis;
+  return endMillis - backoffMillis - formerOwnerMillis;
 }
 
 /** The inverse of {@link gateOfWait}. */
 export function endOfWait(gateMillis: number): number {
-  return gateMillis + backoffMillis;
+  return gateMillis + backoffMillis + formerOwnerMillis;
 }
 
 /** Decides on the waits of one leader. The next leader sends what has waited at once. */
@@ -85,10 +86,8 @@ export class Overtaking {
   #hasOvertaken(
     request: SeriesBatch,
     { holes, holeMillis }: Position,
-    { nowMillis, mayOvertake, movedMillis }: Arrival,
+    { nowMillis, mayOvertake }: Arrival,
   ): boolean {
-    // Around a move of shards, the gate is that of the move.
-    if (movedMillis !== undefined) return false;
     if (!mayOvertake || holes === 0 || nowMillis - holeMillis > acceptedMillis) return false;
     // Once an outage has shown, a small target counts too, which shares its request with larger ones.
     const hasShown = this.#ends.some((endMillis) => endMillis > nowMillis);
@@ -110,6 +109,4 @@ export class Overtaking {
 interface Arrival {
   readonly nowMillis: number;
   readonly mayOvertake: boolean;
-  /** Defined if shards are about to move here, or have moved lately. */
-  readonly movedMillis?: unknown;
 }
