@@ -56,6 +56,25 @@ test("if all pods were away, their increase goes into the hole", () => {
   }
 });
 
+test("under a full cap, series that were away return to the totals that they have left", () => {
+  const it = new Harness(
+    "rules: [{ match: x_total, without: [pod], interval: 20s, maxSeries: 1 }]",
+  );
+  const of = (user: string, samples: Given[]) =>
+    samples.map(([, ...rest]): Given => [`x_total{pod="p",user="${user}"}`, ...rest]);
+  const marker: Given = ["", 65, "stale"];
+  it.add([
+    ...of("z", [...scrapes("p", 5, 55), marker]),
+    ...of("a", [...scrapes("p", 25, 55), marker]),
+  ]);
+  const before = Object.keys(it.close(440)).map((id) => id.split(" @")[0]);
+  it.add(["a", "z"].flatMap((user) => of(user, scrapes("p", 445, 455))));
+  assert.deepEqual(
+    Object.keys(it.close(460)).sort(),
+    [...new Set(before)].sort().map((series) => `${series} @460`),
+  );
+});
+
 test("a total that has waited in vain for its scraper does not claim that nothing happened", () => {
   for (const hasCompanions of [false, true]) {
     const it = Object.assign(begun("a"), { hasCompanions });

@@ -21,6 +21,8 @@ export class CapFeeder implements Feeder {
    * closed.
    */
   isAdmitted: boolean;
+  /** Whether it was within the cap when its inputs ended, and they have not returned yet. */
+  wasAdmitted: boolean;
   /** Identifies the output series that share one limit. */
   readonly group: string;
   readonly #plan: Plan;
@@ -32,6 +34,7 @@ export class CapFeeder implements Feeder {
     const family = familyNameOf(nameOfKey(plan.key));
     this.group = JSON.stringify([feed.rule, feed.maxSeries, family, plan.tenant]);
     this.isAdmitted = saved === true;
+    this.wasAdmitted = saved === "was";
   }
 
   get isActive(): boolean {
@@ -57,7 +60,7 @@ export class CapFeeder implements Feeder {
   }
 
   save(): unknown {
-    return this.isAdmitted;
+    return this.wasAdmitted ? "was" : this.isAdmitted;
   }
 }
 
@@ -79,7 +82,8 @@ interface Candidate {
 /**
  * Decides which output series are within their rule's cap in a window. An admitted series stays
  * admitted while it has inputs. Free places are assigned in label order, so the order of arrival
- * does not matter.
+ * does not matter. Series that return to their places go first, since the increase of their gap
+ * belongs to the total that they have left.
  */
 export function admit(outputs: Iterable<Candidate>, endMillis: number): void {
   const groups = new Map<string, CapFeeder[]>();
@@ -90,6 +94,7 @@ export function admit(outputs: Iterable<Candidate>, endMillis: number): void {
     // order would not. So an empty window is treated as absent.
     const window = output.windowEnding(endMillis);
     if (window === undefined || (window.liveSeries === 0 && resultOf(window, plan) === undefined)) {
+      feeder.wasAdmitted ||= feeder.isAdmitted;
       feeder.isAdmitted = false;
       continue;
     }
@@ -100,8 +105,14 @@ export function admit(outputs: Iterable<Candidate>, endMillis: number): void {
   for (const group of groups.values()) {
     const admitted = new Set(group.filter(({ isAdmitted }) => isAdmitted).map(({ unit }) => unit));
     const maxSeries = group[0]?.feed.maxSeries ?? 0;
-    const waiting = admitted.size < maxSeries ? group.map(({ unit }) => unit).sort() : [];
-    for (const unit of waiting) if (admitted.size < maxSeries) admitted.add(unit);
-    for (const feeder of group) feeder.isAdmitted = admitted.has(feeder.unit);
+    const returning = group.filter(({ wasAdmitted }) => wasAdmitted);
+    for (const feeders of [returning, group]) {
+      const waiting = admitted.size < maxSeries ? feeders.map(({ unit }) => unit).sort() : [];
+      for (const unit of waiting) if (admitted.size < maxSeries) admitted.add(unit);
+    }
+    for (const feeder of group) {
+      feeder.isAdmitted = admitted.has(feeder.unit);
+      feeder.wasAdmitted = false;
+    }
   }
 }
