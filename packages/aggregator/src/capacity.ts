@@ -51,7 +51,7 @@ export function roomOfProcess(workers: number = 1, nodeFlags: string = ""): Room
  * space does not shrink with `--max-old-space-size`: Node 24 adds 192 MiB to a limit of 256 MiB.
  */
 function heapBytesOf(nodeFlags: string): number {
-  const given = [...nodeFlags.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1];
+  const given = [...nodeFlags.matchAll(/--max[-_]old[-_]space[-_]size="?(\d+)/g)].at(-1)?.[1];
   return Number(given) * 2 ** 20 || getHeapStatistics().heap_size_limit;
 }
 

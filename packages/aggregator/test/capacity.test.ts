@@ -36,7 +36,7 @@ test("a small heap has room for what was seen to fit", () => {
 });
 
 test("a heap that a flag limits has no room for what was seen to end an instance", () => {
-  const flags = "--max-old-space-size=4096 --expose-gc --max_old_space_size=256";
+  const flags = '--max-old-space-size=4096 --expose-gc --max_old_space_size="256"';
   const { heapBytes } = roomOfProcess(1, flags);
   const fiveToOne = { ...oneToOne, outputs: 10_000 };
   // An instance on Node 24 ran out of heap at 560,000 such series.
