@@ -139,6 +139,18 @@ export function testLosses(client: Client, { run, ok }: AtStore, directory: stri
       assert.deepEqual(await orders(), numbers(0, 40));
     });
 
+  test("no revision is advised for a script that has run before and after a mass deletion", async () => {
+    const { key, deleteEach, deleteRange, restore } = await openQueue();
+    await deleteEach(0, 2);
+    await deleteRange(2, 14);
+    await deleteEach(14, 40);
+    await client
+      .txn()
+      .then(op.put(key(2), "pay"), op.put(key(3), "pay"))
+      .commit();
+    assert.match(await restore(numbers(2, 14), "--yes", 1), /mistake, add --overwrite/);
+  });
+
   test("a single key is restored once", async () => {
     const { deleteEach, restore } = await openQueue();
     await deleteEach(0, 1);

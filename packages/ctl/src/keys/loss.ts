@@ -30,9 +30,11 @@ export class Loss {
   /**
    * Where a deletion begins that may be the real loss, although the review has left it in place:
    * the last mass deletion if nothing comes back, or else the first of many small ones that
-   * outweigh what a first restore brings back.
+   * outweigh what comes back.
    */
   missedRevision: number | undefined;
+  /** Whether those small ones lie on both sides of a mass deletion, so that no `--rev` undoes all. */
+  isMissedDivided = false;
   readonly #context: Context;
   readonly #source: Export;
   readonly #isRevisionGiven: boolean;
@@ -77,10 +79,15 @@ export class Loss {
     const doubtful = [...this.upheld].filter((revision) => !settled.has(revision));
     const large = doubtful.filter((each) => this.#isLarge(each));
     const leftCount = spared.filter(({ revision = 0 }) => !settled.has(revision + 1)).length;
+    const isRepeated = lost.length === 0 && this.#history.firstRestore < Infinity;
     if (lost.length === 0 && large.length > 0)
       this.missedRevision = large.reduce((last, each) => Math.max(last, each));
-    else if (this.#history.firstRestore === Infinity && this.#outweighs(leftCount, lost.length))
-      this.missedRevision = doubtful.reduce((first, each) => Math.min(first, each));
+    else if (!isRepeated && this.#outweighs(leftCount, lost.length)) {
+      const first = doubtful.reduce((least, each) => Math.min(least, each));
+      const last = doubtful.reduce((most, each) => Math.max(most, each));
+      this.missedRevision = first;
+      this.isMissedDivided = revisions.some((each) => first < each && each < last);
+    }
     const lines = [
       ...describeLoss(lost, revisions),
       ...this.#describeDoubts(revisions, doubtful),

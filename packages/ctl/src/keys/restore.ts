@@ -80,12 +80,14 @@ export async function restoreKeys(
     );
   });
   if (flags.dryRun) return;
-  if (loss.missedRevision !== undefined)
+  if (loss.missedRevision !== undefined) {
+    const byRevision = loss.isMissedDivided ? "" : `use --rev ${loss.missedRevision - 1}, or `;
     throw new Failure(
       "error",
       `Cannot restore the keys that were deleted from revision ${loss.missedRevision} on: that may ` +
-        `have been meant. If it was a mistake, use --rev ${loss.missedRevision - 1}, or add --overwrite.`,
+        `have been meant. If it was a mistake, ${byRevision}add --overwrite.`,
     );
+  }
   // Otherwise the doctor would miss the keys that were left out, and those that their application
   // deletes later.
   const undone = (await readDeletions(context, source.pairs)).filter(
