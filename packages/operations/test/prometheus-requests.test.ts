@@ -106,6 +106,12 @@ test("a response that is still coming at the time limit is not fetched again", a
   assert.deepEqual(retries, []);
 });
 
+test("a query escapes the replacement character, which PromQL takes for invalid text", () => {
+  const source = { url: "http://server", signal: new AbortController().signal };
+  const { url } = requestTo(source, "api/v1/query", [["query", 'x{path="/caf\ufffd"}']], 1);
+  assert.equal(url.searchParams.get("query"), String.raw`x{path="/caf\ufffd"}`);
+});
+
 test("a large metric is read in parts that have each series once", async (context) => {
   const pods = Array.from({ length: 600 }, (_, at) => `shop.(${at})|"é\\`);
   const all = ["", ...pods].flatMap((pod) =>
@@ -160,6 +166,9 @@ test("long values with ids take few parts, and a value that begins others is in 
     ]);
     assert.equal(selectors.filter((each) => each.matches(metric)).length, 1, value);
   }
+  // In Prometheus 2, a dot matches a line break only where a flag says so.
+  const patterns = parts.flat().map(({ value }) => value.replaceAll("(?s:.*)", ""));
+  assert.ok(patterns.every((pattern) => !pattern.includes(".*")));
 });
 
 for (const [name, status, listing] of [

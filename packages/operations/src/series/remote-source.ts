@@ -42,8 +42,10 @@ export function requestTo(
   url.username = "";
   url.password = "";
   url.pathname = `${url.pathname.replace(/\/$/, "")}/${path}`;
-  for (const [name, value] of parameters) url.searchParams.append(name, value);
   const isPrometheus = path.startsWith("api/v1/");
+  // A badly encoded label value has the replacement character, which PromQL accepts only escaped.
+  for (const [name, value] of parameters)
+    url.searchParams.append(name, isPrometheus ? value.replaceAll("\ufffd", "\\ufffd") : value);
   const headers = {
     ...(login !== "" && { authorization: `Basic ${Buffer.from(login).toString("base64")}` }),
     ...(token !== undefined && { authorization: `Bearer ${token}` }),
