@@ -443,11 +443,15 @@ export class Tracker {
     fromMillis: number,
     atMillis: number,
   ): number {
-    const cutoverMillis = binding.fromMillis;
-    if (!(fromMillis < cutoverMillis && cutoverMillis < atMillis)) return fromMillis;
-    const { outputs } = this.#bindingAt(row, binding, cutoverMillis - 1);
+    let startMillis = binding.fromMillis;
+    if (!(fromMillis < startMillis && startMillis < atMillis)) return fromMillis;
+    while (startMillis > fromMillis) {
+      const earlier = this.#bindingAt(row, binding, startMillis - 1);
+      if (!earlier.outputs.includes(output)) break;
+      startMillis = earlier.fromMillis;
+    }
     this.#binder.revalidate(binding, atMillis);
-    return outputs.includes(output) ? fromMillis : cutoverMillis;
+    return Math.max(fromMillis, startMillis);
   }
 
   /**

@@ -152,7 +152,11 @@ test("a companion begins no earlier than its rule has returned", () => {
   const rule = (more = "") =>
     `rules: [{ name: r, match: x_total, without: [pod], interval: 20s${more} }]`;
   const away = rulesOf(rule(", record: y_total"), rulesOf(rule()), 40);
-  const it = Object.assign(new Harness(rulesOf(rule(), away, 60)), { hasCompanions: true });
-  const { [companion]: late = {} } = bySeries(afterGap(it));
-  assert.ok(Math.min(...Object.keys(late).map(Number)) >= 60 && late[100] !== undefined);
+  const back = rulesOf(rule(), away, 60);
+  const beside = rulesOf(rule(" }, { name: s, match: x_total, by: [], record: z_total"), back, 80);
+  for (const rules of [back, beside]) {
+    const it = Object.assign(new Harness(rules), { hasCompanions: true });
+    const { [companion]: late = {} } = bySeries(afterGap(it));
+    assert.ok(Math.min(...Object.keys(late).map(Number)) >= 60 && late[100] !== undefined);
+  }
 });
