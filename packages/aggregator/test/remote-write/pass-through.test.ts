@@ -24,7 +24,9 @@ async function createSetting(isDisorderExpected = false) {
   const scheduler = new SimScheduler();
   const clock = new SimClock(scheduler, { wallMillis: 1_800_000_000_000 });
   const queue = await FlushQueue.open({ directory: "/q" }, { files, clock, logger: noopLogger });
-  const writer = new PassThroughWriter(new SeriesOrder(), latenessMillis);
+  const order = new SeriesOrder();
+  let writer = new PassThroughWriter(order, latenessMillis);
+  const changeLeader = () => (writer = new PassThroughWriter(order, latenessMillis));
   const dependencies = {
     queue,
     clock,
@@ -51,7 +53,7 @@ async function createSetting(isDisorderExpected = false) {
   };
   const add = (timeseries: readonly Series[], tenant = ""): void =>
     write(tenant, rereadBatch(encodeRequest({ timeseries })));
-  return { scheduler, queue, write, rounds, pass, add, rewind, sender };
+  return { scheduler, queue, write, rounds, pass, add, rewind, changeLeader, sender };
 }
 
 const sample = (name: string, timestamp: number): Series => ({
@@ -386,6 +388,75 @@ test("during a wait, a series that has overtaken its own samples waits among hea
   const rows = rounds.flatMap(({ requests }) => rowsOf(requests));
   const times = rows.filter(([series]) => series === key("b")).map(([, time]) => time);
   assert.deepEqual(times, [1.8e12 + 40_000, 1.8e12 + 50_000]);
+});
+
+const sampleAt = (name: string, seconds: number) => sample(name, 1.8e12 + 1_000 * seconds);
+
+/** Four series that have had a sample every 10 s, until second 30. It is second 40 now. */
+async function afterSteadyTargets() {
+  const setting = await createSetting(true);
+  for (const seconds of [0, 10, 20, 30]) {
+    setting.add(["a", "b", "c", "d"].map((name) => sampleAt(name, seconds)));
+    await setting.pass(10_000);
+  }
+  /** Sends a request. @returns How it was queued. */
+  const send = async (samples: Readonly<Record<string, number>>) => {
+    const afterMillis = setting.queue.lastEndMillis(passThroughWindow);
+    setting.add(Object.entries(samples).map(([name, seconds]) => sampleAt(name, seconds)));
+    const flush = await setting.queue.next(passThroughWindow, afterMillis);
+    return flush?.requests.map(decodeQueued)[0] ?? assert.fail("nothing is queued");
+  };
+  return { ...setting, send };
+}
+
+test("after an outage, one hole makes a request wait, even one that is on time", async () => {
+  const { send, pass } = await afterSteadyTargets();
+  await pass(20_000);
+  const { movedMillis } = await send({ a: 50, b: 40, c: 40 });
+  assert.notEqual(movedMillis, undefined);
+  assert.equal((await send({ d: 60 })).movedMillis, movedMillis);
+});
+
+test("one hole among old and fresh timestamps shows no outage", async () => {
+  const { send, pass } = await afterSteadyTargets();
+  await pass(10_000);
+  assert.equal((await send({ a: 40, b: 40, c: 50 })).movedMillis, undefined);
+});
+
+test("holes make requests wait for a new leader only if a backlog reaches it", async () => {
+  for (const [backlogSeconds, waits] of [
+    [46, true],
+    [49, false],
+  ] as const) {
+    const { send, pass, changeLeader } = await afterSteadyTargets();
+    await pass(10_000);
+    changeLeader();
+    await send({ e: backlogSeconds });
+    assert.equal((await send({ a: 50 })).movedMillis !== undefined, waits);
+  }
+});
+
+test("the waits of one outage end together, unless a retry may take longer", async () => {
+  for (const [outageMillis, isShared] of [
+    [20_000, true],
+    [80_000, false],
+  ] as const) {
+    const { send, pass } = await afterSteadyTargets();
+    await pass(outageMillis);
+    const first = await send({ a: 50 });
+    await pass(isShared ? 1_500 : 4_000);
+    assert.equal((await send({ b: 50 })).movedMillis === first.movedMillis, isShared);
+  }
+});
+
+test("a series that has just moved here gets its late samples in order during a wait", async () => {
+  const { send, pass, sender } = await afterSteadyTargets();
+  await pass(40_000);
+  await send({ a: 50 });
+  Object.assign(sender, { movedMillis: () => 1.8e12 + 40_000 });
+  await send({ moved: 80 });
+  const { isLate, isOld } = await send({ moved: 40 });
+  assert.deepEqual({ isLate, isOld }, { isLate: true, isOld: undefined });
 });
 
 test("neither a backlog in order nor a sender's restart delays pass-through samples", async () => {

@@ -22,10 +22,7 @@ import type { Position } from "./series-order.ts";
  */
 const backoffMillis = 70_000;
 
-/**
- * A wait may be this much shorter to end with the one before, since each end makes the queue be
- * read again.
- */
+/** The longest wait may be this much shorter, to end with the one before. */
 const sharedMillis = 3_000;
 
 /**
@@ -51,6 +48,8 @@ export class Overtaking {
   readonly waits: Map<number, number> = new Map();
   readonly #usualMillis: number;
   #firstRequestMillis: number | undefined;
+  /** When a request last showed that there has been an outage. */
+  #outageMillis = -Infinity;
   /** The ends of the waits that are not over, in ascending order. */
   #ends: readonly number[] = [];
 
@@ -68,14 +67,14 @@ export class Overtaking {
   /** The end of a request's wait for older ones; undefined if its series have not waited lately. */
   waitUntil(request: SeriesBatch, found: Position, arrival: Arrival): number | undefined {
     const { nowMillis } = arrival;
-    this.#firstRequestMillis ??= nowMillis;
     for (const [number, endMillis] of this.waits) {
       if (Math.abs(nowMillis - endMillis) < patienceMillis) break;
       this.waits.delete(number);
     }
     let endMillis = found.waitEndMillis;
     if (Math.abs(nowMillis - endMillis) >= patienceMillis) {
-      if (!this.#hasOvertaken(request, found, arrival)) return undefined;
+      if (this.#showsOutage(request, found, nowMillis)) this.#outageMillis = nowMillis;
+      if (!this.#hasOvertaken(found, arrival)) return undefined;
       // Pauses grow with the outage.
       endMillis = this.#begin(nowMillis, 2 * (nowMillis - found.holeMillis));
     }
@@ -83,24 +82,37 @@ export class Overtaking {
     return endMillis;
   }
 
-  #hasOvertaken(
-    request: SeriesBatch,
-    { holes, holeMillis }: Position,
-    { nowMillis, mayOvertake }: Arrival,
-  ): boolean {
-    if (!mayOvertake || holes === 0 || nowMillis - holeMillis > acceptedMillis) return false;
-    // Once an outage has shown, a small target counts too, which shares its request with larger ones.
-    const hasShown = this.#ends.some((endMillis) => endMillis > nowMillis);
-    if (!hasShown && 2 * holes <= request.seriesCount) return false;
-    const isNewLeader = nowMillis - (this.#firstRequestMillis ?? nowMillis) < this.#usualMillis;
+  #showsOutage(request: SeriesBatch, { holes }: Position, nowMillis: number): boolean {
+    this.#firstRequestMillis ??= nowMillis;
+    // The backlog of a failover may not be late yet, but a retry can take as long again.
+    if (nowMillis - this.#firstRequestMillis < this.#usualMillis)
+      return request.sampleCount > 0 && 2 * (nowMillis - newestOf(request)) > this.#usualMillis;
     // A process or a sender that restarts leaves a hole too, but then delivers on time.
-    return isNewLeader || nowMillis - (request.numbers[0] ?? 0) > this.#usualMillis;
+    if (holes === 0) return false;
+    // Some targets, such as cAdvisor, always have a few old timestamps and uneven steps.
+    const atMillis = 2 * holes > request.seriesCount ? request.numbers[0] : newestOf(request);
+    return nowMillis - (atMillis ?? 0) > this.#usualMillis;
   }
 
-  /** @returns The end of the new wait. */
+  /**
+   * After an outage, every hole counts. If only some series waited, a retried request would wait
+   * with those, and come too late for the others.
+   */
+  #hasOvertaken({ holes, holeMillis }: Position, { nowMillis, mayOvertake }: Arrival): boolean {
+    if (!mayOvertake || holes === 0 || nowMillis - holeMillis > acceptedMillis) return false;
+    return Math.abs(nowMillis - this.#outageMillis) < this.#usualMillis;
+  }
+
+  /**
+   * Waits end together where they can. Otherwise a retried request may wait for longer than newer
+   * samples of its series, and each end makes the queue be read again.
+   *
+   * @returns The end of the new wait.
+   */
   #begin(nowMillis: number, millis: number): number {
     const endMillis = nowMillis + Math.min(backoffMillis, millis);
-    const shared = this.#ends.find((each) => each > Math.max(nowMillis, endMillis - sharedMillis));
+    const leastMillis = Math.min(backoffMillis - sharedMillis, millis - this.#usualMillis);
+    const shared = this.#ends.find((each) => each > nowMillis + Math.max(0, leastMillis));
     if (shared === undefined) this.#ends = [...this.#ends, endMillis];
     return shared ?? endMillis;
   }
@@ -109,4 +121,14 @@ export class Overtaking {
 interface Arrival {
   readonly nowMillis: number;
   readonly mayOvertake: boolean;
+}
+
+/** The newest timestamp in a batch; 0 if it has no samples. */
+// A function of its own: V8 compiles all of a function that has a hot loop, and again for each new
+// shape in it.
+export function newestOf({ numbers, sampleCount }: SeriesBatch): number {
+  let newestMillis = 0;
+  for (let at = 0; at < sampleCount; at++)
+    newestMillis = Math.max(newestMillis, numbers[2 * at] ?? 0);
+  return newestMillis;
 }

@@ -10,7 +10,7 @@ import { type Flush, passThroughWindow } from "../../model/flush.ts";
 import { spreadOfLabels } from "../../model/ownership.ts";
 import { compressedBody, encodeQueued, type Envelope } from "../../model/queued-request.ts";
 import { type Extras, findExtras } from "../../model/write-request.ts";
-import { gateOfWait, Overtaking } from "./overtaking.ts";
+import { gateOfWait, newestOf, Overtaking } from "./overtaking.ts";
 import { hashAt, rememberHashes } from "./series-hashes.ts";
 import { type SeriesOrder, verdicts } from "./series-order.ts";
 
@@ -98,13 +98,10 @@ export class PassThroughWriter {
       const part = moved.isHashed
         ? moved
         : { ...moved, layout: hashedLayoutOf(moved), isHashed: true };
-      const found = this.#order.add(
-        tenant,
-        part,
-        nowMillis,
-        this.#heldMillis,
-        this.#overtaking.waits,
-      );
+      // Series that have just moved here share every wait, so their late samples can be sorted in.
+      const sharesWait = (cutoverMillis ?? 0) >= this.gateMillis(nowMillis);
+      const heldMillis = sharesWait ? Infinity : this.#heldMillis;
+      const found = this.#order.add(tenant, part, nowMillis, heldMillis, this.#overtaking.waits);
       // The number of a round is derived from the time, so that it differs from those of earlier
       // leaders.
       if (found.beginsRound) this.#round = Math.max(this.#round + 1, Math.ceil(endMillis * 1_000));
@@ -129,15 +126,6 @@ export class PassThroughWriter {
     if (requests.length === 0) return undefined;
     return { windowMillis: passThroughWindow, endMillis, requests, samples };
   }
-}
-
-// A function of its own: V8 compiles all of a function that has a hot loop, and again for each new
-// shape in it.
-function newestOf({ numbers, sampleCount }: SeriesBatch): number {
-  let newestMillis = 0;
-  for (let at = 0; at < sampleCount; at++)
-    newestMillis = Math.max(newestMillis, numbers[2 * at] ?? 0);
-  return newestMillis;
 }
 
 /** Splits a batch by the cut-over at which its series moved here, oldest first. */
