@@ -47,6 +47,25 @@ export const overloadSchedules: readonly Schedule[] = [
     },
   })),
   {
+    name: "a follower loses power, long after the agents' last reads were slow",
+    rows: ["H3"],
+    plan,
+    script: async (stage) => {
+      const fleet = await startFleet(stage);
+      for (let round = 0; round < 12; round += 1) {
+        const end = paused(stage.world.present);
+        const reads = [...fleet.agents].map(({ machine }) =>
+          machine.client.get("key", { deadlineMillis: 10_000 }),
+        );
+        await stage.wait(2_800).then(end);
+        await Promise.all(reads);
+      }
+      await stage.wait(30_000);
+      const { away } = await stage.cast();
+      await fleet.steadily(() => Promise.resolve(stage.powerOff(away)));
+    },
+  },
+  {
     name: "a host dies whose only member has a slow disk",
     rows: ["L8"],
     plan,

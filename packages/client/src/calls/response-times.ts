@@ -16,6 +16,11 @@ export class ResponseTimes {
     this.#usualMillis += (tookMillis - this.#usualMillis) / 4;
   }
 
+  /** Notes a response that may have been delayed on purpose, so it can only lower the estimate. */
+  noteAtMost(tookMillis: number): void {
+    if (tookMillis < this.#usualMillis) this.note(tookMillis);
+  }
+
   /** How long to wait for a response before asking again; at least `leastMillis`. */
   patienceMillis(leastMillis: number): number {
     return Math.max(leastMillis, 2 * this.#usualMillis);

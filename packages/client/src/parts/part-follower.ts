@@ -294,6 +294,9 @@ export class PartFollower {
     if (hasUsers) guardOf(this.#client)?.noteUsers(true);
     if (this.#endProbe(failedProbe, undefined) !== undefined) this.#due ??= "routine";
     const askedMillis = this.#endProbe(probe, ttls);
+    // An idle agent makes no reads, from which it could learn that an overload is over.
+    if (askedMillis !== undefined)
+      this.#client.wire.transport.responseTimes.noteAtMost(this.#now() - askedMillis);
     this.#probeIfDue();
     const changes = all.flatMap((change) => {
       const left = (this.#adding.get(change.name) ?? 0) - Number(change.isFirst);
