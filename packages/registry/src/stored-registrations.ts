@@ -197,6 +197,7 @@ export class StoredRegistrations implements Registrations {
     const edit = plan(waiting.view);
     const ids = waiting.view.apply(edit);
     waiting.reconciler.outOfSync.add(edit.id);
+    if (hasFailed) waiting.reconciler.noteFailure();
     this.#waiting = waiting;
     for (const listener of this.#listeners) listener(ids);
     // The next repair retries, and logs the error.

@@ -1,3 +1,4 @@
+import { serviceOf } from "../../../packages/registry/test/definitions.ts";
 import { plainPlan } from "../plan/plan.ts";
 import { Fleet, removalMillis, ttlMillis, type Agent, type Service } from "./fleet.ts";
 import type { Schedule } from "./schedule.ts";
@@ -116,6 +117,27 @@ const schedulesOf = (isPartial: boolean): readonly Schedule[] => [
       await fleet.expectTruth("H6");
       await stage.anyone.delete({ prefix: `${owner.node.catalog.keys.service("web")}b/` });
       await fleet.expectTruth("H6");
+    },
+  },
+  {
+    name: "a registration loses its response, and the service deregisters before the store is back",
+    rows: ["H6"],
+    plan: { ...plan, members: 1 },
+    script: async (stage) => {
+      const { node } = (await startFleet(stage, isPartial)).first;
+      const member = await stage.leader();
+      const end = stage.holdSyncs(member, 500);
+      const registered = node.register(serviceOf("brief"), { by: "service" });
+      await stage.wait(200);
+      // Its log has the registration, although that is not synced.
+      stage.kill(member);
+      end();
+      await registered;
+      await node.deregister("brief");
+      stage.up(member);
+      await stage.wait(ttlMillis);
+      const isListed = node.catalog.instancesOf(node.name).has("brief");
+      stage.expect(!isListed, "H6: the deregistered service is in the catalog");
     },
   },
   {

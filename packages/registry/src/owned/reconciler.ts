@@ -38,6 +38,8 @@ export class Reconciler {
   readonly #name: string;
   readonly #parts: ReconcilerParts;
   readonly #writing = new Map<OwnerId, Promise<void>>();
+  /** When a write last failed, on the monotonic clock. */
+  #failedMillis = -Infinity;
 
   constructor(name: string, parts: ReconcilerParts) {
     this.#name = name;
@@ -70,9 +72,20 @@ export class Reconciler {
     if (!this.isEqual(id)) {
       const writing = this.#writeRow(id).finally(() => this.#writing.delete(id));
       this.#writing.set(id, writing);
-      await writing;
-    }
+      await writing.catch((error: unknown) => {
+        this.noteFailure();
+        throw error;
+      });
+    } else if (this.#parts.catalog.ageMillis > this.#now() - this.#failedMillis) return;
     if (this.isEqual(id)) this.outOfSync.delete(id);
+  }
+
+  /**
+   * A write that has failed may have taken effect all the same. So a row that only seems to be as
+   * desired stays out of sync, until the store has confirmed the catalog again.
+   */
+  noteFailure(): void {
+    this.#failedMillis = this.#now();
   }
 
   /**
@@ -90,6 +103,10 @@ export class Reconciler {
       await Promise.all(ids.slice(at, at + parallelWrites).map(write));
     const [first] = errors;
     if (errors.length > 0) throw first instanceof Error ? first : new Error(messageOf(first));
+  }
+
+  #now(): number {
+    return this.#parts.catalog.client.runtime.clock.monotonicMillis();
   }
 
   #desiredRow(id: OwnerId): NodeDefinition | ServiceDefinition | undefined {
