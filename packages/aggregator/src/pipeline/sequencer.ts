@@ -93,6 +93,7 @@ export class Sequencer {
     this.#passThrough = new PassThroughWriter(
       order,
       Math.max(latenessMillis, originalsDelayMillis),
+      dependencies.log.state.receivedMillis,
     );
   }
 

@@ -26,7 +26,8 @@ async function createSetting(isDisorderExpected = false) {
   const queue = await FlushQueue.open({ directory: "/q" }, { files, clock, logger: noopLogger });
   const order = new SeriesOrder();
   let writer = new PassThroughWriter(order, latenessMillis);
-  const changeLeader = () => (writer = new PassThroughWriter(order, latenessMillis));
+  const changeLeader = (pauseMillis: number) =>
+    (writer = new PassThroughWriter(order, latenessMillis, clock.wallMillis() - pauseMillis));
   const dependencies = {
     queue,
     clock,
@@ -423,15 +424,15 @@ test("one hole among old and fresh timestamps shows no outage", async () => {
   assert.equal((await send({ a: 40, b: 40, c: 50 })).movedMillis, undefined);
 });
 
-test("holes make requests wait for a new leader only if a backlog reaches it", async () => {
-  for (const [backlogSeconds, waits] of [
-    [46, true],
-    [49, false],
+test("holes make requests wait after a failover, but not after a handover with a slow sender", async () => {
+  for (const [pauseMillis, waits] of [
+    [4_000, true],
+    [500, false],
   ] as const) {
     const { send, pass, changeLeader } = await afterSteadyTargets();
     await pass(10_000);
-    changeLeader();
-    await send({ e: backlogSeconds });
+    changeLeader(pauseMillis);
+    await send({ slow: 40 });
     assert.equal((await send({ a: 50 })).movedMillis !== undefined, waits);
   }
 });

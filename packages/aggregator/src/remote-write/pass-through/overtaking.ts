@@ -47,15 +47,17 @@ export class Overtaking {
    */
   readonly waits: Map<number, number> = new Map();
   readonly #usualMillis: number;
-  #firstRequestMillis: number | undefined;
-  /** When a request last showed that there has been an outage. */
+  /** When the former leader last ingested samples; undefined once this one has. */
+  #formerMillis: number | undefined;
+  /** When an outage last showed. */
   #outageMillis = -Infinity;
   /** The ends of the waits that are not over, in ascending order. */
   #ends: readonly number[] = [];
 
   /** @param usualMillis - The longest that samples are held back at other times. */
-  constructor(usualMillis: number) {
+  constructor(usualMillis: number, formerMillis: number | undefined) {
     this.#usualMillis = usualMillis;
+    this.#formerMillis = formerMillis;
   }
 
   /** The gate of the first wait that is not over; Infinity if there is none. */
@@ -67,14 +69,17 @@ export class Overtaking {
   /** The end of a request's wait for older ones; undefined if its series have not waited lately. */
   waitUntil(request: SeriesBatch, found: Position, arrival: Arrival): number | undefined {
     const { nowMillis } = arrival;
+    // The backlog of a failover may not be late yet, but a retry can take as long again.
+    const pauseMillis = nowMillis - (this.#formerMillis ?? nowMillis);
+    if (2 * pauseMillis > this.#usualMillis) this.#outageMillis = nowMillis;
+    this.#formerMillis = undefined;
     for (const [number, endMillis] of this.waits) {
       if (Math.abs(nowMillis - endMillis) < patienceMillis) break;
       this.waits.delete(number);
     }
     let endMillis = found.waitEndMillis;
     if (Math.abs(nowMillis - endMillis) >= patienceMillis) {
-      if (this.#showsOutage(request, found, nowMillis)) this.#outageMillis = nowMillis;
-      if (!this.#hasOvertaken(found, arrival)) return undefined;
+      if (!this.#hasOvertaken(request, found, arrival)) return undefined;
       // Pauses grow with the outage.
       endMillis = this.#begin(nowMillis, 2 * (nowMillis - found.holeMillis));
     }
@@ -82,24 +87,20 @@ export class Overtaking {
     return endMillis;
   }
 
-  #showsOutage(request: SeriesBatch, { holes }: Position, nowMillis: number): boolean {
-    this.#firstRequestMillis ??= nowMillis;
-    // The backlog of a failover may not be late yet, but a retry can take as long again.
-    if (nowMillis - this.#firstRequestMillis < this.#usualMillis)
-      return request.sampleCount > 0 && 2 * (nowMillis - newestOf(request)) > this.#usualMillis;
-    // A process or a sender that restarts leaves a hole too, but then delivers on time.
-    if (holes === 0) return false;
+  /**
+   * Once an outage has shown, every hole counts. If only some series waited, a retried request
+   * would wait with those, and come too late for the others.
+   */
+  #hasOvertaken(
+    request: SeriesBatch,
+    { holes, holeMillis }: Position,
+    { nowMillis, mayOvertake }: Arrival,
+  ): boolean {
+    if (!mayOvertake || holes === 0 || nowMillis - holeMillis > acceptedMillis) return false;
     // Some targets, such as cAdvisor, always have a few old timestamps and uneven steps.
     const atMillis = 2 * holes > request.seriesCount ? request.numbers[0] : newestOf(request);
-    return nowMillis - (atMillis ?? 0) > this.#usualMillis;
-  }
-
-  /**
-   * After an outage, every hole counts. If only some series waited, a retried request would wait
-   * with those, and come too late for the others.
-   */
-  #hasOvertaken({ holes, holeMillis }: Position, { nowMillis, mayOvertake }: Arrival): boolean {
-    if (!mayOvertake || holes === 0 || nowMillis - holeMillis > acceptedMillis) return false;
+    // A process or a sender that restarts leaves a hole too, but then delivers on time.
+    if (nowMillis - (atMillis ?? 0) > this.#usualMillis) this.#outageMillis = nowMillis;
     return Math.abs(nowMillis - this.#outageMillis) < this.#usualMillis;
   }
 

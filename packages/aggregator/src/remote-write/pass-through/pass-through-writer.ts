@@ -46,10 +46,11 @@ export class PassThroughWriter {
   /**
    * @param heldMillis - The longest that samples are held back for older ones, except after an
    *   outage.
+   * @param formerMillis - When a former leader last ingested samples.
    */
-  constructor(order: SeriesOrder, heldMillis: number) {
+  constructor(order: SeriesOrder, heldMillis: number, formerMillis?: number) {
     this.#order = order;
-    this.#overtaking = new Overtaking(heldMillis);
+    this.#overtaking = new Overtaking(heldMillis, formerMillis);
     this.#heldMillis = heldMillis;
     order.endRound();
   }
@@ -98,10 +99,9 @@ export class PassThroughWriter {
       const part = moved.isHashed
         ? moved
         : { ...moved, layout: hashedLayoutOf(moved), isHashed: true };
-      // Series that have just moved here share every wait, so their late samples can be sorted in.
       const sharesWait = (cutoverMillis ?? 0) >= this.gateMillis(nowMillis);
-      const heldMillis = sharesWait ? Infinity : this.#heldMillis;
-      const found = this.#order.add(tenant, part, nowMillis, heldMillis, this.#overtaking.waits);
+      const { waits } = this.#overtaking;
+      const found = this.#order.add(tenant, part, nowMillis, this.#heldMillis, waits, sharesWait);
       // The number of a round is derived from the time, so that it differs from those of earlier
       // leaders.
       if (found.beginsRound) this.#round = Math.max(this.#round + 1, Math.ceil(endMillis * 1_000));

@@ -99,6 +99,7 @@ export class SeriesOrder {
    *
    * @param heldMillis - The longest that samples are held back for older ones.
    * @param waits - When the waits of earlier requests end, by their sequence numbers.
+   * @param sharesWait - Whether a wait holds these series anyway, since they have just moved here.
    */
   add(
     tenant: string,
@@ -106,6 +107,7 @@ export class SeriesOrder {
     nowMillis: number,
     heldMillis: number,
     waits?: ReadonlyMap<number, number>,
+    sharesWait: boolean = false,
   ): Position {
     if (this.#request === 0x7fff_ffff) this.#startAgain();
     this.#request += 1;
@@ -127,7 +129,7 @@ export class SeriesOrder {
       const count = Math.min(request.seriesCount - first, scanSeriesMax);
       this.#hash(layout, first, count, seed);
       if (this.#table.reserve(count, secondOf(nowMillis), entriesMax)) this.endRound();
-      this.#note(request, first, count, { nowMillis, heldMillis, waits }, found);
+      this.#note(request, first, count, { nowMillis, heldMillis, waits, sharesWait }, found);
     }
     found.beginsRound ||= this.#forgottenUntil >= this.#roundBegin;
     if (found.beginsRound) this.#roundBegin = this.#request;
@@ -261,7 +263,7 @@ export class SeriesOrder {
     at: number,
     millis: number,
     checksum: number,
-    { nowMillis, heldMillis }: Time,
+    { nowMillis, heldMillis, sharesWait }: Time,
     { waitEndMillis }: Position,
   ): number {
     const { words, times } = this.#table.entries;
@@ -276,7 +278,7 @@ export class SeriesOrder {
     const isOnRun = span < 0 && steps < sureSteps ? back === steps : back >= 1 && back <= steps;
     if (isOnRun && Math.abs(millis - back * stepMillis) <= toleranceMillis)
       return verdicts.repeated;
-    if (nowMillis < waitEndMillis) return verdicts.send;
+    if (sharesWait || nowMillis < waitEndMillis) return verdicts.send;
     const waitedMillis = 1_000 * (((secondOf(nowMillis) - (words[at + word.second] ?? 0)) | 0) - 1);
     // While a sender catches up, samples that lie far apart arrive together.
     const ageMillis = nowMillis - (times[(at + word.newest) >> 1] ?? 0);
@@ -300,11 +302,12 @@ interface Time {
   readonly nowMillis: number;
   readonly heldMillis: number;
   readonly waits: ReadonlyMap<number, number> | undefined;
+  readonly sharesWait: boolean;
 }
 
 /**
  * Whether a checksum is that of a staleness marker, with or without the NaN's "quiet" bit. The few
- * other values that share it do no harm, since a wait needs holes in most series of a request.
+ * other values that share it only hide a hole of their own series.
  */
 function isOfMarker(checksum: number): boolean {
   return checksum === 0x7ff2 || checksum === 0x7ffa;
