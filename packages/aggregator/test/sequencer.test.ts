@@ -13,8 +13,12 @@ import { Sequencer } from "../src/pipeline/sequencer.ts";
 import { SteadyClock } from "../src/pipeline/steady-clock.ts";
 import type { Term } from "../src/pipeline/term.ts";
 
-/** A leader without rules, and what it has waited for and queued. */
-async function start(passesOriginals: boolean) {
+/**
+ * A leader without rules, and what it has waited for and queued.
+ *
+ * @param pauseMillis - How long ago a former leader last ingested samples.
+ */
+async function start(passesOriginals: boolean, pauseMillis?: number) {
   const options = {
     ...{ id: "a", dataDirectory: undefined, passesOriginals, maxSeries: 10 },
     ...{ latenessMillis: 15_000, settlingMillis: 0, seriesTtlMillis: 3_600_000 },
@@ -49,6 +53,7 @@ async function start(passesOriginals: boolean) {
     isPresent: () => true,
   };
   term.append({ kind: "config", config });
+  if (pauseMillis !== undefined) log.state.receivedMillis = Date.now() - pauseMillis;
   const senders = new Senders(options.latenessMillis, clock);
   const sequencer = new Sequencer(options, {
     log,
@@ -102,6 +107,18 @@ test("Sequencer lets a backlog with a hole wait only if its sender overtakes its
   ] as const) {
     const { write, queued } = await start(true);
     for (const ageMinutes of [7, 6, 5, 2]) await write(ageMinutes, "one", undefined, backoff);
+    assert.equal(queued.map(decodeQueued).at(-1)?.movedMillis !== undefined, waits);
+  }
+});
+
+test("Sequencer lets a punctual request with a hole wait only after a failover", async () => {
+  for (const [pauseMillis, waits] of [
+    [undefined, false],
+    [10_000, true],
+  ] as const) {
+    const { write, queued } = await start(true, pauseMillis);
+    for (const ageMinutes of [4, 3, 2, 0])
+      await write(ageMinutes, "one", undefined, backoffs.vmagent);
     assert.equal(queued.map(decodeQueued).at(-1)?.movedMillis !== undefined, waits);
   }
 });
