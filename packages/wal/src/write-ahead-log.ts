@@ -90,8 +90,8 @@ export class WriteAheadLog {
   /** Segments already renamed into place, oldest first. */
   readonly #segments: SegmentFile[];
   #active: OpenSegment;
-  /** Segments that are in use but not yet renamed into place. */
-  #cuts: SegmentCut[] = [];
+  /** The switch to the active segment, until a sync begins to rename it into place. */
+  #cut: SegmentCut | undefined;
   #prepared: PreparedSegment | undefined;
   #preparing: Promise<void> | undefined;
   /** The position at which to try again after a failed preparation. */
@@ -309,7 +309,7 @@ export class WriteAheadLog {
     const open = this.#closed === undefined ? "open" : "closed";
     return {
       state: this.#failure === undefined ? open : "failed",
-      segments: this.#segments.length + this.#cuts.length,
+      segments: this.#segments.length + (this.#cut === undefined ? 0 : 1),
       activeSequence: this.#active.sequence,
       activeBytes: this.#active.position,
       lastIndex: this.#lastIndex,
@@ -402,11 +402,16 @@ export class WriteAheadLog {
     return Math.min(this.#active.sizeBytes, this.#options.segmentBytes);
   }
 
-  /** Switches to the prepared segment when the record does not fit into the active one. */
+  /**
+   * Switches to the prepared segment when the record does not fit into the active one.
+   *
+   * Each switch costs three syncs. So the appends that wait together share at most one, and the
+   * active segment grows beyond its size meanwhile.
+   */
   #cutIfFull(bytes: number): void {
     const previous = this.#active;
     const prepared = this.#prepared;
-    if (prepared === undefined) return;
+    if (prepared === undefined || this.#cut !== undefined) return;
     if (previous.position + bytes <= this.#endBytes) return;
     const filled = prepared.take();
     this.#prepared = undefined;
@@ -438,7 +443,7 @@ export class WriteAheadLog {
     const headBytes = recordHeaderBytes + payload.length + paddingBytes(payload.length);
     next.lastCrc = this.#writeTo(next, "segment-head", [payload], headBytes).crc;
     next.position = headBytes;
-    this.#cuts.push({ previous, next, preparedPath: prepared.path, filled });
+    this.#cut = { previous, next, preparedPath: prepared.path, filled };
     this.#active = next;
     this.#prepareAgainAt = 0;
   }
@@ -480,11 +485,11 @@ export class WriteAheadLog {
     const bytes = this.#unsyncedBytes;
     this.#unsyncedBytes = 0;
     this.#syncSinceMillis = beginMillis;
-    // Take them before the first `await`: later ones belong to the next sync.
-    const cuts = this.#cuts;
-    this.#cuts = [];
-    for (const cut of cuts) await this.#publish(cut);
-    if (cuts.at(-1)?.next !== active) await active.handle.datasync(bytes <= shortSyncBytes);
+    // Take it before the first `await`: a later one belongs to the next sync.
+    const cut = this.#cut;
+    this.#cut = undefined;
+    if (cut !== undefined) await this.#publish(cut);
+    else await active.handle.datasync(bytes <= shortSyncBytes);
     this.#syncSinceMillis = undefined;
     this.#instruments.syncSeconds.observe((clock.monotonicMillis() - beginMillis) / 1000);
     this.#instruments.syncedBytes?.observe(bytes);
@@ -586,8 +591,8 @@ export class WriteAheadLog {
     await this.#prepared?.take().catch(() => undefined);
     await this.#preparing;
     const { files } = this.#dependencies;
-    const open = [this.#active, ...this.#cuts.map((cut) => cut.previous)];
-    for (const segment of open) await segment.handle.close();
+    await this.#active.handle.close();
+    await this.#cut?.previous.handle.close();
     await this.#prepared?.discard(files);
     this.#prepared = undefined;
   }

@@ -76,6 +76,28 @@ suite("WriteAheadLog.append groups commits", () => {
     assert.equal(wal.status().waiting, 0);
   });
 
+  test("on a slow disk, appends that would fill many segments share one switch", async () => {
+    const scheduler = new SimScheduler();
+    const files = new SimFileSystem({ timers: new SimTimers(scheduler) });
+    const { wal } = await openOrCreate(createDependencies(files), 4096);
+    files.setFaultPolicy(({ kind }): SimFault | undefined =>
+      kind === "datasync" || kind === "sync-directory" ? { kind: "delay", millis: 10 } : undefined,
+    );
+    let durable = 0;
+    for (let index = 1; index <= 200; index++) {
+      wal.append({ entries: [entry(index, 1, "x".repeat(1000))] }, () => (durable = index));
+      await scheduler.advanceAndDrain(1);
+      // An append waits for the switch that is under way and for its own: three syncs each.
+      assert.ok(index - durable <= 60, `append ${durable + 1} still waits at ${index}`);
+    }
+    await scheduler.advanceAndDrain(60);
+    assert.ok(wal.status().segments > 5);
+    files.setFaultPolicy(undefined);
+    files.crash("drop-all");
+    const { recovered } = await openOrCreate(createDependencies(files));
+    assert.equal(recovered.entries.length, 200);
+  });
+
   test("closing waits for all that was appended", async () => {
     const scheduler = new SimScheduler();
     const files = new SimFileSystem({ timers: new SimTimers(scheduler) });

@@ -26,7 +26,7 @@ export const storageMutants: readonly Mutant[] = [
     row: "C7",
     fault: "acknowledges appends without a sync",
     file: "packages/wal/src/write-ahead-log.ts",
-    find: "if (cuts.at(-1)?.next !== active) await active.handle.datasync(bytes <= shortSyncBytes);",
+    find: "else await active.handle.datasync(bytes <= shortSyncBytes);",
     replace: "",
   },
   {
