@@ -353,7 +353,8 @@ export class WriteAheadLog {
     const { clock } = this.#dependencies;
     const beginMillis = clock.monotonicMillis();
     try {
-      this.#cutIfFull(bytes);
+      // No sync follows a mark, so nothing would rename a new segment into place.
+      if (type !== "sync-mark") this.#cutIfFull(bytes);
       const { offset, crc } = this.#writeTo(this.#active, type, payload, bytes);
       this.#active.position = offset + bytes;
       this.#active.lastCrc = crc;
@@ -520,9 +521,7 @@ export class WriteAheadLog {
    * mark itself needs no sync, because nothing depends on it.
    */
   #writeSyncMark(): void {
-    const { position } = this.#active;
-    const fits = position + recordHeaderBytes <= this.#endBytes;
-    if (fits && this.#failure === undefined) this.#write("sync-mark", []);
+    if (this.#failure === undefined) this.#write("sync-mark", []);
   }
 
   #startPreparing(): void {

@@ -152,6 +152,19 @@ suite("WriteAheadLog.append groups commits", () => {
     assert.equal(records[2]?.syncedBytes, records[2]?.offset);
   });
 
+  test("a segment that has grown beyond its size gets that mark too", async () => {
+    const files = new SimFileSystem();
+    const { wal } = await openOrCreate(createDependencies(files), 4096);
+    await append(wal, { entries: [entry(1, 1, "x".repeat(5000))] });
+    await wal.close();
+    const [path = "", ...others] = await segmentPaths(files);
+    assert.deepEqual(others, []);
+    const file = await files.open(path, "write");
+    file.writeSync([Uint8Array.of(1)], 600);
+    await file.close();
+    assert.ok((await tryOpen(files)) instanceof WalCorruptError);
+  });
+
   test("a callback may append again", async () => {
     const files = new SimFileSystem();
     const { wal } = await openOrCreate(createDependencies(files));
