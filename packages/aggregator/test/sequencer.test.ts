@@ -16,9 +16,12 @@ import type { Term } from "../src/pipeline/term.ts";
 /**
  * A leader without rules, and what it has waited for and queued.
  *
- * @param pauseMillis - How long ago a former leader last ingested samples.
+ * @param former - The last requests under a former leader, by how many milliseconds ago they came.
  */
-async function start(passesOriginals: boolean, pauseMillis?: number) {
+async function start(
+  passesOriginals: boolean,
+  former = { agesMillis: [] as number[], isVmagent: false },
+) {
   const options = {
     ...{ id: "a", dataDirectory: undefined, passesOriginals, maxSeries: 10 },
     ...{ latenessMillis: 15_000, settlingMillis: 0, seriesTtlMillis: 3_600_000 },
@@ -53,8 +56,13 @@ async function start(passesOriginals: boolean, pauseMillis?: number) {
     isPresent: () => true,
   };
   term.append({ kind: "config", config });
-  if (pauseMillis !== undefined) log.state.receivedMillis = Date.now() - pauseMillis;
+  for (const ageMillis of former.agesMillis) {
+    const receivedMillis = (log.state.receivedMillis = Date.now() - ageMillis);
+    const expectsDisorder = former.isVmagent;
+    log.state.deliveries.apply({ receivedMillis, newestMillis: receivedMillis, expectsDisorder });
+  }
   const senders = new Senders(options.latenessMillis, clock);
+  senders.lead(log.state);
   const sequencer = new Sequencer(options, {
     log,
     term,
@@ -112,11 +120,14 @@ test("Sequencer lets a backlog with a hole wait only if its sender overtakes its
 });
 
 test("Sequencer lets a punctual request with a hole wait only after a failover", async () => {
-  for (const [pauseMillis, waits] of [
-    [undefined, false],
-    [10_000, true],
+  for (const [agesMillis, isVmagent, waits] of [
+    [[], false, false],
+    [[11_000, 10_000], true, true],
+    [[20_000, 10_000], true, false],
+    [[3_000, 2_000], true, false],
+    [[3_000, 2_000], false, true],
   ] as const) {
-    const { write, queued } = await start(true, pauseMillis);
+    const { write, queued } = await start(true, { agesMillis: [...agesMillis], isVmagent });
     for (const ageMinutes of [4, 3, 2, 0])
       await write(ageMinutes, "one", undefined, backoffs.vmagent);
     assert.equal(queued.map(decodeQueued).at(-1)?.movedMillis !== undefined, waits);

@@ -85,15 +85,21 @@ export class Sequencer {
 
   constructor(delays: PassThroughDelays, dependencies: SequencerDependencies) {
     const { latenessMillis, originalsDelayMillis = 0 } = delays;
-    const { budgets, order, receivedMillis = 0 } = dependencies.log.state;
+    const { budgets, deliveries, order, receivedMillis = 0 } = dependencies.log.state;
     this.#beforeMillis = receivedMillis;
     this.#latenessMillis = latenessMillis;
     this.#dependencies = dependencies;
     this.#guard = new InputGuard(budgets);
+    const isHeld =
+      delays.originalsDelayMillis === undefined
+        ? deliveries.expectsDisorder(dependencies.senders.now)
+        : originalsDelayMillis >= latenessMillis;
     this.#passThrough = new PassThroughWriter(
       order,
       Math.max(latenessMillis, originalsDelayMillis),
-      dependencies.log.state.receivedMillis,
+      receivedMillis > 0
+        ? { receivedMillis, pauseMillis: deliveries.pauseMillis, isHeld }
+        : undefined,
     );
   }
 

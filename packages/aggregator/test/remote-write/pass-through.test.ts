@@ -26,8 +26,12 @@ async function createSetting(isDisorderExpected = false) {
   const queue = await FlushQueue.open({ directory: "/q" }, { files, clock, logger: noopLogger });
   const order = new SeriesOrder();
   let writer = new PassThroughWriter(order, latenessMillis);
-  const changeLeader = (pauseMillis: number) =>
-    (writer = new PassThroughWriter(order, latenessMillis, clock.wallMillis() - pauseMillis));
+  const changeLeader = (pauseMillis: number, usualPauseMillis = 1_000) =>
+    (writer = new PassThroughWriter(order, latenessMillis, {
+      receivedMillis: clock.wallMillis() - pauseMillis,
+      pauseMillis: usualPauseMillis,
+      isHeld: isDisorderExpected,
+    }));
   const dependencies = {
     queue,
     clock,
@@ -394,8 +398,8 @@ test("during a wait, a series that has overtaken its own samples waits among hea
 const sampleAt = (name: string, seconds: number) => sample(name, 1.8e12 + 1_000 * seconds);
 
 /** Four series that have had a sample every 10 s, until second 30. It is second 40 now. */
-async function afterSteadyTargets() {
-  const setting = await createSetting(true);
+async function afterSteadyTargets(isDisorderExpected = true) {
+  const setting = await createSetting(isDisorderExpected);
   for (const seconds of [0, 10, 20, 30]) {
     setting.add(["a", "b", "c", "d"].map((name) => sampleAt(name, seconds)));
     await setting.pass(10_000);
@@ -424,16 +428,32 @@ test("one hole among old and fresh timestamps shows no outage", async () => {
   assert.equal((await send({ a: 40, b: 40, c: 50 })).movedMillis, undefined);
 });
 
-test("holes make requests wait after a failover, but not after a handover with a slow sender", async () => {
-  for (const [pauseMillis, waits] of [
-    [4_000, true],
-    [500, false],
+test("holes make requests wait after a failover, but not after a handover with a slow or infrequent sender", async () => {
+  for (const [pauseMillis, usualPauseMillis, waits] of [
+    [4_000, 1_000, true],
+    [500, 100, false],
+    [10_000, 10_000, false],
   ] as const) {
     const { send, pass, changeLeader } = await afterSteadyTargets();
     await pass(10_000);
-    changeLeader(pauseMillis);
+    changeLeader(pauseMillis, usualPauseMillis);
     await send({ slow: 40 });
     assert.equal((await send({ a: 50 })).movedMillis !== undefined, waits);
+  }
+});
+
+test("where nothing is held back, holes in most series wait even after a short failover", async () => {
+  for (const [samples, sinceMillis, waits] of [
+    [{ a: 50, b: 50, c: 40 }, 0, true],
+    [{ a: 50, b: 40, c: 40 }, 0, false],
+    [{ a: 55, b: 55, c: 55 }, latenessMillis, false],
+  ] as const) {
+    const { send, pass, changeLeader } = await afterSteadyTargets(false);
+    await pass(10_000);
+    changeLeader(500);
+    await send({ other: 50 });
+    await pass(sinceMillis);
+    assert.equal((await send(samples)).movedMillis !== undefined, waits);
   }
 });
 

@@ -39,6 +39,16 @@ export function endOfWait(gateMillis: number): number {
   return gateMillis + backoffMillis + formerOwnerMillis;
 }
 
+/** What a leader knows of the senders before its term. */
+export interface FormerTerm {
+  /** When the former leader last ingested samples. */
+  readonly receivedMillis: number;
+  /** The longest usual pause between two requests. */
+  readonly pauseMillis: number;
+  /** Whether all samples are held back for older ones anyway, as they are for vmagent. */
+  readonly isHeld: boolean;
+}
+
 /** Decides on the waits of one leader. The next leader sends what has waited at once. */
 export class Overtaking {
   /**
@@ -47,17 +57,17 @@ export class Overtaking {
    */
   readonly waits: Map<number, number> = new Map();
   readonly #usualMillis: number;
-  /** When the former leader last ingested samples; undefined once this one has. */
-  #formerMillis: number | undefined;
+  readonly #former: FormerTerm | undefined;
+  #firstRequestMillis: number | undefined;
   /** When an outage last showed. */
   #outageMillis = -Infinity;
   /** The ends of the waits that are not over, in ascending order. */
   #ends: readonly number[] = [];
 
   /** @param usualMillis - The longest that samples are held back at other times. */
-  constructor(usualMillis: number, formerMillis: number | undefined) {
+  constructor(usualMillis: number, former: FormerTerm | undefined) {
     this.#usualMillis = usualMillis;
-    this.#formerMillis = formerMillis;
+    this.#former = former;
   }
 
   /** The gate of the first wait that is not over; Infinity if there is none. */
@@ -69,10 +79,7 @@ export class Overtaking {
   /** The end of a request's wait for older ones; undefined if its series have not waited lately. */
   waitUntil(request: SeriesBatch, found: Position, arrival: Arrival): number | undefined {
     const { nowMillis } = arrival;
-    // The backlog of a failover may not be late yet, but a retry can take as long again.
-    const pauseMillis = nowMillis - (this.#formerMillis ?? nowMillis);
-    if (2 * pauseMillis > this.#usualMillis) this.#outageMillis = nowMillis;
-    this.#formerMillis = undefined;
+    if (this.#showsFailover(request, found, nowMillis)) this.#outageMillis = nowMillis;
     for (const [number, endMillis] of this.waits) {
       if (Math.abs(nowMillis - endMillis) < patienceMillis) break;
       this.waits.delete(number);
@@ -85,6 +92,21 @@ export class Overtaking {
     }
     this.waits.set(found.request, endMillis);
     return endMillis;
+  }
+
+  /** Whether a change of leader has been an outage, although its backlog may not be late yet. */
+  #showsFailover({ seriesCount }: SeriesBatch, { holes }: Position, nowMillis: number): boolean {
+    const former = this.#former;
+    if (former === undefined) return false;
+    if (this.#firstRequestMillis === undefined) {
+      this.#firstRequestMillis = nowMillis;
+      // A retry can take as long again as the pause. A sender that is merely infrequent has none.
+      const harmlessMillis = Math.max(this.#usualMillis / 2, 1.5 * former.pauseMillis);
+      if (nowMillis - former.receivedMillis > harmlessMillis) return true;
+    }
+    // Where nothing is held back, even the retries of a short pause come too late.
+    const isNewLeader = nowMillis - this.#firstRequestMillis < this.#usualMillis;
+    return !former.isHeld && isNewLeader && 2 * holes > seriesCount;
   }
 
   /**

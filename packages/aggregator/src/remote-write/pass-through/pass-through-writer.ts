@@ -10,7 +10,7 @@ import { type Flush, passThroughWindow } from "../../model/flush.ts";
 import { spreadOfLabels } from "../../model/ownership.ts";
 import { compressedBody, encodeQueued, type Envelope } from "../../model/queued-request.ts";
 import { type Extras, findExtras } from "../../model/write-request.ts";
-import { gateOfWait, newestOf, Overtaking } from "./overtaking.ts";
+import { type FormerTerm, gateOfWait, newestOf, Overtaking } from "./overtaking.ts";
 import { hashAt, rememberHashes } from "./series-hashes.ts";
 import { type SeriesOrder, verdicts } from "./series-order.ts";
 
@@ -46,11 +46,10 @@ export class PassThroughWriter {
   /**
    * @param heldMillis - The longest that samples are held back for older ones, except after an
    *   outage.
-   * @param formerMillis - When a former leader last ingested samples.
    */
-  constructor(order: SeriesOrder, heldMillis: number, formerMillis?: number) {
+  constructor(order: SeriesOrder, heldMillis: number, former?: FormerTerm) {
     this.#order = order;
-    this.#overtaking = new Overtaking(heldMillis, formerMillis);
+    this.#overtaking = new Overtaking(heldMillis, former);
     this.#heldMillis = heldMillis;
     order.endRound();
   }
