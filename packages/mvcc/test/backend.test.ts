@@ -1,6 +1,6 @@
 /** Rules that every backend obeys, and what only LMDB's can do. */
 import assert from "node:assert/strict";
-import { copyFile } from "node:fs/promises";
+import { copyFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { fc } from "../../../test/support/property.ts";
@@ -373,6 +373,18 @@ test("LmdbBackend.defragment gives space back", async () => {
   assert.ok(backend.sizeInUseBytes < 200_000, `in use ${backend.sizeInUseBytes}`);
   await backend.defragment();
   assert.ok(backend.sizeBytes < 300_000, `allocated ${backend.sizeBytes}`);
+  await backend.close();
+  await directory.dispose();
+});
+
+test("LmdbBackend.defragment keeps the database if the disk has lost the copy", async (t) => {
+  const directory = await temporaryDirectory();
+  const backend = await openLmdb(join(directory.path, "db"));
+  backend.put("key", "row", bytes("kept"));
+  backend.endUnit();
+  t.mock.method(LmdbEnvironment.prototype, "copyTo", (path: string) => writeFile(path, ""));
+  await assert.rejects(backend.defragment(), { code: "backend-failed", message: /is empty/ });
+  assert.equal(backend.rowCount("key"), 1);
   await backend.close();
   await directory.dispose();
 });

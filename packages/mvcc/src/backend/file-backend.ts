@@ -307,9 +307,7 @@ export class FileBackend implements Backend {
   }
 
   async verifyCopy(path: string): Promise<void> {
-    if (!(await checkDatabaseFile(this.#files, this.#engine, path))) {
-      throw new BackendFailedError(`verify "${path}"`, new Error("it is empty or not there"));
-    }
+    await this.#requireDatabase(path);
     await this.#engine.checkStructure(path);
     const environment = await this.#engine.open(path);
     try {
@@ -319,6 +317,12 @@ export class FileBackend implements Backend {
       await environment.close();
       await this.#files.remove(lockFileOf(path));
     }
+  }
+
+  /** Refuses an empty file, which LMDB would open as a new database without rows. */
+  async #requireDatabase(path: string): Promise<void> {
+    if (await checkDatabaseFile(this.#files, this.#engine, path)) return;
+    throw new BackendFailedError(`verify "${path}"`, new Error("it is empty or not there"));
   }
 
   async defragment(): Promise<void> {
@@ -342,7 +346,6 @@ export class FileBackend implements Backend {
         await requireFreeSpace(this.#files, claim);
         try {
           await this.#environment.copyTo(temporary);
-          await syncFile(this.#files, temporary);
           await this.#swapIn(temporary);
         } catch (error) {
           // An unfinished copy would keep the disk full.
@@ -356,8 +359,6 @@ export class FileBackend implements Backend {
   replaceWith(path: string): Promise<void> {
     return this.#maintain("replace the database", async () => {
       await this.#endSnapshots(new SnapshotEndedError("the database is being replaced"));
-      await checkDatabaseFile(this.#files, this.#engine, path);
-      await syncFile(this.#files, path);
       await this.#swapIn(path);
       this.#active = this.#newOverlay();
       this.#cache.clear();
@@ -415,9 +416,11 @@ export class FileBackend implements Backend {
   }
 
   /**
-   * Replaces the database by a flushed file. The old one stays readable until the new one is open.
+   * Replaces the database by another file. The old one stays readable until the new one is open.
    */
   async #swapIn(path: string): Promise<void> {
+    await this.#requireDatabase(path);
+    await syncFile(this.#files, path);
     await (await openSafely(this.#engine, path, this.#timers)).close();
     // Whoever closes the old file last waits until the disk has freed it, a second for each
     // gigabyte. LMDB closes it on the event loop.
