@@ -157,12 +157,19 @@ async function flipBit({ world, machine, random, hit }: Blow): Promise<void> {
   machine.crash("kill");
   const flip = file === "log" ? flipLogBit : flipRowBit;
   const flipped = flip(machine.files, `${dataDirectory}/member`, random);
+  const received = receivedIndexes(machine);
   machine.isDoubtful = flipped !== undefined;
   machine.release();
   if (flipped === undefined) return;
   hit();
   world.trace(`a bit of ${flipped} flips on ${machine.name}`);
   await world.until(() => machine.isRefused || machine.running !== undefined, 10_000);
+  const startIndex = machine.running?.status().log.compactedIndex ?? -1;
+  if (file === "store" && received.includes(startIndex)) {
+    // The start has put a received snapshot in place of the damaged file, as etcd's does.
+    machine.isDoubtful = false;
+    return;
+  }
   const isSeen = machine.refusal?.includes(file === "log" ? "Wal" : "StoreCorrupt") === true;
   if (!isSeen) {
     const instead = machine.refusal ?? "goes on";
@@ -171,4 +178,12 @@ async function flipBit({ world, machine, random, hit }: Blow): Promise<void> {
   }
   world.coverage.sometimes(`damage of the ${file} was seen`, true);
   await replaceMember(world, machine);
+}
+
+/** The indexes of the snapshots that a member has received, and not installed yet. */
+function receivedIndexes({ files }: Machine): readonly number[] {
+  return files.names(`${dataDirectory}/member/snap`).flatMap((name) => {
+    const index = /-([\da-f]+)\.snap\.db$/.exec(name)?.[1];
+    return index === undefined ? [] : [Number.parseInt(index, 16)];
+  });
 }
