@@ -20,6 +20,14 @@ async function mainJobCommand(): Promise<readonly string[]> {
   return ["bash", "-c", mainJob, "main-job", "/var/lib/quorate", ...ports];
 }
 
+/** Installs the smallest Debian, with the package's dependencies, as `apt install` would add them. */
+async function installDebian(root: string, ...others: string[]): Promise<void> {
+  const field = await run("dpkg-deb", ["--field", debianPackage(), "Depends"], "/");
+  const names = field.split(",").map((each) => each.replace(/\(.*\)/, "").trim());
+  const include = `--include=${[...names, ...others].join(",")}`;
+  await run("debootstrap", ["--variant=minbase", include, "bookworm", root], "/");
+}
+
 test("lintian finds no errors in the Debian package", options, async () => {
   const found = await run("lintian", ["--fail-on=error", debianPackage()], "/");
   assert.doesNotMatch(found, /^E:/m);
@@ -31,7 +39,7 @@ test(
   async () => {
     const folder = scratchFolder();
     const root = join(folder, "root");
-    await run("debootstrap", ["--variant=minbase", "bookworm", root], folder);
+    await installDebian(root);
     // The mounts end with the command.
     const enter = 'mount -t proc proc "$0/proc" && exec chroot "$0" "$@"';
     const inside = (...command: string[]) =>
@@ -70,7 +78,7 @@ test(
 test("init's script starts, rolls back and retires programs under systemd", options, async () => {
   const root = scratchFolder();
   chmodSync(root, 0o755);
-  await run("debootstrap", ["--variant=minbase", "--include=systemd-sysv", "bookworm", root], "/");
+  await installDebian(root, "systemd-sysv");
   cpSync(debianPackage(), join(root, "new.deb"));
   cpSync(new URL("systemd-job.sh", import.meta.url), join(root, "job.sh"));
   const flags = ["--private-network", "--register=no", "--console=read-only", "--link-journal=no"];
