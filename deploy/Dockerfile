@@ -3,7 +3,7 @@
 # `npm run release` gives the stage "tree" from outside, so that the image has the archive's files.
 ARG BASE=docker.io/library/debian:bookworm-slim
 
-FROM docker.io/library/node:24-slim AS build
+FROM docker.io/library/node:26-slim AS build
 # For --version: --build-arg REVISION=$(git rev-parse HEAD)
 ARG REVISION
 ENV SOURCE_COMMIT=${REVISION}
@@ -30,6 +30,12 @@ LABEL org.opencontainers.image.title="Quorate" \
       org.opencontainers.image.licenses="Apache-2.0"
 ENV NODE_ENV=production
 COPY --from=tree / /usr/local/
+# Node 26 needs libatomic, which Debian's image lacks. With an earlier Node, nothing is downloaded.
+RUN if ldd /usr/local/lib/quorate/bin/node | grep 'libatomic.*not found'; then \
+      apt-get update \
+      && apt-get install --yes --no-install-recommends libatomic1 \
+      && rm -rf /var/lib/apt/lists/*; \
+    fi
 # The links keep commands such as "node /opt/quorate/packages/agent/bin/quorate-agent.js" working.
 RUN useradd --uid 1000 --user-group --create-home node \
  && install -d -m 0700 -o node -g node /var/lib/quorate \

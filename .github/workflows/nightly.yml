@@ -50,7 +50,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-node@v7
         with:
-          node-version: "24"
+          node-version: "26"
       - uses: actions/setup-go@v7
         if: contains(matrix.command, 'bad-day') || contains(matrix.command, 'ordinary-days') || contains(matrix.command, '--vet')
         with:
@@ -60,7 +60,7 @@ jobs:
       - name: Build vmagent, which judges the import of its rules
         if: matrix.command == 'npm run test:nightly'
         env:
-          GOTOOLCHAIN: go1.27.3
+          GOTOOLCHAIN: go1.27.5
         run: |
           cd "$RUNNER_TEMP"
           cd "$(go mod download -json github.com/VictoriaMetrics/VictoriaMetrics@v1.154.1 | jq -r .Dir)"
@@ -69,7 +69,7 @@ jobs:
       - name: Build OpenTelemetry's collector, which is tested as a sender
         if: matrix.command == 'npm run test:nightly'
         env:
-          GOTOOLCHAIN: go1.27.3
+          GOTOOLCHAIN: go1.27.5
         run: |
           go -C test/nightly/collector build -o "$RUNNER_TEMP/otelcol" .
           echo "OTELCOL_BINARY=$RUNNER_TEMP/otelcol" >> "$GITHUB_ENV"
@@ -78,7 +78,7 @@ jobs:
         env:
           CGO_ENABLED: "0"
           GOFLAGS: -mod=mod
-          GOTOOLCHAIN: go1.27.3
+          GOTOOLCHAIN: go1.27.5
           GOWORK: "off"
         run: |
           cd "$RUNNER_TEMP"
@@ -128,6 +128,7 @@ jobs:
     timeout-minutes: 45
     container:
       # The node needs Debian's containerd, in place of the runner's own.
+      # The image of 0.5.0, with which the test begins, cannot be built with Node 26.
       image: node:24-bookworm
       options: --privileged
       volumes:

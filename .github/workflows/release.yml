@@ -21,6 +21,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7
         with:
+          # The archive holds this Node. Node 26 would not start on hosts without libatomic.
           node-version: "24"
           check-latest: true
       - name: The tag is the version, and the changelog has it
@@ -89,7 +90,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7
         with:
-          node-version: "24"
+          node-version: "26"
       - uses: actions/download-artifact@v8
         with:
           path: .cache/built

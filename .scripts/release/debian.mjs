@@ -62,7 +62,9 @@ export function makeDebianPackage(tree) {
 function librariesOf(binaries) {
   // dpkg-shlibdeps runs only in the folder of a source package.
   write(join(work, "debian/control"), "");
-  const found = run("dpkg-shlibdeps", ["-O", "--warnings=0", ...binaries], { cwd: work });
+  // Debian's libraries come first, since those of a newer GCC on this machine belong to no package.
+  const own = `-l/usr/lib/${run("dpkg-architecture", ["-qDEB_HOST_MULTIARCH"]).trim()}`;
+  const found = run("dpkg-shlibdeps", ["-O", "--warnings=0", own, ...binaries], { cwd: work });
   return found.replace("shlibs:Depends=", "").trim();
 }
 
