@@ -170,6 +170,8 @@ export class ScheduledBackups {
     if (left > 0 && !isForeign && !(this.#isLastOpen && hasUsers)) return left;
     // One that is still joining has nothing to save.
     if (!this.#member.hasJoined || this.#member.isRestoring) return 1_000;
+    // Names have whole seconds, so a second backup within one would overwrite the first.
+    if (last !== undefined && now < last.atMillis + 1_000) return last.atMillis + 1_000 - now;
     for (const { path } of finished.slice(earlier.length))
       logger.warn("a backup is dated in the future; check the clock, or delete the file", { path });
     const saved = await this.#save(join(directory, `${this.#name}-${nameOfTime(now)}.db`));

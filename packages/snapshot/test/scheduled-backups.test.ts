@@ -68,9 +68,9 @@ async function startBackups(names: readonly string[], command?: string) {
     member,
     seen,
     runs,
-    restart: (text: string) =>
+    restart: (text?: string) =>
       new ScheduledBackups(
-        { ...options, command: { text, timeoutMillis: hour } },
+        { ...options, command: text === undefined ? undefined : { text, timeoutMillis: hour } },
         "one",
         member,
         runtime,
@@ -112,6 +112,18 @@ test("the backups of a new cluster begin at once, and do not displace those of t
   const own = ["one-2030-01-01T02-31-00Z.db", "one-2030-01-01T03-31-00Z.db"];
   assert.deepEqual(listed(fileSystem), [aside, ...own]);
   assert.deepEqual(fileSystem.names(`/backups/${aside}`), [nameAt(0), nameAt(1)]);
+});
+
+test("a backup of other data does not overwrite one of the same second", async () => {
+  const { backups, fileSystem, member, pass, restart } = await startBackups([]);
+  await pass(200);
+  await backups.close();
+  Object.assign(member, { clusterId: 7n });
+  restart();
+  await pass(1_000);
+  const aside = "before-2030-01-01T00-00-01Z";
+  assert.deepEqual(listed(fileSystem), [aside, "one-2030-01-01T00-00-01Z.db"]);
+  assert.deepEqual(fileSystem.names(`/backups/${aside}`), [nameAt(0)]);
 });
 
 test("a member that was renamed finds its backups", async () => {
