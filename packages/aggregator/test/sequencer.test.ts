@@ -71,10 +71,17 @@ async function start(
     hasCurrentRules: () => true,
   });
   const receivedMillis = Date.now();
-  const write = (ageMinutes: number, source = "one", via?: string, backoff?: Backoff) => {
-    const bytes = encodeSamples([
-      { labels: { __name__: "up" }, atMillis: receivedMillis - ageMinutes * 60_000, value: 1 },
-    ]);
+  const write = (
+    ageMinutes: number,
+    source = "one",
+    via?: string,
+    backoff?: Backoff,
+    names = ["up"],
+  ) => {
+    const atMillis = receivedMillis - ageMinutes * 60_000;
+    const bytes = encodeSamples(
+      names.map((name) => ({ labels: { __name__: name }, atMillis, value: 1 })),
+    );
     const samples = { use: "all", source, tenant: "", canRepeat: true, isPlain: false } as const;
     const batch = readBatch({ format: "prometheus-1", source, receivedMillis, bytes });
     const watermark = { entrance: "a/1", sentMillis: 0, heldMillis: 0, backoff };
@@ -120,16 +127,17 @@ test("Sequencer lets a backlog with a hole wait only if its sender overtakes its
 });
 
 test("Sequencer lets a punctual request with a hole wait only after a failover", async () => {
-  for (const [agesMillis, isVmagent, waits] of [
-    [[], false, false],
-    [[11_000, 10_000], true, true],
-    [[20_000, 10_000], true, false],
-    [[3_000, 2_000], true, false],
-    [[3_000, 2_000], false, true],
+  const [most, one] = [["up"], ["up", "new"]];
+  for (const [agesMillis, isVmagent, holed, waits] of [
+    [[], false, most, false],
+    [[11_000, 10_000], true, one, true],
+    [[20_000, 10_000], true, one, false],
+    [[3_000, 2_000], true, most, false],
+    [[3_000, 2_000], false, most, true],
   ] as const) {
     const { write, queued } = await start(true, { agesMillis: [...agesMillis], isVmagent });
-    for (const ageMinutes of [4, 3, 2, 0])
-      await write(ageMinutes, "one", undefined, backoffs.vmagent);
+    for (const ageMinutes of [4, 3, 2]) await write(ageMinutes, "one", undefined, backoffs.vmagent);
+    await write(0, "one", undefined, backoffs.vmagent, holed);
     assert.equal(queued.map(decodeQueued).at(-1)?.movedMillis !== undefined, waits);
   }
 });

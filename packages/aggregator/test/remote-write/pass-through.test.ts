@@ -429,16 +429,17 @@ test("one hole among old and fresh timestamps shows no outage", async () => {
 });
 
 test("holes make requests wait after a failover, but not after a handover with a slow or infrequent sender", async () => {
-  for (const [pauseMillis, usualPauseMillis, waits] of [
-    [4_000, 1_000, true],
-    [500, 100, false],
-    [10_000, 10_000, false],
+  const [one, most] = [{ a: 50, b: 40, c: 40 }, { a: 50 }];
+  for (const [pauseMillis, usualPauseMillis, samples, waits] of [
+    [4_000, 1_000, one, true],
+    [500, 100, most, false],
+    [10_000, 10_000, one, false],
   ] as const) {
     const { send, pass, changeLeader } = await afterSteadyTargets();
     await pass(10_000);
     changeLeader(pauseMillis, usualPauseMillis);
     await send({ slow: 40 });
-    assert.equal((await send({ a: 50 })).movedMillis !== undefined, waits);
+    assert.equal((await send(samples)).movedMillis !== undefined, waits);
   }
 });
 
