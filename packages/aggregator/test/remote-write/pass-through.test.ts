@@ -434,6 +434,7 @@ test("holes make requests wait after a failover, but not after a handover with a
     [4_000, 1_000, one, true],
     [500, 100, most, false],
     [10_000, 10_000, one, false],
+    [10_000, 10_000, most, true],
   ] as const) {
     const { send, pass, changeLeader } = await afterSteadyTargets();
     await pass(10_000);
@@ -441,6 +442,16 @@ test("holes make requests wait after a failover, but not after a handover with a
     await send({ slow: 40 });
     assert.equal((await send(samples)).movedMillis !== undefined, waits);
   }
+});
+
+test("after a handover, the holes of a sender that keeps its order make no other wait", async () => {
+  const { send, pass, changeLeader, sender } = await afterSteadyTargets(false);
+  await pass(10_000);
+  changeLeader(500);
+  sender.mayOvertake = false;
+  await send({ d: 50 });
+  sender.mayOvertake = true;
+  assert.equal((await send({ a: 50, b: 40, c: 40 })).movedMillis, undefined);
 });
 
 test("where nothing is held back, holes in most series wait even after a short failover", async () => {

@@ -57,8 +57,10 @@ export class Overtaking {
    */
   readonly waits: Map<number, number> = new Map();
   readonly #usualMillis: number;
-  readonly #former: FormerTerm | undefined;
-  #firstRequestMillis: number | undefined;
+  /** Undefined once this leader has had a request. */
+  #former: FormerTerm | undefined;
+  /** Until then, holes in most series of a request show that the change of leader was an outage. */
+  #doubtEndMillis = -Infinity;
   /** When an outage last showed. */
   #outageMillis = -Infinity;
   /** The ends of the waits that are not over, in ascending order. */
@@ -79,7 +81,8 @@ export class Overtaking {
   /** The end of a request's wait for older ones; undefined if its series have not waited lately. */
   waitUntil(request: SeriesBatch, found: Position, arrival: Arrival): number | undefined {
     const { nowMillis } = arrival;
-    if (this.#showsFailover(request, found, nowMillis)) this.#outageMillis = nowMillis;
+    if (this.#former !== undefined) this.#noteFailover(this.#former, nowMillis);
+    this.#former = undefined;
     for (const [number, endMillis] of this.waits) {
       if (Math.abs(nowMillis - endMillis) < patienceMillis) break;
       this.waits.delete(number);
@@ -94,19 +97,15 @@ export class Overtaking {
     return endMillis;
   }
 
-  /** Whether a change of leader has been an outage, although its backlog may not be late yet. */
-  #showsFailover({ seriesCount }: SeriesBatch, { holes }: Position, nowMillis: number): boolean {
-    const former = this.#former;
-    if (former === undefined) return false;
-    if (this.#firstRequestMillis === undefined) {
-      this.#firstRequestMillis = nowMillis;
-      // A retry can take as long again as the pause. A sender that is merely infrequent has none.
-      const harmlessMillis = Math.max(this.#usualMillis / 2, 1.5 * former.pauseMillis);
-      if (nowMillis - former.receivedMillis > harmlessMillis) return true;
-    }
+  /** Judges the pause before a leader's first request, whose backlog may not be late yet. */
+  #noteFailover(former: FormerTerm, nowMillis: number): void {
+    const pauseMillis = nowMillis - former.receivedMillis;
+    // A retry can take as long again as the pause.
+    const isLong = 2 * pauseMillis > this.#usualMillis;
+    // The pause alone proves nothing if the senders are infrequent anyway.
+    if (isLong && pauseMillis > 1.5 * former.pauseMillis) this.#outageMillis = nowMillis;
     // Where nothing is held back, even the retries of a short pause come too late.
-    const isNewLeader = nowMillis - this.#firstRequestMillis < this.#usualMillis;
-    return !former.isHeld && isNewLeader && 2 * holes > seriesCount;
+    if (isLong || !former.isHeld) this.#doubtEndMillis = nowMillis + this.#usualMillis;
   }
 
   /**
@@ -120,9 +119,12 @@ export class Overtaking {
   ): boolean {
     if (!mayOvertake || holes === 0 || nowMillis - holeMillis > acceptedMillis) return false;
     // Some targets, such as cAdvisor, always have a few old timestamps and uneven steps.
-    const atMillis = 2 * holes > request.seriesCount ? request.numbers[0] : newestOf(request);
+    const areMostHoled = 2 * holes > request.seriesCount;
+    const atMillis = areMostHoled ? request.numbers[0] : newestOf(request);
     // A process or a sender that restarts leaves a hole too, but then delivers on time.
-    if (nowMillis - (atMillis ?? 0) > this.#usualMillis) this.#outageMillis = nowMillis;
+    const isLate = nowMillis - (atMillis ?? 0) > this.#usualMillis;
+    if (isLate || (areMostHoled && nowMillis < this.#doubtEndMillis))
+      this.#outageMillis = nowMillis;
     return Math.abs(nowMillis - this.#outageMillis) < this.#usualMillis;
   }
 
