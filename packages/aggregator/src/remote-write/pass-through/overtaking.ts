@@ -57,9 +57,9 @@ export class Overtaking {
    */
   readonly waits: Map<number, number> = new Map();
   readonly #usualMillis: number;
-  /** Undefined once this leader has had a request. */
+  /** The former term; undefined once this leader has had a request. */
   #former: FormerTerm | undefined;
-  /** Until then, holes in most series of a request show that the change of leader was an outage. */
+  /** The time until which holes in most series of a request show that a failover was an outage. */
   #doubtEndMillis = -Infinity;
   /** When an outage last showed. */
   #outageMillis = -Infinity;
