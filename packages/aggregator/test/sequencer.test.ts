@@ -133,7 +133,7 @@ test("Sequencer lets a punctual request with a hole wait only after a failover",
     [[11_000, 10_000], true, one, true],
     [[20_000, 10_000], true, one, false],
     [[20_000, 10_000], true, most, true],
-    [[3_000, 2_000], true, most, false],
+    [[3_000, 2_000], true, one, false],
     [[3_000, 2_000], false, most, true],
   ] as const) {
     const { write, queued } = await start(true, { agesMillis: [...agesMillis], isVmagent });

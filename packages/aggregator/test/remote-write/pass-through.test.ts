@@ -432,7 +432,7 @@ test("holes make requests wait after a failover, but not after a handover with a
   const [one, most] = [{ a: 50, b: 40, c: 40 }, { a: 50 }];
   for (const [pauseMillis, usualPauseMillis, samples, waits] of [
     [4_000, 1_000, one, true],
-    [500, 100, most, false],
+    [500, 100, one, false],
     [10_000, 10_000, one, false],
     [10_000, 10_000, most, true],
   ] as const) {
