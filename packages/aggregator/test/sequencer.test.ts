@@ -25,6 +25,7 @@ async function start(
   const options = {
     ...{ id: "a", dataDirectory: undefined, passesOriginals, maxSeries: 10 },
     ...{ latenessMillis: 15_000, settlingMillis: 0, seriesTtlMillis: 3_600_000 },
+    ttlSeconds: 10,
   };
   const config = configOf(options, {
     placement: undefined,
@@ -131,9 +132,11 @@ test("Sequencer lets a punctual request with a hole wait only after a failover",
   for (const [agesMillis, isVmagent, holed, waits] of [
     [[], false, most, false],
     [[11_000, 10_000], true, one, true],
+    [[7_000, 6_000], true, one, true],
     [[20_000, 10_000], true, one, false],
     [[20_000, 10_000], true, most, true],
     [[3_000, 2_000], true, one, false],
+    [[3_000, 2_000], true, most, true],
     [[3_000, 2_000], false, most, true],
   ] as const) {
     const { write, queued } = await start(true, { agesMillis: [...agesMillis], isVmagent });

@@ -40,6 +40,11 @@ export interface Counter {
   createEmpty(): Counter;
 }
 
+export interface SequencerOptions extends PassThroughDelays {
+  /** The TTL of a leader's lease. Without it, no leader is taken to have hung. */
+  readonly ttlSeconds?: number;
+}
+
 export interface SequencerDependencies {
   readonly log: Log;
   readonly term: Term;
@@ -83,22 +88,18 @@ export class Sequencer {
   /** Resolves when the current scan ends. Requests wait for it in order of arrival. */
   #scanned: Promise<void> | undefined;
 
-  constructor(delays: PassThroughDelays, dependencies: SequencerDependencies) {
-    const { latenessMillis, originalsDelayMillis = 0 } = delays;
+  constructor(options: SequencerOptions, dependencies: SequencerDependencies) {
+    const { latenessMillis, originalsDelayMillis = 0, ttlSeconds = Infinity } = options;
     const { budgets, deliveries, order, receivedMillis = 0 } = dependencies.log.state;
     this.#beforeMillis = receivedMillis;
     this.#latenessMillis = latenessMillis;
     this.#dependencies = dependencies;
     this.#guard = new InputGuard(budgets);
-    const isHeld =
-      delays.originalsDelayMillis === undefined
-        ? deliveries.expectsDisorder(dependencies.senders.now)
-        : originalsDelayMillis >= latenessMillis;
     this.#passThrough = new PassThroughWriter(
       order,
       Math.max(latenessMillis, originalsDelayMillis),
       receivedMillis > 0
-        ? { receivedMillis, pauseMillis: deliveries.pauseMillis, isHeld }
+        ? { receivedMillis, pauseMillis: deliveries.pauseMillis, ttlMillis: 1_000 * ttlSeconds }
         : undefined,
     );
   }

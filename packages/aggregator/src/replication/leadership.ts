@@ -23,6 +23,8 @@ import type { Peers } from "./peers.ts";
 import type { StoreWatch } from "./store-watch.ts";
 
 export interface LeadershipOptions extends CloserOptions, PassThroughDelays {
+  /** The TTL of the leader's lease. */
+  readonly ttlSeconds: number;
   /** The prefix of all the aggregator's keys. */
   readonly prefix: string;
 }

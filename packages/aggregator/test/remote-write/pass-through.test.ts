@@ -30,7 +30,7 @@ async function createSetting(isDisorderExpected = false) {
     (writer = new PassThroughWriter(order, latenessMillis, {
       receivedMillis: clock.wallMillis() - pauseMillis,
       pauseMillis: usualPauseMillis,
-      isHeld: isDisorderExpected,
+      ttlMillis: 10_000,
     }));
   const dependencies = {
     queue,
@@ -454,7 +454,7 @@ test("after a handover, the holes of a sender that keeps its order make no other
   assert.equal((await send({ a: 50, b: 40, c: 40 })).movedMillis, undefined);
 });
 
-test("where nothing is held back, holes in most series wait even after a short failover", async () => {
+test("holes in most series wait even after a short failover", async () => {
   for (const [samples, sinceMillis, waits] of [
     [{ a: 50, b: 50, c: 40 }, 0, true],
     [{ a: 50, b: 40, c: 40 }, 0, false],

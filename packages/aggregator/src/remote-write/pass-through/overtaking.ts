@@ -45,8 +45,8 @@ export interface FormerTerm {
   readonly receivedMillis: number;
   /** The longest usual pause between two requests. */
   readonly pauseMillis: number;
-  /** Whether all samples are held back for older ones anyway, as they are for vmagent. */
-  readonly isHeld: boolean;
+  /** The TTL of a leader's lease. A leader that hangs is replaced only after most of it. */
+  readonly ttlMillis: number;
 }
 
 /** Decides on the waits of one leader. The next leader sends what has waited at once. */
@@ -100,12 +100,11 @@ export class Overtaking {
   /** Judges the pause before a leader's first request, whose backlog may not be late yet. */
   #noteFailover(former: FormerTerm, nowMillis: number): void {
     const pauseMillis = nowMillis - former.receivedMillis;
-    // A retry can take as long again as the pause.
-    const isLong = 2 * pauseMillis > this.#usualMillis;
+    // A retry can take as long again as the pause, and much longer if the former leader hung.
+    const isLong = 2 * pauseMillis > Math.min(this.#usualMillis, former.ttlMillis);
     // The pause alone proves nothing if the senders are infrequent anyway.
     if (isLong && pauseMillis > 1.5 * former.pauseMillis) this.#outageMillis = nowMillis;
-    // Where nothing is held back, even the retries of a short pause come too late.
-    if (isLong || !former.isHeld) this.#doubtEndMillis = nowMillis + this.#usualMillis;
+    this.#doubtEndMillis = nowMillis + this.#usualMillis;
   }
 
   /**
