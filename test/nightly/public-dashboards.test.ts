@@ -12,6 +12,10 @@
  * Then Prometheus judges the rules on a small part of that cluster. One server has the raw series,
  * another what the aggregator makes of them, and `quoratectl rules verify` runs every expression on
  * both.
+ *
+ * The first test passes only with the Prometheus 3 that `PROMETHEUS3_BINARY` names. A range of
+ * Prometheus 2 includes its start, and results lie exactly there. So a `rate()` over 1m averages
+ * 60 s of results but 45 s of raw samples, which differ by up to 7 % with this traffic.
  */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
