@@ -400,7 +400,7 @@ export class RemoteWriter {
 
   #warn({ cause, reason }: Rejected, isRepeated: boolean): void {
     const { clock, logger } = this.#dependencies;
-    // Out-of-order rejections are expected after a change of leader, and lose nothing.
+    // Out-of-order rejections are expected after a change of leader, and are taken for copies.
     if (isRepeated && cause === "out-of-order") return;
     if (!this.#warnings.take(clock.monotonicMillis())) return;
     logger.warn("The receiver rejects samples, which are dropped", {
