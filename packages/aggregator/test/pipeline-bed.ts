@@ -37,7 +37,6 @@ export function createBed({ rules, wallMillis, placement, tracer, ...given }: Be
   const options = {
     ...{ id: "a", prefix: "a/", dataDirectory: "/data", shardSet: 0, passesOriginals: false },
     ...{ latenessMillis: 1_000, maxSeries: 100, seriesTtlMillis: 3_600_000, settlingMillis: 1_000 },
-    ttlSeconds: 10,
     ...given,
   };
   const rest = { rules: new Map([["default", rules]]), placement, receivers: ["r"] };

@@ -20,12 +20,12 @@ import type { Term } from "../src/pipeline/term.ts";
  */
 async function start(
   passesOriginals: boolean,
-  former = { agesMillis: [] as number[], isVmagent: false },
+  former: { agesMillis: number[]; isVmagent?: boolean; isFrozen?: boolean } = { agesMillis: [] },
 ) {
   const options = {
     ...{ id: "a", dataDirectory: undefined, passesOriginals, maxSeries: 10 },
     ...{ latenessMillis: 15_000, settlingMillis: 0, seriesTtlMillis: 3_600_000 },
-    ttlSeconds: 10,
+    isFormerFrozen: former.isFrozen,
   };
   const config = configOf(options, {
     placement: undefined,
@@ -115,6 +115,15 @@ test("Sequencer takes an old sample for a copy if its sender's other queue is pa
   );
 });
 
+test("Sequencer takes a sample from before its term for a copy, unless the former leader is frozen", async () => {
+  for (const isFrozen of [false, true]) {
+    const { write, queued } = await start(true, { agesMillis: [10_000], isFrozen });
+    await write(0);
+    await write(2);
+    assert.equal(queued.map(decodeQueued)[1]?.mayBeCopy === true, !isFrozen);
+  }
+});
+
 test("Sequencer lets a backlog with a hole wait only if its sender overtakes its own retries", async () => {
   for (const [backoff, waits] of [
     [undefined, false],
@@ -129,17 +138,21 @@ test("Sequencer lets a backlog with a hole wait only if its sender overtakes its
 
 test("Sequencer lets a punctual request with a hole wait only after a failover", async () => {
   const [most, one] = [["up"], ["up", "new"]];
-  for (const [agesMillis, isVmagent, holed, waits] of [
+  for (const [agesMillis, isVmagent, holed, waits, isFrozen = false] of [
     [[], false, most, false],
     [[11_000, 10_000], true, one, true],
-    [[7_000, 6_000], true, one, true],
+    [[7_000, 6_000], true, one, true, true],
     [[20_000, 10_000], true, one, false],
     [[20_000, 10_000], true, most, true],
     [[3_000, 2_000], true, one, false],
     [[3_000, 2_000], true, most, true],
     [[3_000, 2_000], false, most, true],
   ] as const) {
-    const { write, queued } = await start(true, { agesMillis: [...agesMillis], isVmagent });
+    const { write, queued } = await start(true, {
+      agesMillis: [...agesMillis],
+      isVmagent,
+      isFrozen,
+    });
     for (const ageMinutes of [4, 3, 2]) await write(ageMinutes, "one", undefined, backoffs.vmagent);
     await write(0, "one", undefined, backoffs.vmagent, holed);
     assert.equal(queued.map(decodeQueued).at(-1)?.movedMillis !== undefined, waits);

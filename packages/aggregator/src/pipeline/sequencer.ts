@@ -41,8 +41,8 @@ export interface Counter {
 }
 
 export interface SequencerOptions extends PassThroughDelays {
-  /** The TTL of a leader's lease. Without it, no leader is taken to have hung. */
-  readonly ttlSeconds?: number;
+  /** Whether the former leader fell silent, so that requests to it hang until they time out. */
+  readonly isFormerFrozen?: boolean | undefined;
 }
 
 export interface SequencerDependencies {
@@ -89,9 +89,10 @@ export class Sequencer {
   #scanned: Promise<void> | undefined;
 
   constructor(options: SequencerOptions, dependencies: SequencerDependencies) {
-    const { latenessMillis, originalsDelayMillis = 0, ttlSeconds = Infinity } = options;
+    const { latenessMillis, originalsDelayMillis = 0, isFormerFrozen = false } = options;
     const { budgets, deliveries, order, receivedMillis = 0 } = dependencies.log.state;
-    this.#beforeMillis = receivedMillis;
+    // What hangs at a frozen leader is that old too, and its loss must not pass for a repetition.
+    this.#beforeMillis = isFormerFrozen ? 0 : receivedMillis;
     this.#latenessMillis = latenessMillis;
     this.#dependencies = dependencies;
     this.#guard = new InputGuard(budgets);
@@ -99,7 +100,7 @@ export class Sequencer {
       order,
       Math.max(latenessMillis, originalsDelayMillis),
       receivedMillis > 0
-        ? { receivedMillis, pauseMillis: deliveries.pauseMillis, ttlMillis: 1_000 * ttlSeconds }
+        ? { receivedMillis, pauseMillis: deliveries.pauseMillis, isFrozen: isFormerFrozen }
         : undefined,
     );
   }

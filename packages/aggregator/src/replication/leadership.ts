@@ -23,8 +23,6 @@ import type { Peers } from "./peers.ts";
 import type { StoreWatch } from "./store-watch.ts";
 
 export interface LeadershipOptions extends CloserOptions, PassThroughDelays {
-  /** The TTL of the leader's lease. */
-  readonly ttlSeconds: number;
   /** The prefix of all the aggregator's keys. */
   readonly prefix: string;
 }
@@ -50,6 +48,16 @@ export interface LeadershipDependencies extends Pick<
   watermark: CloserDependencies["watermark"];
 }
 
+/** How a term begins. */
+export interface Succession {
+  /** What this replica has written to begin the term. */
+  readonly set: InSyncSet;
+  /** The leader of the term before, if there was one. */
+  readonly previous: string | undefined;
+  /** Whether that leader fell silent, and neither resigned nor refused connections. */
+  readonly isFormerFrozen?: boolean;
+}
+
 /** The part of a shard set that is in the store. */
 export interface Membership {
   readonly keys: SetKeys;
@@ -73,13 +81,12 @@ export class Leadership {
   #state: "starting" | "leading" | "resigning" = "starting";
 
   /**
-   * @param previous - The leader of the term before, if there was one.
    * @param membership - Undefined for an instance that the placement does not list. It ingests, and
    *   sends nothing.
    */
   constructor(
     options: LeadershipOptions,
-    { set, previous }: { readonly set: InSyncSet; readonly previous: string | undefined },
+    { set, previous, isFormerFrozen }: Succession,
     membership: Membership | undefined,
     dependencies: LeadershipDependencies,
   ) {
@@ -96,7 +103,10 @@ export class Leadership {
       timers,
       keys: membership?.keys,
     }));
-    this.#sequencer = new Sequencer(options, { ...dependencies, term, timers });
+    this.#sequencer = new Sequencer(
+      { ...options, isFormerFrozen },
+      { ...dependencies, term, timers },
+    );
     this.closer = new Closer(options, { ...dependencies, term, timers, tracer, problem });
   }
 

@@ -16,7 +16,12 @@ import { requestMillis, tickMillis } from "../model/times.ts";
 import { Candidacy, type CandidacyOptions } from "./candidacy.ts";
 import { Follower } from "./follower.ts";
 import { type InSyncSet, SetKeys, type SetKeysOptions } from "./in-sync.ts";
-import { Leadership, type LeadershipDependencies, type LeadershipOptions } from "./leadership.ts";
+import {
+  Leadership,
+  type LeadershipDependencies,
+  type LeadershipOptions,
+  type Succession,
+} from "./leadership.ts";
 
 export interface ShardSetOptions extends LeadershipOptions, CandidacyOptions, SetKeysOptions {
   /**
@@ -109,6 +114,13 @@ export class ShardSet {
 
   get #isMember(): boolean {
     return this.keys.latest?.members.includes(this.#dependencies.log.replica) === true;
+  }
+
+  /** Whether the leader has fallen silent. Its key can expire before it is silent for the TTL. */
+  get #isLeaderFrozen(): boolean {
+    if (this.#follower === undefined || this.#follower.isGone) return false;
+    const { clock } = this.#dependencies.client.runtime;
+    return clock.monotonicMillis() - this.#follower.heardMillis > this.#options.ttlSeconds * 500;
   }
 
   /**
@@ -213,9 +225,10 @@ export class ShardSet {
         await within(timers, tickMillis, this.#changed.promise, signal);
         continue;
       }
+      const isFormerFrozen = this.#isLeaderFrozen;
       await this.#follow(undefined);
       while (!log.isIdle) await log.idle();
-      if (!signal.aborted) await this.#lead(set, known?.leader);
+      if (!signal.aborted) await this.#lead({ set, previous: known?.leader, isFormerFrozen });
       term = undefined;
       this.#ledMillis = clock.monotonicMillis();
     }
@@ -248,7 +261,7 @@ export class ShardSet {
     if (log.term < kept.term || !log.isIdle || log.diskProblem !== undefined) return false;
     // The half term distinguishes these entries from those lost in a power cut, and from those of
     // any other term.
-    const led = this.#lead(kept, undefined, this.#nextTerm() + 0.5);
+    const led = this.#lead({ set: kept, previous: undefined }, this.#nextTerm() + 0.5);
     const leader = this.leadership?.leader;
     while (leader !== undefined && (await sleep(client.runtime.timers, tickMillis, leader.signal)))
       if (!watch.isSilent && this.candidacy.own !== undefined) leader.end();
@@ -257,16 +270,16 @@ export class ShardSet {
     return true;
   }
 
-  async #lead(set: InSyncSet, previous: string | undefined, resumedTerm?: number): Promise<void> {
+  async #lead(succession: Succession, resumedTerm?: number): Promise<void> {
     const { logger } = this.#dependencies;
     const { prefix } = this.keys;
-    const leadership = new Leadership(this.#options, { set, previous }, this, {
+    const leadership = new Leadership(this.#options, succession, this, {
       ...this.#dependencies,
       resumedTerm,
     });
     this.leadership = leadership;
     leadership.leader.checkSet();
-    logger.info("Leading", { prefix, fencingToken: set.term });
+    logger.info("Leading", { prefix, fencingToken: succession.set.term });
     await leadership.run();
     this.leadership = undefined;
     logger.info("Following", { prefix });

@@ -12,6 +12,7 @@ import { formerOwnerMillis } from "../../src/model/times.ts";
 import { FlushQueue } from "../../src/storage/flush-queue.ts";
 import { PassThroughWriter } from "../../src/remote-write/pass-through/pass-through-writer.ts";
 import { SeriesOrder } from "../../src/remote-write/pass-through/series-order.ts";
+import { endOfWait } from "../../src/remote-write/pass-through/overtaking.ts";
 import { PassThroughFeed } from "../../src/remote-write/pass-through/pass-through-feed.ts";
 import { decodeQueued, encodeQueued, plainBody } from "../../src/model/queued-request.ts";
 import { flushOf, key, rowsOf } from "./harness.ts";
@@ -26,11 +27,11 @@ async function createSetting(isDisorderExpected = false) {
   const queue = await FlushQueue.open({ directory: "/q" }, { files, clock, logger: noopLogger });
   const order = new SeriesOrder();
   let writer = new PassThroughWriter(order, latenessMillis);
-  const changeLeader = (pauseMillis: number, usualPauseMillis = 1_000) =>
+  const changeLeader = (pauseMillis: number, usualPauseMillis = 1_000, isFrozen = false) =>
     (writer = new PassThroughWriter(order, latenessMillis, {
       receivedMillis: clock.wallMillis() - pauseMillis,
       pauseMillis: usualPauseMillis,
-      ttlMillis: 10_000,
+      isFrozen,
     }));
   const dependencies = {
     queue,
@@ -466,6 +467,22 @@ test("holes in most series wait even after a short failover", async () => {
     await send({ other: 50 });
     await pass(sinceMillis);
     assert.equal((await send(samples)).movedMillis !== undefined, waits);
+  }
+});
+
+test("after a frozen leader, any hole waits until hanging requests have been repeated", async () => {
+  for (const [sinceMillis, endMillis] of [
+    [0, 70_000],
+    [30_000, 70_000],
+    [70_000, undefined],
+  ] as const) {
+    const { send, pass, changeLeader } = await afterSteadyTargets();
+    await pass(10_000);
+    changeLeader(500, 1_000, true);
+    await send({ other: 50 });
+    await pass(sinceMillis);
+    const { movedMillis } = await send({ a: 50 + sinceMillis / 1_000, b: 40, c: 40 });
+    assert.equal(movedMillis && endOfWait(movedMillis) - (1.8e12 + 50_000), endMillis);
   }
 });
 

@@ -18,7 +18,7 @@ import type { Position } from "./series-order.ts";
 
 /**
  * More than the longest default pause between two tries: 45 s for the collector, and 66 s for
- * vmagent.
+ * vmagent. A request that gets no response is repeated within this time too, by vmagent after 62 s.
  */
 const backoffMillis = 70_000;
 
@@ -45,8 +45,8 @@ export interface FormerTerm {
   readonly receivedMillis: number;
   /** The longest usual pause between two requests. */
   readonly pauseMillis: number;
-  /** The TTL of a leader's lease. A leader that hangs is replaced only after most of it. */
-  readonly ttlMillis: number;
+  /** Whether the former leader fell silent, so that requests to it hang until they time out. */
+  readonly isFrozen: boolean;
 }
 
 /** Decides on the waits of one leader. The next leader sends what has waited at once. */
@@ -61,6 +61,8 @@ export class Overtaking {
   #former: FormerTerm | undefined;
   /** The time until which holes in most series of a request show that a failover was an outage. */
   #doubtEndMillis = -Infinity;
+  /** When the first request came, if the former leader is frozen. */
+  #frozenMillis = -Infinity;
   /** When an outage last showed. */
   #outageMillis = -Infinity;
   /** The ends of the waits that are not over, in ascending order. */
@@ -89,9 +91,9 @@ export class Overtaking {
     }
     let endMillis = found.waitEndMillis;
     if (Math.abs(nowMillis - endMillis) >= patienceMillis) {
-      if (!this.#hasOvertaken(request, found, arrival)) return undefined;
-      // Pauses grow with the outage.
-      endMillis = this.#begin(nowMillis, 2 * (nowMillis - found.holeMillis));
+      const millis = this.#retryMillis(request, found, arrival);
+      if (millis <= 0) return undefined;
+      endMillis = this.#begin(nowMillis, millis);
     }
     this.waits.set(found.request, endMillis);
     return endMillis;
@@ -100,23 +102,29 @@ export class Overtaking {
   /** Judges the pause before a leader's first request, whose backlog may not be late yet. */
   #noteFailover(former: FormerTerm, nowMillis: number): void {
     const pauseMillis = nowMillis - former.receivedMillis;
-    // A retry can take as long again as the pause, and much longer if the former leader hung.
-    const isLong = 2 * pauseMillis > Math.min(this.#usualMillis, former.ttlMillis);
+    // A retry can take as long again as the pause.
+    const isLong = 2 * pauseMillis > this.#usualMillis;
     // The pause alone proves nothing if the senders are infrequent anyway.
     if (isLong && pauseMillis > 1.5 * former.pauseMillis) this.#outageMillis = nowMillis;
     this.#doubtEndMillis = nowMillis + this.#usualMillis;
+    if (former.isFrozen) this.#frozenMillis = nowMillis;
+  }
+
+  /** How long the retries that fill a request's holes may still take; 0 if none is expected. */
+  #retryMillis(request: SeriesBatch, found: Position, { nowMillis, mayOvertake }: Arrival): number {
+    const holeAgeMillis = nowMillis - found.holeMillis;
+    if (!mayOvertake || found.holes === 0 || holeAgeMillis > acceptedMillis) return 0;
+    const hangMillis = backoffMillis - Math.abs(nowMillis - this.#frozenMillis);
+    // Pauses grow with the outage.
+    const pauseMillis = this.#followsOutage(request, found, nowMillis) ? 2 * holeAgeMillis : 0;
+    return Math.max(hangMillis, pauseMillis);
   }
 
   /**
    * Once an outage has shown, every hole counts. If only some series waited, a retried request
    * would wait with those, and come too late for the others.
    */
-  #hasOvertaken(
-    request: SeriesBatch,
-    { holes, holeMillis }: Position,
-    { nowMillis, mayOvertake }: Arrival,
-  ): boolean {
-    if (!mayOvertake || holes === 0 || nowMillis - holeMillis > acceptedMillis) return false;
+  #followsOutage(request: SeriesBatch, { holes }: Position, nowMillis: number): boolean {
     // Some targets, such as cAdvisor, always have a few old timestamps and uneven steps.
     const areMostHoled = 2 * holes > request.seriesCount;
     const atMillis = areMostHoled ? request.numbers[0] : newestOf(request);
