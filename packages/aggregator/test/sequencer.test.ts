@@ -153,7 +153,8 @@ test("Sequencer lets a punctual request with a hole wait only after a failover",
       isVmagent,
       isFrozen,
     });
-    for (const ageMinutes of [4, 3, 2]) await write(ageMinutes, "one", undefined, backoffs.vmagent);
+    for (let ageMinutes = 10; ageMinutes >= 2; ageMinutes--)
+      await write(ageMinutes, "one", undefined, backoffs.vmagent);
     await write(0, "one", undefined, backoffs.vmagent, holed);
     assert.equal(queued.map(decodeQueued).at(-1)?.movedMillis !== undefined, waits);
   }

@@ -398,9 +398,13 @@ test("during a wait, a series that has overtaken its own samples waits among hea
 
 const sampleAt = (name: string, seconds: number) => sample(name, 1.8e12 + 1_000 * seconds);
 
-/** Four series that have had a sample every 10 s, until second 30. It is second 40 now. */
+/**
+ * Four series that have had a sample every 10 s, until second 30; `a` has had nine. It is second 40
+ * now.
+ */
 async function afterSteadyTargets(isDisorderExpected = true) {
   const setting = await createSetting(isDisorderExpected);
+  for (const seconds of [-50, -40, -30, -20, -10]) setting.add([sampleAt("a", seconds)]);
   for (const seconds of [0, 10, 20, 30]) {
     setting.add(["a", "b", "c", "d"].map((name) => sampleAt(name, seconds)));
     await setting.pass(10_000);
