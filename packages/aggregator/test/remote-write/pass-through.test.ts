@@ -437,6 +437,7 @@ test("holes make requests wait after a failover, but not after a handover with a
   const [one, most] = [{ a: 50, b: 40, c: 40 }, { a: 50 }];
   for (const [pauseMillis, usualPauseMillis, samples, waits] of [
     [4_000, 1_000, one, true],
+    [4_000, 1_000, { d: 50, b: 40, c: 40 }, false],
     [500, 100, one, false],
     [10_000, 10_000, one, false],
     [10_000, 10_000, most, true],
@@ -474,18 +475,23 @@ test("holes in most series wait even after a short failover", async () => {
   }
 });
 
-test("after a frozen leader, any hole waits until hanging requests have been repeated", async () => {
-  for (const [sinceMillis, endMillis] of [
-    [0, 70_000],
-    [30_000, 70_000],
-    [70_000, undefined],
+test("after a frozen leader, a sure hole makes all holes wait until hanging requests are repeated", async () => {
+  for (const [holed, sinceMillis, endMillis] of [
+    [["d"], 0, undefined],
+    [["a"], 0, 70_000],
+    [["a"], 30_000, 70_000],
+    [["a", "d"], 30_000, 70_000],
+    [["a"], 70_000, undefined],
   ] as const) {
     const { send, pass, changeLeader } = await afterSteadyTargets();
     await pass(10_000);
-    changeLeader(500, 1_000, true);
+    changeLeader(10_000, 1_000, true);
     await send({ other: 50 });
     await pass(sinceMillis);
-    const { movedMillis } = await send({ a: 50 + sinceMillis / 1_000, b: 40, c: 40 });
+    const seconds = 50 + sinceMillis / 1_000;
+    let movedMillis;
+    for (const name of holed)
+      ({ movedMillis } = await send({ [name]: seconds, [`${name}2`]: seconds }));
     assert.equal(movedMillis && endOfWait(movedMillis) - (1.8e12 + 50_000), endMillis);
   }
 });

@@ -29,6 +29,21 @@ test("SeriesOrder drops copies, sends what is a little late, and sets old sample
   }
 });
 
+test("SeriesOrder is sure of a hole only after a run that uneven timestamps do not make by chance", () => {
+  for (const [steps, jitter, isSure] of [
+    [7, 0, false],
+    [8, 0, true],
+    [31, 1, false],
+    [32, 1, true],
+  ] as const) {
+    const order = new SeriesOrder();
+    const add = (at: number) => order.add("", batchOf([["up", at, 1]]), at * 1_000, heldMillis);
+    for (let step = 0; step <= steps; step++) add(1_000 + 15 * step + (step % 2) * jitter);
+    const { holes, isHoleSure } = add(1_000 + 15 * (steps + 2));
+    assert.deepEqual([holes, isHoleSure], [1, isSure], `${steps} steps`);
+  }
+});
+
 test("a restored SeriesOrder knows the live series that were saved among ended ones", () => {
   const order = new SeriesOrder();
   judge(order, 0, 0);

@@ -61,8 +61,12 @@ export class Overtaking {
   #former: FormerTerm | undefined;
   /** The time until which holes in most series of a request show that a failover was an outage. */
   #doubtEndMillis = -Infinity;
+  /** Whether the failover took so long that, until then, one sure hole shows an outage too. */
+  #wasPaused = false;
   /** When the first request came, if the former leader is frozen. */
   #frozenMillis = -Infinity;
+  /** Whether a request has been missing in this term, and so may hang at a frozen former leader. */
+  #isHanging = false;
   /** When an outage last showed. */
   #outageMillis = -Infinity;
   /** The ends of the waits that are not over, in ascending order. */
@@ -105,7 +109,7 @@ export class Overtaking {
     // A retry can take as long again as the pause.
     const isLong = 2 * pauseMillis > this.#usualMillis;
     // The pause alone proves nothing if the senders are infrequent anyway.
-    if (isLong && pauseMillis > 1.5 * former.pauseMillis) this.#outageMillis = nowMillis;
+    this.#wasPaused = isLong && pauseMillis > 1.5 * former.pauseMillis;
     this.#doubtEndMillis = nowMillis + this.#usualMillis;
     if (former.isFrozen) this.#frozenMillis = nowMillis;
   }
@@ -114,24 +118,25 @@ export class Overtaking {
   #retryMillis(request: SeriesBatch, found: Position, { nowMillis, mayOvertake }: Arrival): number {
     const holeAgeMillis = nowMillis - found.holeMillis;
     if (!mayOvertake || found.holes === 0 || holeAgeMillis > acceptedMillis) return 0;
+    const isOutage = this.#followsOutage(request, found, nowMillis);
+    this.#isHanging ||= isOutage || found.isHoleSure;
     const hangMillis = backoffMillis - Math.abs(nowMillis - this.#frozenMillis);
     // Pauses grow with the outage.
-    const pauseMillis = this.#followsOutage(request, found, nowMillis) ? 2 * holeAgeMillis : 0;
-    return Math.max(hangMillis, pauseMillis);
+    return Math.max(this.#isHanging ? hangMillis : 0, isOutage ? 2 * holeAgeMillis : 0);
   }
 
   /**
    * Once an outage has shown, every hole counts. If only some series waited, a retried request
    * would wait with those, and come too late for the others.
    */
-  #followsOutage(request: SeriesBatch, { holes }: Position, nowMillis: number): boolean {
+  #followsOutage(request: SeriesBatch, found: Position, nowMillis: number): boolean {
     // Some targets, such as cAdvisor, always have a few old timestamps and uneven steps.
-    const areMostHoled = 2 * holes > request.seriesCount;
+    const areMostHoled = 2 * found.holes > request.seriesCount;
     const atMillis = areMostHoled ? request.numbers[0] : newestOf(request);
     // A process or a sender that restarts leaves a hole too, but then delivers on time.
     const isLate = nowMillis - (atMillis ?? 0) > this.#usualMillis;
-    if (isLate || (areMostHoled && nowMillis < this.#doubtEndMillis))
-      this.#outageMillis = nowMillis;
+    const isMissing = areMostHoled || (found.isHoleSure && this.#wasPaused);
+    if (isLate || (isMissing && nowMillis < this.#doubtEndMillis)) this.#outageMillis = nowMillis;
     return Math.abs(nowMillis - this.#outageMillis) < this.#usualMillis;
   }
 

@@ -58,6 +58,8 @@ export interface Position {
    */
   holes: number;
   holeMillis: number;
+  /** Whether such a run was too regular for uneven timestamps, so that a sample is surely missing. */
+  isHoleSure: boolean;
   /** One of {@link verdicts} for each sample; undefined if all are to be sent. */
   verdicts: Uint8Array | undefined;
 }
@@ -122,6 +124,7 @@ export class SeriesOrder {
       lateSeries: [],
       holes: 0,
       holeMillis: Infinity,
+      isHoleSure: false,
       verdicts: undefined,
     };
     const entriesMax = Math.max(leastEntriesMax, Math.floor(1.5 * this.#limits.maxSeries));
@@ -238,6 +241,8 @@ export class SeriesOrder {
       !this.#isSteadilyLate(at, millis, time)
     ) {
       found.holes += 1;
+      // Uneven timestamps fit a run by chance, but neither exactly nor for long.
+      found.isHoleSure ||= steps >= (signed < 0 ? 4 * sureSteps : sureSteps);
       found.holeMillis = Math.min(found.holeMillis, times[(at + word.newest) >> 1] ?? 0);
     }
     const next = fits ? span + millis : millis;
