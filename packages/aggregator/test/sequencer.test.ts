@@ -20,12 +20,11 @@ import type { Term } from "../src/pipeline/term.ts";
  */
 async function start(
   passesOriginals: boolean,
-  former: { agesMillis: number[]; isVmagent?: boolean; isFrozen?: boolean } = { agesMillis: [] },
+  former: { agesMillis: number[]; isVmagent?: boolean; isSilent?: boolean } = { agesMillis: [] },
 ) {
   const options = {
     ...{ id: "a", dataDirectory: undefined, passesOriginals, maxSeries: 10 },
     ...{ latenessMillis: 15_000, settlingMillis: 0, seriesTtlMillis: 3_600_000 },
-    isFormerFrozen: former.isFrozen,
   };
   const config = configOf(options, {
     placement: undefined,
@@ -63,6 +62,8 @@ async function start(
     log.state.deliveries.apply({ receivedMillis, newestMillis: receivedMillis, expectsDisorder });
   }
   const senders = new Senders(options.latenessMillis, clock);
+  const silent = { entrance: "former/1", sentMillis: 0, heardMillis: 0, heldMillis: 0 };
+  if (former.isSilent) senders.watermarks.adopt({ nowMillis: 10_000, entrances: [silent] });
   senders.lead(log.state);
   const sequencer = new Sequencer(options, {
     log,
@@ -115,12 +116,16 @@ test("Sequencer takes an old sample for a copy if its sender's other queue is pa
   );
 });
 
-test("Sequencer takes a sample from before its term for a copy, unless the former leader is frozen", async () => {
-  for (const isFrozen of [false, true]) {
-    const { write, queued } = await start(true, { agesMillis: [10_000], isFrozen });
-    await write(0);
-    await write(2);
-    assert.equal(queued.map(decodeQueued)[1]?.mayBeCopy === true, !isFrozen);
+test("Sequencer takes a sample from before its term for a copy, unless its request may have hung", async () => {
+  for (const [isSilent, backoff, isCopy] of [
+    [false, backoffs.vmagent, true],
+    [true, undefined, true],
+    [true, backoffs.vmagent, false],
+  ] as const) {
+    const { write, queued } = await start(true, { agesMillis: [10_000], isSilent });
+    await write(0, "one", undefined, backoff);
+    await write(2, "one", undefined, backoff);
+    assert.equal(queued.map(decodeQueued)[1]?.mayBeCopy === true, isCopy);
   }
 });
 

@@ -73,35 +73,32 @@ test("beside a collector, windows wait after the death of a replica that nobody 
   }
 });
 
-test("a series with a hole waits for a hanging request only if the leader has fallen silent", async () => {
-  for (const ending of ["is silent", "refuses", "stops"] as const) {
-    const world = new Replicas();
-    await world.setRules("rules: []");
-    let isRefused = false;
-    const follow: Peers["follow"] = async (...given) => {
-      if (isRefused) throw Object.assign(new Error("refused"), { code: "ECONNREFUSED" });
-      return await world.peers.follow(...given);
-    };
-    const a = await world.start("a");
-    const { replica, clock } = await world.start("b", { peers: { follow } });
-    const scrape = async () => {
-      const receivedMillis = clock.wallMillis();
-      const { bytes } = batchOf([["up", Math.floor(receivedMillis / 1_000), 1]]);
-      const input = { source: "s", sender: "vmagent", format: "prometheus-1" } as const;
-      await world.settle(replica.write({ ...input, receivedMillis, bytes }));
-      await world.wait(2);
-    };
-    for (let count = 0; count < 3; count++) await scrape();
-    isRefused = ending === "refuses";
-    if (ending === "stops") await world.settle(a.replica.close());
-    else a.kill();
-    await world.wait(ttlSeconds);
-    await scrape();
-    await world.wait(60);
-    assert.equal(world.received.get("up")?.size, ending === "is silent" ? 3 : 4, ending);
-    await world.wait(15);
-    assert.equal(world.received.get("up")?.size, 4, ending);
-  }
+test("a series with a hole waits for a hanging request only if a replica has fallen silent", async () => {
+  for (const [ended, other] of [
+    ["a", "b"],
+    ["b", "a"],
+  ] as const)
+    for (const isSilent of [true, false]) {
+      const world = new Replicas();
+      await world.setRules("rules: []");
+      const pair = { a: await world.start("a"), b: await world.start("b") };
+      const scrape = async ({ replica, clock }: Instance) => {
+        const receivedMillis = clock.wallMillis();
+        const { bytes } = batchOf([["up", Math.floor(receivedMillis / 1_000), 1]]);
+        const input = { source: "s", sender: "vmagent", format: "prometheus-1" } as const;
+        await world.settle(replica.write({ ...input, receivedMillis, bytes }));
+        await world.wait(2);
+      };
+      for (let count = 0; count < 9; count++) await scrape(pair[ended]);
+      if (isSilent) pair[ended].kill();
+      else await world.settle(pair[ended].replica.close());
+      await world.wait(ttlSeconds);
+      await scrape(pair[other]);
+      await world.wait(60);
+      assert.equal(world.received.get("up")?.size, isSilent ? 9 : 10, ended);
+      await world.wait(15);
+      assert.equal(world.received.get("up")?.size, 10, ended);
+    }
 });
 
 test("results do not pause after a clean stop of a replica that senders wrote to", async () => {

@@ -40,11 +40,6 @@ export interface Counter {
   createEmpty(): Counter;
 }
 
-export interface SequencerOptions extends PassThroughDelays {
-  /** Whether the former leader fell silent, so that requests to it hang until they time out. */
-  readonly isFormerFrozen?: boolean | undefined;
-}
-
 export interface SequencerDependencies {
   readonly log: Log;
   readonly term: Term;
@@ -88,20 +83,17 @@ export class Sequencer {
   /** Resolves when the current scan ends. Requests wait for it in order of arrival. */
   #scanned: Promise<void> | undefined;
 
-  constructor(options: SequencerOptions, dependencies: SequencerDependencies) {
-    const { latenessMillis, originalsDelayMillis = 0, isFormerFrozen = false } = options;
+  constructor(options: PassThroughDelays, dependencies: SequencerDependencies) {
+    const { latenessMillis, originalsDelayMillis = 0 } = options;
     const { budgets, deliveries, order, receivedMillis = 0 } = dependencies.log.state;
-    // What hangs at a frozen leader is that old too, and its loss must not pass for a repetition.
-    this.#beforeMillis = isFormerFrozen ? 0 : receivedMillis;
+    this.#beforeMillis = receivedMillis;
     this.#latenessMillis = latenessMillis;
     this.#dependencies = dependencies;
     this.#guard = new InputGuard(budgets);
     this.#passThrough = new PassThroughWriter(
       order,
       Math.max(latenessMillis, originalsDelayMillis),
-      receivedMillis > 0
-        ? { receivedMillis, pauseMillis: deliveries.pauseMillis, isFrozen: isFormerFrozen }
-        : undefined,
+      receivedMillis > 0 ? { receivedMillis, pauseMillis: deliveries.pauseMillis } : undefined,
     );
   }
 
@@ -198,7 +190,12 @@ export class Sequencer {
     const path = part.isSingle === true ? undefined : this.#pathOf(source);
     const side = part.via === undefined ? 0 : 1;
     const otherMillis = path?.[1 - side] ?? 0;
-    const isBefore = (batch.numbers[0] ?? Infinity) <= Math.max(this.#beforeMillis, otherMillis);
+    const mayOvertake = part.watermark?.backoff !== undefined;
+    const { failedAgoMillis } = senders.watermarks;
+    // A request that has hung is that old too, and its loss must not pass for a repetition.
+    const mayHaveHung = mayOvertake && failedAgoMillis < patienceMillis;
+    const isBefore =
+      !mayHaveHung && (batch.numbers[0] ?? Infinity) <= Math.max(this.#beforeMillis, otherMillis);
     const mayBeCopy =
       path !== undefined && (isBefore || otherMillis > receivedMillis - 2 * this.#latenessMillis);
     const refused: number[] = [];
@@ -229,7 +226,8 @@ export class Sequencer {
       nowMillis,
       afterMillis,
       mayBeCopy,
-      mayOvertake: part.watermark?.backoff !== undefined,
+      mayOvertake,
+      failedAgoMillis,
       movedMillis: this.#movesOf(samples),
     };
     const originals = passing && this.#passThrough.write(passing, arrival);

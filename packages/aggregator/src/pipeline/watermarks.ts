@@ -31,6 +31,7 @@ export class Watermarks implements HoldUps {
   #outage: Outage | undefined;
   #blockedMillis: number | undefined;
   #overloadedMillis: number | undefined;
+  #failedMillis = -Infinity;
   /** Whether the record is from the log, and no entrance has been heard since. */
   #isRestored = false;
   /**
@@ -50,6 +51,11 @@ export class Watermarks implements HoldUps {
 
   get overloadedAgoMillis(): number {
     return this.#clock.monotonicMillis() - (this.#overloadedMillis ?? -Infinity);
+  }
+
+  /** How long ago requests may last have gone to a silent entrance, where they fail or hang. */
+  get failedAgoMillis(): number {
+    return this.#clock.monotonicMillis() - this.#failedMillis;
   }
 
   /** The longest backoff of the senders, if one of them is slower than Prometheus. */
@@ -92,6 +98,7 @@ export class Watermarks implements HoldUps {
     this.#entrances.set(entrance, { ...watermark, heardMillis: Math.min(nowMillis, latestMillis) });
     if (watermark.isOverloaded === true) this.#blockedMillis = this.#overloadedMillis = nowMillis;
     this.#silentLooks = 0;
+    this.#noteFailure(nowMillis);
   }
 
   /**
@@ -166,6 +173,13 @@ export class Watermarks implements HoldUps {
     return Math.min(
       ...[...this.#entrances.values()].map((each) => each.heardMillis - each.heldMillis),
     );
+  }
+
+  /** Looks for an entrance that is silent without a clean stop, while another one is heard. */
+  #noteFailure(nowMillis: number): void {
+    const dueMillis = nowMillis - this.#harmlessMillis;
+    for (const { heardMillis, isStopping } of this.#entrances.values())
+      if (heardMillis < dueMillis && isStopping !== true) this.#failedMillis = nowMillis;
   }
 
   /** Records an outage if all entrances were silent, since senders then had nowhere to write. */

@@ -54,8 +54,6 @@ export interface Succession {
   readonly set: InSyncSet;
   /** The leader of the term before, if there was one. */
   readonly previous: string | undefined;
-  /** Whether that leader fell silent, and neither resigned nor refused connections. */
-  readonly isFormerFrozen?: boolean;
 }
 
 /** The part of a shard set that is in the store. */
@@ -86,7 +84,7 @@ export class Leadership {
    */
   constructor(
     options: LeadershipOptions,
-    { set, previous, isFormerFrozen }: Succession,
+    { set, previous }: Succession,
     membership: Membership | undefined,
     dependencies: LeadershipDependencies,
   ) {
@@ -103,10 +101,7 @@ export class Leadership {
       timers,
       keys: membership?.keys,
     }));
-    this.#sequencer = new Sequencer(
-      { ...options, isFormerFrozen },
-      { ...dependencies, term, timers },
-    );
+    this.#sequencer = new Sequencer(options, { ...dependencies, term, timers });
     this.closer = new Closer(options, { ...dependencies, term, timers, tracer, problem });
   }
 

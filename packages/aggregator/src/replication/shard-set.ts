@@ -116,13 +116,6 @@ export class ShardSet {
     return this.keys.latest?.members.includes(this.#dependencies.log.replica) === true;
   }
 
-  /** Whether the leader has fallen silent. Its key can expire before it is silent for the TTL. */
-  get #isLeaderFrozen(): boolean {
-    if (this.#follower === undefined || this.#follower.isGone) return false;
-    const { clock } = this.#dependencies.client.runtime;
-    return clock.monotonicMillis() - this.#follower.heardMillis > this.#options.ttlSeconds * 500;
-  }
-
   /**
    * Passes a part to the leader. If there is no leader, waits for the next one.
    *
@@ -225,10 +218,9 @@ export class ShardSet {
         await within(timers, tickMillis, this.#changed.promise, signal);
         continue;
       }
-      const isFormerFrozen = this.#isLeaderFrozen;
       await this.#follow(undefined);
       while (!log.isIdle) await log.idle();
-      if (!signal.aborted) await this.#lead({ set, previous: known?.leader, isFormerFrozen });
+      if (!signal.aborted) await this.#lead({ set, previous: known?.leader });
       term = undefined;
       this.#ledMillis = clock.monotonicMillis();
     }

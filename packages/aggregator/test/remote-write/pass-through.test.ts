@@ -27,11 +27,10 @@ async function createSetting(isDisorderExpected = false) {
   const queue = await FlushQueue.open({ directory: "/q" }, { files, clock, logger: noopLogger });
   const order = new SeriesOrder();
   let writer = new PassThroughWriter(order, latenessMillis);
-  const changeLeader = (pauseMillis: number, usualPauseMillis = 1_000, isFrozen = false) =>
+  const changeLeader = (pauseMillis: number, usualPauseMillis = 1_000) =>
     (writer = new PassThroughWriter(order, latenessMillis, {
       receivedMillis: clock.wallMillis() - pauseMillis,
       pauseMillis: usualPauseMillis,
-      isFrozen,
     }));
   const dependencies = {
     queue,
@@ -50,7 +49,7 @@ async function createSetting(isDisorderExpected = false) {
       await scheduler.advanceAndDrain(250);
     }
   };
-  const sender = { mayBeCopy: false, mayOvertake: true };
+  const sender = { mayBeCopy: false, mayOvertake: true, failedAgoMillis: Infinity };
   const write = (tenant: string, batch: SeriesBatch): void => {
     const nowMillis = clock.wallMillis();
     const afterMillis = queue.lastEndMillis(passThroughWindow);
@@ -59,7 +58,8 @@ async function createSetting(isDisorderExpected = false) {
   };
   const add = (timeseries: readonly Series[], tenant = ""): void =>
     write(tenant, rereadBatch(encodeRequest({ timeseries })));
-  return { scheduler, queue, write, rounds, pass, add, rewind, changeLeader, sender };
+  const isWaiting = () => writer.gateMillis(clock.wallMillis()) < Infinity;
+  return { scheduler, queue, write, rounds, pass, add, rewind, changeLeader, sender, isWaiting };
 }
 
 const sample = (name: string, timestamp: number): Series => ({
@@ -475,7 +475,7 @@ test("holes in most series wait even after a short failover", async () => {
   }
 });
 
-test("after a frozen leader, a sure hole makes all holes wait until hanging requests are repeated", async () => {
+test("after an entrance has fallen silent, a sure hole makes all holes wait for 70 s at most", async () => {
   for (const [holed, sinceMillis, endMillis] of [
     [["d"], 0, undefined],
     [["a"], 0, 70_000],
@@ -483,17 +483,57 @@ test("after a frozen leader, a sure hole makes all holes wait until hanging requ
     [["a", "d"], 30_000, 70_000],
     [["a"], 70_000, undefined],
   ] as const) {
-    const { send, pass, changeLeader } = await afterSteadyTargets();
-    await pass(10_000);
-    changeLeader(10_000, 1_000, true);
-    await send({ other: 50 });
-    await pass(sinceMillis);
+    const { send, pass, sender } = await afterSteadyTargets();
+    await pass(10_000 + sinceMillis);
+    sender.failedAgoMillis = sinceMillis;
     const seconds = 50 + sinceMillis / 1_000;
     let movedMillis;
     for (const name of holed)
       ({ movedMillis } = await send({ [name]: seconds, [`${name}2`]: seconds }));
     assert.equal(movedMillis && endOfWait(movedMillis) - (1.8e12 + 50_000), endMillis);
   }
+});
+
+test("a wait for hanging requests ends one lateness after the last of them has come", async () => {
+  const { send, pass, sender, isWaiting } = await afterSteadyTargets();
+  await pass(20_000);
+  sender.failedAgoMillis = 0;
+  await send({ a: 60 });
+  for (const seconds of [50, 40]) {
+    await pass(20_000);
+    assert.ok(isWaiting());
+    await send({ a: seconds });
+  }
+  await pass(latenessMillis);
+  assert.ok(isWaiting());
+  await pass(250);
+  assert.ok(!isWaiting());
+});
+
+test("the pause after an outage is waited for even if the sure holes are filled", async () => {
+  const { send, pass, sender, isWaiting } = await afterSteadyTargets();
+  await pass(20_000);
+  sender.failedAgoMillis = 0;
+  await send({ a: 50 });
+  await send({ a: 40 });
+  await pass(60_000);
+  assert.ok(isWaiting());
+  await pass(250);
+  assert.ok(!isWaiting());
+});
+
+test("after an early end, a series can wait again, behind a gate that holds none of its older samples", async () => {
+  const { send, pass, sender, isWaiting } = await afterSteadyTargets();
+  await send({ b: 40 });
+  await pass(10_000);
+  sender.failedAgoMillis = 0;
+  const { movedMillis: first = NaN } = await send({ a: 50, b: 50 });
+  await send({ a: 40 });
+  await pass(22_000);
+  sender.failedAgoMillis = Infinity;
+  const { movedMillis: second = NaN } = await send({ b: 66 });
+  assert.ok(isWaiting());
+  assert.ok(second > first);
 });
 
 test("the waits of one outage end together, unless a retry may take longer", async () => {

@@ -11,9 +11,13 @@
  *
  * Such a request waits behind a gate (see `gated-queue.ts`), and so does each later one that shares
  * a series with a waiting one. Series tell senders apart even if all come through one proxy.
+ *
+ * A request to a silent replica or router may fail at once, or hang for a minute. So the holes that
+ * show soon afterwards wait until they are filled.
  */
 import type { SeriesBatch } from "@quorate/samples";
 import { acceptedMillis, formerOwnerMillis, patienceMillis } from "../../model/times.ts";
+import { hashAt } from "./series-hashes.ts";
 import type { Position } from "./series-order.ts";
 
 /**
@@ -45,8 +49,6 @@ export interface FormerTerm {
   readonly receivedMillis: number;
   /** The longest usual pause between two requests. */
   readonly pauseMillis: number;
-  /** Whether the former leader fell silent, so that requests to it hang until they time out. */
-  readonly isFrozen: boolean;
 }
 
 /** Decides on the waits of one leader. The next leader sends what has waited at once. */
@@ -63,10 +65,12 @@ export class Overtaking {
   #doubtEndMillis = -Infinity;
   /** Whether the failover took so long that, until then, one sure hole shows an outage too. */
   #wasPaused = false;
-  /** When the first request came, if the former leader is frozen. */
-  #frozenMillis = -Infinity;
-  /** Whether a request has been missing in this term, and so may hang at a frozen former leader. */
-  #isHanging = false;
+  /** The number of samples that may hang at a silent entrance, by the hashes of their series. */
+  readonly #missing = new Map<number, number>();
+  /** The time after which all waits end early, if no sample is missing. */
+  #neededMillis = -Infinity;
+  /** The last end of the waits that have ended early. */
+  #spentMillis = -Infinity;
   /** When an outage last showed. */
   #outageMillis = -Infinity;
   /** The ends of the waits that are not over, in ascending order. */
@@ -81,6 +85,8 @@ export class Overtaking {
   /** The gate of the first wait that is not over; Infinity if there is none. */
   gateMillis(nowMillis: number): number {
     this.#ends = this.#ends.filter((end) => end > nowMillis && end <= nowMillis + backoffMillis);
+    if (this.#ends.length === 0) this.#missing.clear();
+    else if (this.#missing.size === 0 && nowMillis > this.#neededMillis) this.#endEarly(nowMillis);
     return gateOfWait(this.#ends[0] ?? Infinity);
   }
 
@@ -93,14 +99,30 @@ export class Overtaking {
       if (Math.abs(nowMillis - endMillis) < patienceMillis) break;
       this.waits.delete(number);
     }
-    let endMillis = found.waitEndMillis;
-    if (Math.abs(nowMillis - endMillis) >= patienceMillis) {
-      const millis = this.#retryMillis(request, found, arrival);
-      if (millis <= 0) return undefined;
-      endMillis = this.#begin(nowMillis, millis);
-    }
-    this.waits.set(found.request, endMillis);
+    this.#noteMissing(request, found, arrival);
+    const hasWaited = Math.abs(nowMillis - found.waitEndMillis) < patienceMillis;
+    const endMillis = hasWaited ? found.waitEndMillis : this.#waitFor(request, found, arrival);
+    if (endMillis !== undefined) this.waits.set(found.request, endMillis);
     return endMillis;
+  }
+
+  /** Counts the samples that a request's sure holes lack, and those that it makes up for. */
+  #noteMissing({ layout }: SeriesBatch, found: Position, arrival: Arrival): void {
+    const missing = this.#missing;
+    if (arrival.mayOvertake && arrival.failedAgoMillis < backoffMillis)
+      for (const { series, samples } of found.sureHoles) {
+        const hash = hashAt(layout, series);
+        missing.set(hash, (missing.get(hash) ?? 0) + samples);
+      }
+    if (missing.size === 0) return;
+    // A request that has left no sure hole hangs about as long as the others.
+    this.#neededMillis = Math.max(this.#neededMillis, arrival.nowMillis + this.#usualMillis);
+    for (const series of found.lateSeries) {
+      const hash = hashAt(layout, series);
+      const left = (missing.get(hash) ?? 0) - 1;
+      if (left > 0) missing.set(hash, left);
+      else missing.delete(hash);
+    }
   }
 
   /** Judges the pause before a leader's first request, whose backlog may not be late yet. */
@@ -111,18 +133,21 @@ export class Overtaking {
     // The pause alone proves nothing if the senders are infrequent anyway.
     this.#wasPaused = isLong && pauseMillis > 1.5 * former.pauseMillis;
     this.#doubtEndMillis = nowMillis + this.#usualMillis;
-    if (former.isFrozen) this.#frozenMillis = nowMillis;
   }
 
-  /** How long the retries that fill a request's holes may still take; 0 if none is expected. */
-  #retryMillis(request: SeriesBatch, found: Position, { nowMillis, mayOvertake }: Arrival): number {
+  /** The end of a wait for the retries that fill a request's holes; undefined if none is due. */
+  #waitFor(request: SeriesBatch, found: Position, arrival: Arrival): number | undefined {
+    const { nowMillis, mayOvertake, failedAgoMillis } = arrival;
     const holeAgeMillis = nowMillis - found.holeMillis;
-    if (!mayOvertake || found.holes === 0 || holeAgeMillis > acceptedMillis) return 0;
-    const isOutage = this.#followsOutage(request, found, nowMillis);
-    this.#isHanging ||= isOutage || found.isHoleSure;
-    const hangMillis = backoffMillis - Math.abs(nowMillis - this.#frozenMillis);
+    if (!mayOvertake || found.holes === 0 || holeAgeMillis > acceptedMillis) return undefined;
     // Pauses grow with the outage.
-    return Math.max(this.#isHanging ? hangMillis : 0, isOutage ? 2 * holeAgeMillis : 0);
+    const pauseMillis = this.#followsOutage(request, found, nowMillis) ? 2 * holeAgeMillis : 0;
+    const hangMillis = this.#missing.size > 0 ? backoffMillis - failedAgoMillis : 0;
+    const millis = Math.max(pauseMillis, hangMillis);
+    if (millis <= 0) return undefined;
+    const endMillis = this.#begin(nowMillis, millis);
+    this.#neededMillis = Math.max(this.#neededMillis, Math.min(endMillis, nowMillis + pauseMillis));
+    return endMillis;
   }
 
   /**
@@ -135,7 +160,7 @@ export class Overtaking {
     const atMillis = areMostHoled ? request.numbers[0] : newestOf(request);
     // A process or a sender that restarts leaves a hole too, but then delivers on time.
     const isLate = nowMillis - (atMillis ?? 0) > this.#usualMillis;
-    const isMissing = areMostHoled || (found.isHoleSure && this.#wasPaused);
+    const isMissing = areMostHoled || (found.sureHoles.length > 0 && this.#wasPaused);
     if (isLate || (isMissing && nowMillis < this.#doubtEndMillis)) this.#outageMillis = nowMillis;
     return Math.abs(nowMillis - this.#outageMillis) < this.#usualMillis;
   }
@@ -147,17 +172,28 @@ export class Overtaking {
    * @returns The end of the new wait.
    */
   #begin(nowMillis: number, millis: number): number {
-    const endMillis = nowMillis + Math.min(backoffMillis, millis);
+    // The new gate must not hold what an early end has let go, since newer samples go ahead.
+    const pastSpentMillis = this.#spentMillis + 1 - nowMillis;
+    const endMillis = nowMillis + Math.min(backoffMillis, Math.max(millis, pastSpentMillis));
     const leastMillis = Math.min(backoffMillis - sharedMillis, millis - this.#usualMillis);
     const shared = this.#ends.find((each) => each > nowMillis + Math.max(0, leastMillis));
     if (shared === undefined) this.#ends = [...this.#ends, endMillis];
     return shared ?? endMillis;
+  }
+
+  /** Ends all waits, and lets their series wait again. */
+  #endEarly(nowMillis: number): void {
+    this.#spentMillis = Math.max(...this.#ends);
+    this.#ends = [];
+    for (const [number, endMillis] of this.waits)
+      if (endMillis > nowMillis) this.waits.delete(number);
   }
 }
 
 interface Arrival {
   readonly nowMillis: number;
   readonly mayOvertake: boolean;
+  readonly failedAgoMillis: number;
 }
 
 /** The newest timestamp in a batch; 0 if it has no samples. */

@@ -28,6 +28,8 @@ export interface PassThroughArrival {
    * retries.
    */
   readonly mayOvertake: boolean;
+  /** How long ago requests may last have gone to a silent entrance; Infinity if none has. */
+  readonly failedAgoMillis: number;
   /** Gives a sample's `Ownership.movedMillis`; absent unless series have moved here lately. */
   readonly movedMillis?: ((spread: number, atMillis: number) => number) | undefined;
 }

@@ -58,10 +58,22 @@ export interface Position {
    */
   holes: number;
   holeMillis: number;
-  /** Whether such a run was too regular for uneven timestamps, so that a sample is surely missing. */
-  isHoleSure: boolean;
+  /**
+   * The holes after runs that are too regular for uneven timestamps. Of neighbors with the same
+   * timestamps, such as the series of one scrape, only the first is listed.
+   */
+  readonly sureHoles: SureHole[];
   /** One of {@link verdicts} for each sample; undefined if all are to be sent. */
   verdicts: Uint8Array | undefined;
+}
+
+/** Samples that are surely missing from one series. */
+export interface SureHole {
+  /** The index of the series in its request. */
+  readonly series: number;
+  /** The timestamp before the hole. */
+  readonly afterMillis: number;
+  readonly samples: number;
 }
 
 /** The table has room for at least so many series, in 128 MiB, and for 1.5 times `--max-series`. */
@@ -124,7 +136,7 @@ export class SeriesOrder {
       lateSeries: [],
       holes: 0,
       holeMillis: Infinity,
-      isHoleSure: false,
+      sureHoles: [],
       verdicts: undefined,
     };
     const entriesMax = Math.max(leastEntriesMax, Math.floor(1.5 * this.#limits.maxSeries));
@@ -206,7 +218,7 @@ export class SeriesOrder {
         const checksum = (value ^ (value >>> 16)) & 0xffff;
         const millis = atMillis - (times[(at + word.newest) >> 1] ?? 0);
         if (millis > 0) {
-          this.#extendRun(at, millis, checksum, time, found);
+          this.#extendRun(at, first + i, millis, checksum, time, found);
           times[(at + word.newest) >> 1] = atMillis;
           words[at + word.second] = second;
           isSent = true;
@@ -225,7 +237,14 @@ export class SeriesOrder {
   }
 
   /** Adds a step of `millis` to a series' run, or begins another run with it. */
-  #extendRun(at: number, millis: number, checksum: number, time: Time, found: Position): void {
+  #extendRun(
+    at: number,
+    series: number,
+    millis: number,
+    checksum: number,
+    time: Time,
+    found: Position,
+  ): void {
     const { words, times } = this.#table.entries;
     const signed = words[at + word.span] ?? 0;
     const span = Math.abs(signed);
@@ -240,10 +259,15 @@ export class SeriesOrder {
       !isOfMarker((words[at + word.steps] ?? 0) & 0xffff) &&
       !this.#isSteadilyLate(at, millis, time)
     ) {
+      const afterMillis = times[(at + word.newest) >> 1] ?? 0;
       found.holes += 1;
+      found.holeMillis = Math.min(found.holeMillis, afterMillis);
       // Uneven timestamps fit a run by chance, but neither exactly nor for long.
-      found.isHoleSure ||= steps >= (signed < 0 ? 4 * sureSteps : sureSteps);
-      found.holeMillis = Math.min(found.holeMillis, times[(at + word.newest) >> 1] ?? 0);
+      const isSure = steps >= (signed < 0 ? 4 * sureSteps : sureSteps);
+      if (isSure && found.sureHoles.at(-1)?.afterMillis !== afterMillis) {
+        const samples = Math.round((millis * steps) / span) - 1;
+        found.sureHoles.push({ series, afterMillis, samples });
+      }
     }
     const next = fits ? span + millis : millis;
     const isKept = next < 2 ** 31;
