@@ -510,6 +510,15 @@ test("a wait for hanging requests ends one lateness after the last of them has c
   assert.ok(!isWaiting());
 });
 
+test("a hole that was never filled makes no holes wait after its own wait", async () => {
+  const { send, pass, sender } = await afterSteadyTargets();
+  await pass(10_000);
+  sender.failedAgoMillis = 0;
+  await send({ a: 50, b: 40 });
+  await pass(70_000);
+  assert.equal((await send({ d: 120, other: 120 })).movedMillis, undefined);
+});
+
 test("the pause after an outage is waited for even if the sure holes are filled", async () => {
   const { send, pass, sender, isWaiting } = await afterSteadyTargets();
   await pass(20_000);
