@@ -134,6 +134,25 @@ test("a replica without a watermark is waited for when it dies, only if slow sen
   }
 });
 
+test("requests may hang at an entrance while it is silent, unless it returns or has stopped cleanly", () => {
+  const { run, watermarks, clock } = createLeader();
+  const both = { ...sound, b: () => 0 };
+  run(20, sound, both);
+  run(2, sound);
+  assert.equal(watermarks.failedAgoMillis, 0);
+  run(1, sound, both);
+  assert.equal(watermarks.failedAgoMillis, Infinity);
+  const sentMillis = 1_000 * clock.now;
+  watermarks.hear({ entrance: "b/1", sentMillis, heldMillis: 0, isStopping: true });
+  for (const seconds of [2, 20]) {
+    run(seconds, sound);
+    assert.equal(watermarks.failedAgoMillis, Infinity);
+  }
+  run(1, sound, both);
+  run(31, sound);
+  assert.equal(watermarks.failedAgoMillis, 20_000);
+});
+
 test("a restart with a clock that is ahead does not make live entrances look silent", () => {
   const before = createLeader(-60, backoffs.collector);
   before.run(20, { a: () => -60 });

@@ -31,7 +31,8 @@ export class Watermarks implements HoldUps {
   #outage: Outage | undefined;
   #blockedMillis: number | undefined;
   #overloadedMillis: number | undefined;
-  #failedMillis = -Infinity;
+  /** When an entrance was last given up that had not stopped cleanly. */
+  #lostMillis = -Infinity;
   /** Whether the record is from the log, and no entrance has been heard since. */
   #isRestored = false;
   /**
@@ -53,9 +54,15 @@ export class Watermarks implements HoldUps {
     return this.#clock.monotonicMillis() - (this.#overloadedMillis ?? -Infinity);
   }
 
-  /** How long ago requests may last have gone to a silent entrance, where they fail or hang. */
+  /**
+   * How long ago requests may last have gone to an entrance that is still silent, where they fail
+   * or hang.
+   */
   get failedAgoMillis(): number {
-    return this.#clock.monotonicMillis() - this.#failedMillis;
+    const nowMillis = this.#clock.monotonicMillis();
+    for (const { heardMillis, isStopping } of this.#entrances.values())
+      if (nowMillis - heardMillis > behindMillis && isStopping !== true) return 0;
+    return nowMillis - this.#lostMillis;
   }
 
   /** The longest backoff of the senders, if one of them is slower than Prometheus. */
@@ -98,7 +105,6 @@ export class Watermarks implements HoldUps {
     this.#entrances.set(entrance, { ...watermark, heardMillis: Math.min(nowMillis, latestMillis) });
     if (watermark.isOverloaded === true) this.#blockedMillis = this.#overloadedMillis = nowMillis;
     this.#silentLooks = 0;
-    this.#noteFailure(nowMillis);
   }
 
   /**
@@ -128,6 +134,8 @@ export class Watermarks implements HoldUps {
         if (silentMillis > this.#harmlessMillis)
           this.#noteOutage(nowMillis - Math.max(0, silentMillis - goneEntranceMillis));
     const entrances = awaited(all);
+    if (all.some((each) => each.isStopping !== true && !entrances.includes(each)))
+      this.#lostMillis = nowMillis;
     this.#entrances = new Map(entrances.map(({ heard }) => [heard.entrance, heard]));
     const passedMillis = Math.min(nowMillis, this.#oldestMillis());
     if (passedMillis >= (this.#outage?.untilMillis ?? 0)) this.#outage = undefined;
@@ -173,13 +181,6 @@ export class Watermarks implements HoldUps {
     return Math.min(
       ...[...this.#entrances.values()].map((each) => each.heardMillis - each.heldMillis),
     );
-  }
-
-  /** Looks for an entrance that is silent without a clean stop, while another one is heard. */
-  #noteFailure(nowMillis: number): void {
-    const dueMillis = nowMillis - this.#harmlessMillis;
-    for (const { heardMillis, isStopping } of this.#entrances.values())
-      if (heardMillis < dueMillis && isStopping !== true) this.#failedMillis = nowMillis;
   }
 
   /** Records an outage if all entrances were silent, since senders then had nowhere to write. */

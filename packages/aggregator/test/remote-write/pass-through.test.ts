@@ -475,12 +475,12 @@ test("holes in most series wait even after a short failover", async () => {
   }
 });
 
-test("after an entrance has fallen silent, a sure hole makes all holes wait for 70 s at most", async () => {
+test("after an entrance has fallen silent, only a sure hole waits, and for 70 s at most", async () => {
   for (const [holed, sinceMillis, endMillis] of [
     [["d"], 0, undefined],
     [["a"], 0, 70_000],
     [["a"], 30_000, 70_000],
-    [["a", "d"], 30_000, 70_000],
+    [["a", "d"], 30_000, undefined],
     [["a"], 70_000, undefined],
   ] as const) {
     const { send, pass, sender } = await afterSteadyTargets();
@@ -510,13 +510,33 @@ test("a wait for hanging requests ends one lateness after the last of them has c
   assert.ok(!isWaiting());
 });
 
-test("a hole that was never filled makes no holes wait after its own wait", async () => {
-  const { send, pass, sender } = await afterSteadyTargets();
+test("a short wait for hanging requests ends as soon as they have come, or their entrance is back", async () => {
+  for (const [samples, failedAgoMillis] of [
+    [{ a: 40 }, 0],
+    [{ other: 50 }, Infinity],
+  ] as const) {
+    const { send, pass, sender, isWaiting } = await afterSteadyTargets();
+    await pass(10_000);
+    sender.failedAgoMillis = 0;
+    await send({ a: 50, b: 40 });
+    await pass(latenessMillis);
+    assert.ok(isWaiting());
+    sender.failedAgoMillis = failedAgoMillis;
+    await send(samples);
+    assert.ok(!isWaiting());
+  }
+});
+
+test("a series that has waited in vain for a hanging request waits again after an outage", async () => {
+  const { send, pass, sender, isWaiting } = await afterSteadyTargets();
   await pass(10_000);
   sender.failedAgoMillis = 0;
   await send({ a: 50, b: 40 });
   await pass(70_000);
-  assert.equal((await send({ d: 120, other: 120 })).movedMillis, undefined);
+  assert.ok(!isWaiting());
+  sender.failedAgoMillis = Infinity;
+  await send({ b: 60 });
+  assert.ok(isWaiting());
 });
 
 test("the pause after an outage is waited for even if the sure holes are filled", async () => {

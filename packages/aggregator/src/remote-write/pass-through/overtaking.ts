@@ -12,8 +12,8 @@
  * Such a request waits behind a gate (see `gated-queue.ts`), and so does each later one that shares
  * a series with a waiting one. Series tell senders apart even if all come through one proxy.
  *
- * A request to a silent replica or router may fail at once, or hang for a minute. So the holes that
- * show soon afterwards wait until they are filled.
+ * A request to a silent replica or router may fail at once, or hang for a minute. So the sure
+ * holes that show soon afterwards wait until they are filled.
  */
 import type { SeriesBatch } from "@quorate/samples";
 import { acceptedMillis, formerOwnerMillis, patienceMillis } from "../../model/times.ts";
@@ -67,6 +67,8 @@ export class Overtaking {
   #wasPaused = false;
   /** The number of samples that may hang at a silent entrance, by the hashes of their series. */
   readonly #missing = new Map<number, number>();
+  /** When the first of those was missed; undefined once their wait is over. */
+  #missedMillis: number | undefined;
   /** The time after which all waits end early, if no sample is missing. */
   #neededMillis = -Infinity;
   /** The last end of the waits that have ended early. */
@@ -85,8 +87,8 @@ export class Overtaking {
   /** The gate of the first wait that is not over; Infinity if there is none. */
   gateMillis(nowMillis: number): number {
     this.#ends = this.#ends.filter((end) => end > nowMillis && end <= nowMillis + backoffMillis);
-    if (this.#ends.length === 0) this.#missing.clear();
-    else if (this.#missing.size === 0 && nowMillis > this.#neededMillis) this.#endEarly(nowMillis);
+    const isNeeded = this.#missing.size > 0 || nowMillis <= this.#neededMillis;
+    if (this.#ends.length > 0 ? !isNeeded : this.#missedMillis !== undefined) this.#release();
     return gateOfWait(this.#ends[0] ?? Infinity);
   }
 
@@ -99,30 +101,16 @@ export class Overtaking {
       if (Math.abs(nowMillis - endMillis) < patienceMillis) break;
       this.waits.delete(number);
     }
-    this.#noteMissing(request, found, arrival);
     const hasWaited = Math.abs(nowMillis - found.waitEndMillis) < patienceMillis;
-    const endMillis = hasWaited ? found.waitEndMillis : this.#waitFor(request, found, arrival);
-    if (endMillis !== undefined) this.waits.set(found.request, endMillis);
+    // The wait for hanging requests begins first, so that the other one can share its end.
+    const endMillis = Math.max(
+      this.#waitForHanging(request, found, arrival),
+      hasWaited ? found.waitEndMillis : this.#waitForRetries(request, found, arrival),
+    );
+    this.#noteArrived(request, found, arrival);
+    if (endMillis === -Infinity) return undefined;
+    this.waits.set(found.request, endMillis);
     return endMillis;
-  }
-
-  /** Counts the samples that a request's sure holes lack, and those that it makes up for. */
-  #noteMissing({ layout }: SeriesBatch, found: Position, arrival: Arrival): void {
-    const missing = this.#missing;
-    if (arrival.mayOvertake && arrival.failedAgoMillis < backoffMillis)
-      for (const { series, samples } of found.sureHoles) {
-        const hash = hashAt(layout, series);
-        missing.set(hash, (missing.get(hash) ?? 0) + samples);
-      }
-    if (missing.size === 0) return;
-    // A request that has left no sure hole hangs about as long as the others.
-    this.#neededMillis = Math.max(this.#neededMillis, arrival.nowMillis + this.#usualMillis);
-    for (const series of found.lateSeries) {
-      const hash = hashAt(layout, series);
-      const left = (missing.get(hash) ?? 0) - 1;
-      if (left > 0) missing.set(hash, left);
-      else missing.delete(hash);
-    }
   }
 
   /** Judges the pause before a leader's first request, whose backlog may not be late yet. */
@@ -135,19 +123,50 @@ export class Overtaking {
     this.#doubtEndMillis = nowMillis + this.#usualMillis;
   }
 
-  /** The end of a wait for the retries that fill a request's holes; undefined if none is due. */
-  #waitFor(request: SeriesBatch, found: Position, arrival: Arrival): number | undefined {
-    const { nowMillis, mayOvertake, failedAgoMillis } = arrival;
+  /** The end of a wait for the retries after an outage; -Infinity if none is expected. */
+  #waitForRetries(request: SeriesBatch, found: Position, arrival: Arrival): number {
+    const { nowMillis, mayOvertake } = arrival;
     const holeAgeMillis = nowMillis - found.holeMillis;
-    if (!mayOvertake || found.holes === 0 || holeAgeMillis > acceptedMillis) return undefined;
+    if (!mayOvertake || found.holes === 0 || holeAgeMillis > acceptedMillis) return -Infinity;
+    if (!this.#followsOutage(request, found, nowMillis) || holeAgeMillis <= 0) return -Infinity;
     // Pauses grow with the outage.
-    const pauseMillis = this.#followsOutage(request, found, nowMillis) ? 2 * holeAgeMillis : 0;
-    const hangMillis = this.#missing.size > 0 ? backoffMillis - failedAgoMillis : 0;
-    const millis = Math.max(pauseMillis, hangMillis);
-    if (millis <= 0) return undefined;
-    const endMillis = this.#begin(nowMillis, millis);
+    const pauseMillis = 2 * holeAgeMillis;
+    const endMillis = this.#begin(nowMillis, pauseMillis);
     this.#neededMillis = Math.max(this.#neededMillis, Math.min(endMillis, nowMillis + pauseMillis));
     return endMillis;
+  }
+
+  /** The latest end of a wait for what may hang at a silent entrance; -Infinity if nothing does. */
+  #waitForHanging({ layout }: SeriesBatch, found: Position, arrival: Arrival): number {
+    const { sureHoles, waitEndMillis } = found;
+    const { nowMillis, mayOvertake, failedAgoMillis } = arrival;
+    if (!mayOvertake || sureHoles.length === 0 || failedAgoMillis >= backoffMillis)
+      return -Infinity;
+    for (const { series, samples } of sureHoles) {
+      const hash = hashAt(layout, series);
+      this.#missing.set(hash, (this.#missing.get(hash) ?? 0) + samples);
+    }
+    this.#missedMillis ??= nowMillis;
+    if (waitEndMillis > nowMillis) return waitEndMillis;
+    return this.#begin(nowMillis, backoffMillis - failedAgoMillis);
+  }
+
+  /** Counts the missing samples that a request has brought. */
+  #noteArrived({ layout }: SeriesBatch, { lateSeries }: Position, arrival: Arrival): void {
+    const { nowMillis, failedAgoMillis } = arrival;
+    if (this.#missing.size === 0) return;
+    // Requests that have left no sure hole hang about as long as the others. But a short wait must
+    // end at once, so that its samples are sorted with newer ones that have not waited.
+    if (nowMillis - (this.#missedMillis ?? nowMillis) > this.#usualMillis)
+      this.#neededMillis = Math.max(this.#neededMillis, nowMillis + this.#usualMillis);
+    for (const series of lateSeries) {
+      const hash = hashAt(layout, series);
+      const left = (this.#missing.get(hash) ?? 0) - 1;
+      if (left > 0) this.#missing.set(hash, left);
+      else this.#missing.delete(hash);
+    }
+    // The entrance is back, or its requests are overdue.
+    if (failedAgoMillis >= backoffMillis) this.#missing.clear();
   }
 
   /**
@@ -182,11 +201,12 @@ export class Overtaking {
   }
 
   /** Ends all waits, and lets their series wait again. */
-  #endEarly(nowMillis: number): void {
-    this.#spentMillis = Math.max(...this.#ends);
+  #release(): void {
+    this.#spentMillis = Math.max(this.#spentMillis, ...this.#ends);
     this.#ends = [];
-    for (const [number, endMillis] of this.waits)
-      if (endMillis > nowMillis) this.waits.delete(number);
+    this.#missedMillis = undefined;
+    this.#missing.clear();
+    this.waits.clear();
   }
 }
 
