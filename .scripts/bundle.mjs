@@ -106,7 +106,7 @@ async function bundleServer() {
     sourcemap: "external",
     sourcesContent: false,
     platform: "node",
-    target: "node20",
+    target: "node26",
     format: "cjs",
     // The first two read files from their own folders.
     external: ["@grpc/grpc-js", "@node-rs/bcrypt", ...tracing, ...signing],
@@ -159,7 +159,7 @@ async function bundleService(name, own) {
     sourcemap: "external",
     sourcesContent: false,
     platform: "node",
-    target: "node20",
+    target: "node26",
     format: "esm",
     banner: { js: '(async function (require) { "use strict";' },
     footer: { js: "})" },
@@ -228,7 +228,7 @@ async function bundleCommandLine() {
     bundle: true,
     write: false,
     platform: "node",
-    target: "node20",
+    target: "node26",
     format: "cjs",
     external: [
       // They read files from their own folders; few commands need a member.

@@ -220,9 +220,7 @@ function endWithParent() {
 
 function requireNode() {
   const wanted = JSON.parse(readFileSync(root + "package.json", "utf8")).engines.node;
-  const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);
-  const [leastMajor, leastMinor] = wanted.replace(">=", "").split(".").map(Number);
-  if (major > leastMajor || (major === leastMajor && minor >= leastMinor)) return;
+  if (Number.parseInt(process.versions.node) >= Number(wanted.replace(">=", ""))) return;
   fail(
     `Cannot run on Node ${process.versions.node}: Quorate needs Node ${wanted} (see https://nodejs.org).`,
   );

@@ -30,12 +30,10 @@ LABEL org.opencontainers.image.title="Quorate" \
       org.opencontainers.image.licenses="Apache-2.0"
 ENV NODE_ENV=production
 COPY --from=tree / /usr/local/
-# Node 26 needs libatomic, which Debian's image lacks. With an earlier Node, nothing is downloaded.
-RUN if ldd /usr/local/lib/quorate/bin/node | grep 'libatomic.*not found'; then \
-      apt-get update \
-      && apt-get install --yes --no-install-recommends libatomic1 \
-      && rm -rf /var/lib/apt/lists/*; \
-    fi
+# Node needs libatomic, which Debian's image lacks.
+RUN apt-get update \
+ && apt-get install --yes --no-install-recommends libatomic1 \
+ && rm -rf /var/lib/apt/lists/*
 # The links keep commands such as "node /opt/quorate/packages/agent/bin/quorate-agent.js" working.
 RUN useradd --uid 1000 --user-group --create-home node \
  && install -d -m 0700 -o node -g node /var/lib/quorate \

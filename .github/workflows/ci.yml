@@ -12,11 +12,10 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        node: ["20.20", "22", "24", "26"]
         part: [tests, checks, integration, interop]
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7
         with:
-          node-version: ${{ matrix.node }}
+          node-version: "26"
       - run: sudo --preserve-env=PATH .ci/run ${{ matrix.part }}

@@ -128,8 +128,7 @@ jobs:
     timeout-minutes: 45
     container:
       # The node needs Debian's containerd, in place of the runner's own.
-      # The image of 0.5.0, with which the test begins, cannot be built with Node 26.
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --privileged
       volumes:
         - /usr/share/miniconda:/usr/share/miniconda
@@ -141,7 +140,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
         with:
-          # The test begins with 0.5.0.
+          # The test begins with the last release.
           fetch-depth: 0
       - run: git config --global --add safe.directory "*"
       - run: apt-get update && apt-get install --yes buildah conntrack containerd containernetworking-plugins iproute2 iptables runc

@@ -21,15 +21,15 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7
         with:
-          # The archive holds this Node. Node 26 would not start on hosts without libatomic.
-          node-version: "24"
+          # The archive holds this Node.
+          node-version: "26"
           check-latest: true
       - name: The tag is the version, and the changelog has it
         if: github.ref_type == 'tag'
         run: |
           version=$(node -p 'require("./package.json").version')
           test "$GITHUB_REF_NAME" = "v$version"
-          grep -Fx "## $version" .github/CHANGELOG.md
+          grep -E "^## $version - [0-9]{4}-[0-9]{2}-[0-9]{2}$" .github/CHANGELOG.md
       - if: runner.os == 'Linux'
         run: sudo apt-get update && sudo apt-get install --yes buildah debian-archive-keyring debootstrap lintian systemd-container
       - if: runner.os == 'Linux'

@@ -98,7 +98,7 @@ export async function stageClient(folder) {
     bundle: true,
     metafile: true,
     platform: "node",
-    target: "node20",
+    target: "node26",
     format: "cjs",
     // The names stay, for stack traces.
     minifyWhitespace: true,

@@ -25,7 +25,7 @@ export async function bundleTests(paths, outdir) {
     sourcemap: "external",
     sourcesContent: false,
     platform: "node",
-    target: "es2023",
+    target: "node26",
     format: "esm",
     conditions: ["@quorate/source"],
     plugins: [{ name: "tests", setup: keepPlaces }],

@@ -2,6 +2,6 @@ apiVersion: v2
 name: quorate
 description: Service discovery and metric rules on a replicated store that speaks etcd's protocol
 type: application
-version: 0.6.0
-appVersion: 0.6.0
+version: 0.7.0
+appVersion: 0.7.0
 kubeVersion: ">=1.26.0-0"

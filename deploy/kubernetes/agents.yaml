@@ -46,7 +46,7 @@ spec:
         operator: Exists
       containers:
         - name: agent
-          image: "quorate:0.6.0"
+          image: "quorate:0.7.0"
           command: ["quorate-agent"]
           args:
             - "--acl-default-policy=deny"

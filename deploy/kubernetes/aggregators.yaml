@@ -67,7 +67,7 @@ spec:
             matchLabels: { app.kubernetes.io/name: quorate-aggregator }
       containers:
         - name: aggregator
-          image: "quorate:0.6.0"
+          image: "quorate:0.7.0"
           command: ["quorate-aggregator"]
           args:
             - "--advertise-url=https://$(POD_NAME).quorate-aggregator.quorate.svc:7206"

@@ -79,7 +79,7 @@ spec:
             matchLabels: { app.kubernetes.io/name: quorate }
       containers:
         - name: member
-          image: "quorate:0.6.0"
+          image: "quorate:0.7.0"
           command: ["quorate"]
           args:
             - "--advertise-client-urls=https://$(POD_NAME).quorate-members.quorate.svc:2379"

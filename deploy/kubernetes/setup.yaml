@@ -107,7 +107,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: setup
-          image: "quorate:0.6.0"
+          image: "quorate:0.7.0"
           command: ["node","/etc/quorate/setup/setup.mjs","quorate","quorate"]
           env:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }

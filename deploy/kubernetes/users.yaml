@@ -46,7 +46,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: admin
-          image: "quorate:0.6.0"
+          image: "quorate:0.7.0"
           command: ["sleep","infinity"]
           env:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
@@ -98,7 +98,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: users
-          image: "quorate:0.6.0"
+          image: "quorate:0.7.0"
           command: ["quoratectl","init","/etc/quorate/admin/cluster.yaml","--users"]
           args:
             - "--out=/etc/quorate"

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { serialize } from "node:v8";
 import { NodeFileSystem } from "@quorate/platform";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { compressSync, uncompressSync } from "snappy";
 import { readRecords } from "../../packages/aggregator/src/storage/record-file.ts";
 import {

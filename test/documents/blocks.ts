@@ -196,7 +196,7 @@ function checkPrograms(): Promise<unknown> {
 
 async function runTypeScript(name: string, program: string): Promise<string> {
   await (checked ??= checkPrograms());
-  const { code } = await transform(program, { loader: "ts", target: "es2023" });
+  const { code } = await transform(program, { loader: "ts", target: "node26" });
   const path = join(programs, `${name}.mjs`);
   await writeFile(path, code);
   return await runProgram(process.execPath, [path]);

@@ -133,7 +133,9 @@ test("any page of a member that serves is damaged: it answers right, or ends", a
       }
       assert.match(member.log.at(-1) ?? "", /Cannot (read|open|commit to) (the )?database/);
     } else {
-      const reason = member.log.find((line) => line.includes("cannot go on safely"));
+      const reason: string | undefined = member.log.find((line) =>
+        line.includes("cannot go on safely"),
+      );
       assert.ok(damageSignals.includes(signal) || reason !== undefined, member.log.join("\n"));
     }
     await replace(cluster, member, id);

@@ -16,8 +16,7 @@ import {
   testInstallation,
 } from "../support/installation.ts";
 
-// npm 12 does not run on Node 20.
-const versions = ["10.9.11", "11.19.1", ...(process.version.startsWith("v20.") ? [] : ["12.2.3"])];
+const versions = ["10.9.11", "11.19.1", "12.2.3"];
 for (const npm of versions) {
   for (const source of ["release", "git URL"] as const)
     testInstallation({ manager: "npm", scope: "local", source, npm });

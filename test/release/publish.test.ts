@@ -77,33 +77,29 @@ test("without a destination nothing happens, and each one with wrong settings sa
     await assertRefuses({ ...all, ...change }, [], reason);
 });
 
-test(
-  "a job that the registry trusts publishes without a stored token",
-  { skip: Number.parseInt(process.versions.node) < 24 && "it takes the npm of Node 24" },
-  async () => {
-    const arrived: string[] = [];
-    await using server = createServer(({ method, url = "", headers }, response) => {
-      const send = (status: number, body: object) =>
-        response.writeHead(status).end(JSON.stringify(body));
-      if (url.startsWith("/identity")) return send(200, { value: "identity" });
-      if (url.includes("/oidc/") && headers.authorization === "Bearer identity")
-        return send(200, { token: "exchanged" });
-      if (method !== "PUT" || headers.authorization !== "Bearer exchanged") return send(404, {});
-      arrived.push(url);
-      return send(200, {});
-    });
-    await once(server.listen(0, "127.0.0.1"), "listening");
-    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-    const job = {
-      GITHUB_ACTIONS: "true",
-      ACTIONS_ID_TOKEN_REQUEST_URL: `${url}/identity`,
-      ACTIONS_ID_TOKEN_REQUEST_TOKEN: "job",
-    };
-    const files = ["quorate-VERSION.tgz", "quorate-client-VERSION.tgz"].map(released);
-    await assertPublishes({ NPM_REGISTRY: url, ...job }, files);
-    assert.deepEqual(arrived, ["/quorate-client", "/quorate"]);
-  },
-);
+test("a job that the registry trusts publishes without a stored token", async () => {
+  const arrived: string[] = [];
+  await using server = createServer(({ method, url = "", headers }, response) => {
+    const send = (status: number, body: object) =>
+      response.writeHead(status).end(JSON.stringify(body));
+    if (url.startsWith("/identity")) return send(200, { value: "identity" });
+    if (url.includes("/oidc/") && headers.authorization === "Bearer identity")
+      return send(200, { token: "exchanged" });
+    if (method !== "PUT" || headers.authorization !== "Bearer exchanged") return send(404, {});
+    arrived.push(url);
+    return send(200, {});
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const job = {
+    GITHUB_ACTIONS: "true",
+    ACTIONS_ID_TOKEN_REQUEST_URL: `${url}/identity`,
+    ACTIONS_ID_TOKEN_REQUEST_TOKEN: "job",
+  };
+  const files = ["quorate-VERSION.tgz", "quorate-client-VERSION.tgz"].map(released);
+  await assertPublishes({ NPM_REGISTRY: url, ...job }, files);
+  assert.deepEqual(arrived, ["/quorate-client", "/quorate"]);
+});
 
 test(
   "the npm packages",
@@ -276,7 +272,7 @@ async function startDockerRegistry(
     auth: { htpasswd: { realm: "test", path } },
   };
   writeFileSync(file, JSON.stringify(configuration));
-  writeFileSync(path, `${user}:${hashSync(password, 4)}\n`);
+  writeFileSync(path, `${user}:${hashSync(password, { cost: 4 })}\n`);
   const program = new ChildProgram("docker-registry", ["serve", file], { timeoutMillis });
   await program.errorOutput(/listening on/);
   return program;

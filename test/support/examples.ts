@@ -44,7 +44,7 @@ export async function runExample(example: Example, endpoint: string): Promise<vo
   await mkdir(folder, { recursive: true });
   const path = join(folder, `${example.place.replaceAll(/[^\w]/g, "-")}-${process.pid}.mjs`);
   const text = example.text.includes("connect(") ? example.text : ownClient + example.text;
-  const { code } = await transform(text, { loader: "ts", target: "es2023" });
+  const { code } = await transform(text, { loader: "ts", target: "node26" });
   await writeFile(path, code.replaceAll(documentedEndpoint, endpoint));
   try {
     await new Promise<void>((resolve, reject) => {

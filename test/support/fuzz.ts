@@ -8,7 +8,7 @@
  */
 import { randomInt } from "node:crypto";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 /** How long each fuzzer runs where time bounds it; undefined where a number of runs does. */
 const seconds = numberIn("QUORATE_FUZZ_SECONDS");
@@ -35,16 +35,16 @@ export function fuzz<Input>(
 ): void {
   test(title, async (context) => {
     let tried = 0;
-    const property = fc.asyncProperty(inputs, async (input) => {
+    const property = fc.property(inputs, async (input) => {
       tried++;
       await check(input);
     });
     const time =
       seconds === undefined
         ? { numRuns: runs }
-        : { numRuns: 2 ** 31 - 1, interruptAfterTimeLimit: seconds * 1_000 };
+        : { numRuns: 2 ** 31 - 1, plugins: [fc.interruptAfterTimeLimit(seconds * 1_000)] };
     try {
-      await fc.assert(property, { ...time, seed, includeErrorInReport: true });
+      await fc.assert(property, { ...time, seed });
     } catch (cause) {
       throw new Error(`Failed; repeat it by QUORATE_FUZZ_SEED=${seed}: ${String(cause)}`, {
         cause,

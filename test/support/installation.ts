@@ -40,8 +40,8 @@ const { bin, engines, version } = JSON.parse(readFileSync(join(root, "package.js
 const scratch = mkdtempSync(join(tmpdir(), "quorate-install-"));
 after(() => rmSync(scratch, { recursive: true }));
 
-/** Later versions of pnpm need Node 22; later ones of TypeScript always read `exports`. */
-const tools = ["pnpm@10.34.9", "typescript@5.9.3", "@types/node@20.19.43"];
+/** Later versions of TypeScript always read `exports`. */
+const tools = ["pnpm@10.34.9", "typescript@5.9.3", "@types/node@26.6.13"];
 const toolModules = join(scratch, "tools/node_modules");
 const quiet = ["--prefer-offline", "--no-audit", "--no-fund"];
 let toolsInstalled: Promise<unknown> | undefined;

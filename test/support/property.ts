@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 // With a seed in the environment, properties are tried on the same values each time.
 const seed = Number(process.env["QUORATE_FUZZ_SEED"]);

@@ -7,9 +7,8 @@ import { fileURLToPath } from "node:url";
 const program = new URL("../dist/main.js", import.meta.url);
 const bundled = new URL("../dist/bundle/start.cjs", import.meta.url);
 const { node } = process.versions;
-const [major = 0, minor = 0] = node.split(".").map(Number);
-if (major < 20 || (major === 20 && minor < 19)) {
-  console.error(`Cannot run on Node ${node}: Quorate needs Node >=20.19 (see https://nodejs.org).`);
+if (Number.parseInt(node) < 26) {
+  console.error(`Cannot run on Node ${node}: Quorate needs Node >=26 (see https://nodejs.org).`);
   process.exitCode = 1;
 } else if (existsSync(program)) {
   await import((existsSync(bundled) ? bundled : program).href);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { mock } from "node:test";
 import { SeededRandom, SimFileSystem } from "@quorate/platform/sim";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { fuzz } from "../../../test/support/fuzz.ts";
 import { observe } from "../../samples/test/observe.ts";
 import type { Log } from "../src/pipeline/log.ts";

@@ -154,7 +154,7 @@ function varint(value: number): readonly number[] {
 
 // protobufjs reads the .proto files by reflection, so it is an independent implementation.
 describe("every type of the .proto files", () => {
-  test("encodes to the bytes of protobufjs, and decodes to itself or to a merger", () => {
+  test("encodes to the bytes of protobufjs, and decodes to itself or to a merger", async () => {
     for (const { schema, encode, decode, reflected } of messageTypes) {
       const arbitrary = arbitraryMessage(schema, 2);
       const property = fc.property(arbitrary, arbitrary, (first, second) => {
@@ -165,11 +165,11 @@ describe("every type of the .proto files", () => {
         const both = Buffer.concat([bytes, encode(second)]);
         assert.deepEqual(decode(both), mergeModel(schema, first, second));
       });
-      fc.assert(property, { numRuns: 10, seed: 1 });
+      await fc.assert(property, { numRuns: 10, seed: 1 });
     }
   });
 
-  test("is decoded from damaged bytes or refused with DecodeError", () => {
+  test("is decoded from damaged bytes or refused with DecodeError", async () => {
     const damaged = fc.constantFrom(...messageTypes).chain((type) => {
       const whole = arbitraryMessage(type.schema, 2).map((message) => type.encode(message));
       return fc.record({
@@ -191,7 +191,7 @@ describe("every type of the .proto files", () => {
         }
       }
     });
-    fc.assert(property, { numRuns: 400, seed: 1 });
+    await fc.assert(property, { numRuns: 400, seed: 1 });
   });
 
   test("is known to the service that uses it", () => {

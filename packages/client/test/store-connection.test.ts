@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
-import { createSecureServer } from "node:http2";
+import { createSecureServer, type ServerHttp2Stream } from "node:http2";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -22,7 +22,7 @@ for (const [channel, runtime] of Object.entries(runtimes))
     const names: unknown[] = [];
     const server = createSecureServer({ cert, key, ca: ca.cert, requestCert: true });
     // Each call is refused and ends its connection. A call that timed out would get a new channel.
-    server.on("stream", (stream) => {
+    server.on("stream", (stream: ServerHttp2Stream) => {
       const { session } = stream;
       names.push((session?.socket as TLSSocket | undefined)?.getPeerCertificate().subject.CN);
       session?.close();

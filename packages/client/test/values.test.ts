@@ -73,7 +73,7 @@ function startsWith(candidate: Uint8Array, prefix: Uint8Array): boolean {
   return Buffer.compare(candidate.subarray(0, prefix.length), prefix) === 0;
 }
 
-test("A range contains exactly its keys, also in a namespace", () => {
+test("A range contains exactly its keys, also in a namespace", async () => {
   const ranges: fc.Arbitrary<KeyRange> = fc.oneof(
     borderKey,
     borderKey.map((from) => ({ from })),
@@ -84,7 +84,7 @@ test("A range contains exactly its keys, also in a namespace", () => {
     fc.constant({ prefix: "" }),
     fc.constant({ from: "" }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(ranges, borderKey, borderKey, (range, prefix, candidate) => {
       const isPrefixed = startsWith(candidate, prefix);
       assert.equal(contains(toWireRange({ prefix }), candidate), isPrefixed);
@@ -245,7 +245,7 @@ test("A row's port is added to an address that has none", () => {
 
 const metadataKeys = fc.oneof(fc.string(), fc.constantFrom("__proto__", "constructor"));
 
-test("An instance is read as it was written; any other row is either valid or reported", () => {
+test("An instance is read as it was written; any other row is either valid or reported", async () => {
   const instances = fc.record({
     service: fc.constantFrom("web", "api"),
     id: fc.stringMatching(/^[A-Za-z0-9._:-]{1,20}$/),
@@ -261,7 +261,7 @@ test("An instance is read as it was written; any other row is either valid or re
     }),
     fuzzBytes(80).map((each) => Buffer.from(each).toString("utf8")),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(instances, rows, (instance, row) => {
       const name = `${instance.service}/${instance.id}`;
       assert.deepEqual(instanceProblems(instance), []);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { parseJson, parseService } from "@quorate/consul-api";
 import { HttpError } from "@quorate/http";
 import { damage, fuzz, fuzzDamage } from "../../../test/support/fuzz.ts";

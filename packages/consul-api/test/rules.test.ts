@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { fuzz } from "../../../test/support/fuzz.ts";
 import { Authorizer } from "../src/acl/authorizer.ts";
 import { levels, parseRules } from "../src/acl/rules.ts";

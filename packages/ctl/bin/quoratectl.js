@@ -9,9 +9,8 @@ const { pathToFileURL } = require("node:url");
 const program = join(__dirname, "../dist/main.js");
 const bundle = join(__dirname, "../dist/bundle/quoratectl.cjs");
 const { node } = process.versions;
-const [major = 0, minor = 0] = node.split(".").map(Number);
-if (major < 20 || (major === 20 && minor < 19)) {
-  fail(`Cannot run on Node ${node}: Quorate needs Node >=20.19 (see https://nodejs.org).`);
+if (Number.parseInt(node) < 26) {
+  fail(`Cannot run on Node ${node}: Quorate needs Node >=26 (see https://nodejs.org).`);
 } else if (existsSync(bundle) && !isOutdated()) {
   require(bundle);
 } else if (existsSync(program)) {

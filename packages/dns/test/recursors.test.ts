@@ -82,7 +82,7 @@ test("an alias to another zone gets its addresses, or stands alone", async (cont
 
 test("a query over TCP is forwarded over TCP", async (context) => {
   const server = createServer((socket) =>
-    socket.once("data", (bytes) => {
+    socket.once("data", (bytes: Buffer) => {
       const response = toResponse(bytes.subarray(2), { answers: answers.slice(1, 2) });
       socket.write(Uint8Array.of(0));
       socket.end(Buffer.concat([Uint8Array.of(response.length), response]));

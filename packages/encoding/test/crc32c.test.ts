@@ -12,8 +12,8 @@ test("crc32c gives the test vectors of RFC 3720, B.4", () => {
   assert.equal(crc32c(new TextEncoder().encode("123456789")), 0xe3069283);
 });
 
-test("crc32c equals the definition, at once or in pieces, at any alignment", () => {
-  fc.assert(
+test("crc32c equals the definition, at once or in pieces, at any alignment", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(100), fc.nat(8), (bytes, cut, shift) => {
       const shifted = new Uint8Array(bytes.length + shift);
       shifted.set(bytes, shift);

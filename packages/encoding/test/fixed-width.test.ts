@@ -28,7 +28,7 @@ test("fields are little-endian and as wide as their names say", () => {
   );
 });
 
-test("what was written is read, however long and wherever it lies", () => {
+test("what was written is read, however long and wherever it lies", async () => {
   const field = fc.oneof(
     fc.record({ kind: fc.constant("u8" as const), value: fc.nat(0xff) }),
     fc.record({ kind: fc.constant("u16" as const), value: fc.nat(0xffff) }),
@@ -40,7 +40,7 @@ test("what was written is read, however long and wherever it lies", () => {
       value: fc.constantFrom(0, 1, 2047, 2048, 5000).map((size) => new Uint8Array(size).fill(size)),
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(field), fc.nat(100), (fields, capacity) => {
       const writer = new FixedWidthWriter(capacity);
       for (const { kind, value } of fields) {

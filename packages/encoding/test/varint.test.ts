@@ -23,20 +23,20 @@ function written(size: number, write: (bytes: Uint8Array) => number): number[] {
 const powers = Array.from({ length: 65 }, (_, bits) => 2n ** BigInt(bits));
 const edges = powers.flatMap((power) => [power - 1n, power, -power]);
 
-test("writeVarint and varintSize follow the definition for all safe integers", () => {
+test("writeVarint and varintSize follow the definition for all safe integers", async () => {
   const check = (value: number): void => {
     const bytes = written(varintSize(value), (target) => writeVarint(target, 1, value));
     assert.deepEqual(bytes, definition(BigInt(value)), String(value));
   };
   for (const edge of edges) if (edge >= 0n && edge < 2n ** 53n) check(Number(edge));
-  fc.assert(fc.property(fc.maxSafeNat(), check));
+  await fc.assert(fc.property(fc.maxSafeNat(), check));
 });
 
-test("writeVarint64 and varint64Size follow the definition for all 64 bits", () => {
+test("writeVarint64 and varint64Size follow the definition for all 64 bits", async () => {
   const check = (value: bigint): void => {
     const bytes = written(varint64Size(value), (target) => writeVarint64(target, 1, value));
     assert.deepEqual(bytes, definition(value), String(value));
   };
   for (const edge of edges) if (edge >= -(2n ** 63n) && edge < 2n ** 64n) check(edge);
-  fc.assert(fc.property(fc.bigInt({ min: -(2n ** 63n), max: 2n ** 64n - 1n }), check));
+  await fc.assert(fc.property(fc.bigInt({ min: -(2n ** 63n), max: 2n ** 64n - 1n }), check));
 });

@@ -368,7 +368,7 @@ test("a request that offers HTTP/2 is served as if it did not", async () => {
   });
 });
 
-test("every message survives the way through JSON", () => {
+test("every message survives the way through JSON", async () => {
   const bytes = fc.uint8Array({ maxLength: 5 });
   const request = fc.record({
     key: bytes,
@@ -377,7 +377,7 @@ test("every message survives the way through JSON", () => {
     sortOrder: fc.constantFrom(0, 1, 2),
     serializable: fc.boolean(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(request, (message) => {
       const encoded = kv.range.encodeRequest(message);
       const json = decodeJson(kv.range.requestType, encoded);
@@ -386,9 +386,9 @@ test("every message survives the way through JSON", () => {
   );
 });
 
-test("text is split into values wherever its pieces end; long integers stay exact", () => {
+test("text is split into values wherever its pieces end; long integers stay exact", async () => {
   const values = ['{"a":"}{\\""}', '[{"b":[]}]', '{"id":7587862094143464961}'];
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.nat(3), { minLength: 60, maxLength: 60 }), (sizes) => {
       const text = values.join(" \n");
       const splitter = new JsonSplitter(100);

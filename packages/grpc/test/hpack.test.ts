@@ -558,8 +558,8 @@ describe("Huffman code", () => {
     assert.equal(sum, 2 ** 30);
   });
 
-  it("encodes as the plain model does and decodes what it encoded", () => {
-    fc.assert(
+  it("encodes as the plain model does and decodes what it encoded", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         const value = Buffer.from(bytes).toString("latin1");
         const target = new Uint8Array(huffmanBytes(value));
@@ -574,8 +574,8 @@ describe("Huffman code", () => {
     );
   });
 
-  it("decodes any bytes to the one string that they encode, or rejects them", () => {
-    fc.assert(
+  it("decodes any bytes to the one string that they encode, or rejects them", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 24 }), fc.nat(8), (bytes, ones) => {
         const coded = Uint8Array.from([...bytes, ...new Array<number>(ones % 3).fill(0xff)]);
         const target = new Uint8Array(coded.length * 2);
@@ -602,8 +602,8 @@ describe("HPACK round trips", () => {
     { weight: 1, arbitrary: fc.constantFrom(0, 31, 44, 60, 100, 500, 4_096, 10_000) },
   );
 
-  it("decodes what was encoded, with sizes of the table that change", () => {
-    fc.assert(
+  it("decodes what was encoded, with sizes of the table that change", async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
         const encoder = new HpackEncoder();
         const decoder = decoderWith({ maxListBytes: 10 ** 6, maxFields: 1_000 });
@@ -656,8 +656,8 @@ const randomBlock = fc
   });
 
 describe("HpackDecoder under random blocks", () => {
-  it("gives a list or an HpackError, keeps its bounds, and caching changes nothing", () => {
-    fc.assert(
+  it("gives a list or an HpackError, keeps its bounds, and caching changes nothing", async () => {
+    await fc.assert(
       fc.property(
         fc.array(randomBlock, { minLength: 1, maxLength: 20 }),
         fc.boolean(),

@@ -33,9 +33,9 @@ function streamOf(id: number): Http2Stream {
 }
 
 describe("StreamSlots", () => {
-  it("behave as a map, however long some streams stay open", () => {
+  it("behave as a map, however long some streams stay open", async () => {
     const step = fc.record({ adds: fc.integer({ min: 0, max: 40 }), removes: fc.float() });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const slots = new StreamSlots();
         const model = new Map<number, Http2Stream>();
@@ -95,7 +95,7 @@ describe("StreamTable", () => {
 });
 
 describe("FrameReader", () => {
-  it("finds the same frames however the bytes are split", () => {
+  it("finds the same frames however the bytes are split", async () => {
     const payload = fc.uint8Array({ maxLength: 100 });
     const sizes = fc.array(fc.integer({ min: 1, max: 40 }), { minLength: 1, maxLength: 30 });
     const frame = fc.record(
@@ -107,7 +107,7 @@ describe("FrameReader", () => {
       },
       { noNullPrototype: true },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(frame, { maxLength: 20 }), sizes, (frames, cuts) => {
         const bytes: Buffer[] = [Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n")];
         for (const each of frames) {
@@ -258,12 +258,12 @@ class SenderBench implements SenderOwner, StreamConnection {
 }
 
 describe("StreamQueue", () => {
-  it("behaves as an array", () => {
+  it("behaves as an array", async () => {
     const actions = fc.array(
       fc.record({ what: fc.constantFrom("push", "shift", "unshift", "remove"), at: fc.nat() }),
     );
     const bench = new SenderBench();
-    fc.assert(
+    await fc.assert(
       fc.property(actions, (all) => {
         const queue = new StreamQueue();
         const model: Http2Stream[] = [];

@@ -22,10 +22,10 @@ import { grpcMessage, pieces } from "./http2/frames.ts";
 const cuts = fc.array(fc.integer({ min: 1, max: 40 }), { minLength: 1, maxLength: 30 });
 
 describe("MessageQueue", () => {
-  it("returns the framed messages, in portions of any size", () => {
+  it("returns the framed messages, in portions of any size", async () => {
     const message = fc.array(fc.uint8Array({ maxLength: 60 }), { maxLength: 4 });
     const queued = fc.record({ message, isFramed: fc.boolean() });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(queued, { maxLength: 20 }), cuts, (all, sizes) => {
         const queue = new MessageQueue();
         const wanted: Buffer[] = [];
@@ -110,10 +110,10 @@ describe("MessageReader", () => {
     return { reader, messages, faults };
   };
 
-  it("finds the same messages however the body is split and the reader pauses", () => {
+  it("finds the same messages however the body is split and the reader pauses", async () => {
     const message = fc.record({ text: fc.string({ maxLength: 80 }), flag: fc.nat(1) });
     const pauses = fc.array(fc.boolean(), { minLength: 1, maxLength: 10 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(message, { maxLength: 20 }), cuts, pauses, (all, sizes, wanted) => {
         let count = 0;
         const next = (): boolean => wanted[(count += 1) % wanted.length] ?? true;
@@ -203,7 +203,7 @@ describe("RequestMemory", () => {
     assert.deepEqual([third.isAdmitted, fourth.isAdmitted], [true, true]);
   });
 
-  it("keeps the order when messages leave the queue and return", () => {
+  it("keeps the order when messages leave the queue and return", async () => {
     const steps = fc.array(fc.tuple(fc.nat(9), fc.integer({ min: 1, max: 2 * half })));
     const play = (all: readonly (readonly [number, number])[]): void => {
       const memory = new RequestMemory();
@@ -235,7 +235,7 @@ describe("RequestMemory", () => {
         );
       }
     };
-    fc.assert(fc.property(steps, play));
+    await fc.assert(fc.property(steps, play));
   });
 
   it("is full above 128 MiB", () => {
@@ -283,8 +283,8 @@ describe("parseGrpcTimeout", () => {
 });
 
 describe("decodeBinaryValue", () => {
-  it("takes base64 with padding and without", () => {
-    fc.assert(
+  it("takes base64 with padding and without", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
         const padded = Buffer.from(bytes).toString("base64");
         const plain = Buffer.from(bytes).toString("latin1");
@@ -312,9 +312,9 @@ describe("encodeStatusMessage", () => {
     assert.equal(encodeStatusMessage("a\ud800b"), "a%EF%BF%BDb");
   });
 
-  it("can be read back as a URI component can", () => {
+  it("can be read back as a URI component can", async () => {
     const words = fc.string({ unit: fc.constantFrom(" ", "a", "%", "é") });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(fc.string({ unit: "grapheme" }), words), (text) => {
         const encoded = encodeStatusMessage(text);
         assert.match(encoded, /^([!-~]([ -~]*[!-~])?)?$/);
@@ -606,7 +606,7 @@ class Bench {
 }
 
 describe("DeadlineQueue", () => {
-  it("behaves as a plain list of deadlines would", () => {
+  it("behaves as a plain list of deadlines would", async () => {
     const step = fc.oneof(
       fc.record({
         kind: fc.constant("add" as const),
@@ -622,7 +622,7 @@ describe("DeadlineQueue", () => {
         millis: fc.oneof(fc.integer({ min: 0, max: 2_000 }), fc.integer({ min: 0, max: 500_000 })),
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const bench = new Bench();
         const model = new Map<string, { readonly at: number; readonly deadline: Deadline }>();

@@ -63,7 +63,7 @@ export function addShortcut(server: Server, shortcut: Shortcut): void {
     if (parse === undefined || others.length > 0) return;
     const connection = new Connection(socket, respond);
     connections.set(socket, connection);
-    const read = (chunk: Buffer): void => {
+    const read = (chunk: Buffer<ArrayBuffer>): void => {
       const outcome = connection.read(chunk);
       if (outcome === "unusual") socket.on("data", parse).off("data", read);
       if (outcome !== "served") parse(chunk);

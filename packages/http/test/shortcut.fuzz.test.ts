@@ -6,7 +6,7 @@ import { createServer } from "node:http";
 import { Duplex } from "node:stream";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { type Access, createRouter, guardOf, HttpError, PreparedResponse } from "@quorate/http";
 import { readBody, route } from "@quorate/http";
 import { damage, fuzz, fuzzDamage } from "../../../test/support/fuzz.ts";

@@ -35,8 +35,8 @@ function drawsOf(keys: readonly string[], maxLength: number): fc.Arbitrary<reado
   );
 }
 
-test("a history of real operations is ok, and the returned order explains every answer and respects the times", () => {
-  fc.assert(
+test("a history of real operations is ok, and the returned order explains every answer and respects the times", async () => {
+  await fc.assert(
     fc.property(drawsOf(["x", "y"], 40), (draws) => {
       const history = historyOf(draws);
       const judgement = checkLinearizability(registerModel, history);
@@ -82,9 +82,9 @@ const anyOperation: fc.Arbitrary<RegisterOperation> = fc
     return { ...rest, output: { kind: "compared", isSet } };
   });
 
-test("small random histories get the same verdict and counterexample as from trying all orders", () => {
+test("small random histories get the same verdict and counterexample as from trying all orders", async () => {
   const verdicts = { ok: 0, illegal: 0, unknown: 0 };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(anyOperation, { minLength: 2, maxLength: 6 }), (history) => {
       const judgement = checkLinearizability(registerModel, history);
       verdicts[judgement.verdict]++;

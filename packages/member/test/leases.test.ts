@@ -27,13 +27,13 @@ function renew(schedule: LeaseSchedule, id: bigint, now: number): number | undef
   return lease === undefined ? undefined : schedule.renew(lease, now);
 }
 
-test("LeaseSchedule expires a lease at its last renewal plus TTL, never earlier", () => {
+test("LeaseSchedule expires a lease at its last renewal plus TTL, never earlier", async () => {
   const step = fc.record({
     kind: fc.constantFrom("grant", "renew", "revoke", "wait"),
     id: fc.constantFrom(-3n, -1n, 1n, 2n, 3n),
     amount: fc.integer({ min: 1, max: 9 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
       const schedule = new LeaseSchedule(1e9);
       const deadlines = new Map<bigint, { ttl: number; deadline: number }>();
@@ -146,7 +146,7 @@ function createLessor() {
       handleRenewed: ({ ttlSeconds }) => answers.push(`ttl ${ttlSeconds}`),
     });
     const batch = new RenewalBatch(
-      { handleConfirmed: assert.fail, retry: () => answers.push("again") },
+      { handleConfirmed: () => assert.fail("confirmed"), retry: () => answers.push("again") },
       Infinity,
     );
     batch.renewals.push(renewal);

@@ -52,10 +52,10 @@ function damaged(bytes: Uint8Array, all: readonly Damage[]): Uint8Array {
   return all.reduce<Uint8Array>((result, each) => damage(result, each), bytes);
 }
 
-test("FrameReader returns only frames that were sent, however the stream is cut and damaged", () => {
+test("FrameReader returns only frames that were sent, however the stream is cut and damaged", async () => {
   const frame = fc.tuple(fc.constantFrom(...Object.values(FrameKind)), fuzzBytes(60));
   const cuts = fc.array(fc.integer({ min: 1, max: 40 }), { minLength: 1, maxLength: 30 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(frame, { maxLength: 8 }), damages, cuts, (frames, all, sizes) => {
       const sent = Buffer.concat(
         frames.flatMap(([kind, payload]) => encodeFrame(kind, [payload.subarray(0, 9), payload])),
@@ -91,7 +91,7 @@ test("FrameReader refuses an impossible length, also when 0xff bytes follow", ()
   for (const hex of ["00000000", "ffffffff", "04000000ffffffffffffffff"]) {
     const bytes = Buffer.alloc(12);
     bytes.write(hex, "hex");
-    assert.throws(() => new FrameReader(assert.fail).push(bytes), FrameError, hex);
+    assert.throws(() => new FrameReader(() => assert.fail(hex)).push(bytes), FrameError, hex);
   }
 });
 
@@ -141,7 +141,7 @@ const firstFrames = fc
   })
   .map((fields) => Buffer.from(JSON.stringify(fields)));
 
-test("first frames are decoded as encoded; anything else is read or refused", () => {
+test("first frames are decoded as encoded; anything else is read or refused", async () => {
   const refusal = { reason: "removed", message: "Member 1 was removed" } as const;
   assert.deepEqual(decodeRefusal(encodeRefusal(refusal)), refusal);
   assert.equal(decodeRefusal(Buffer.from("?")).reason, "malformed");
@@ -152,7 +152,7 @@ test("first frames are decoded as encoded; anything else is read or refused", ()
   }
   const id = fc.bigInt(1n, 2n ** 64n - 1n);
   const inputs = fc.oneof(firstFrames, fuzzBytes(80));
-  fc.assert(
+  await fc.assert(
     fc.property(inputs, id, fc.array(fc.string()), (bytes, clusterId, peerUrls) => {
       const from = toMemberId(clusterId);
       const hello = {
@@ -173,8 +173,8 @@ test("first frames are decoded as encoded; anything else is read or refused", ()
 
 const count = fc.oneof(fc.nat(), fc.constantFrom(0, 1, 2 ** 32 - 1, 2 ** 32, 2 ** 53 - 1));
 
-test("forwarded batches and refusals are decoded as encoded, or refused", () => {
-  fc.assert(
+test("forwarded batches and refusals are decoded as encoded, or refused", async () => {
+  await fc.assert(
     fc.property(fuzzBytes(80), count, count, damages, (batch, term, forwardId, all) => {
       const session = forwardId >>> 0;
       const payload = Buffer.concat(
@@ -197,10 +197,10 @@ test("forwarded batches and refusals are decoded as encoded, or refused", () => 
   );
 });
 
-test("lease frames are decoded as encoded, or empty", () => {
+test("lease frames are decoded as encoded, or empty", async () => {
   const seconds = fc.option(fc.integer({ min: -1, max: 9_000_000_000 }), { nil: undefined });
   const id = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(id), fc.array(seconds), fuzzBytes(80), (ids, all, bytes) => {
       const halves = ids.map((each) => ({ idHigh: highOfId(each), idLow: lowOfId(each) }));
       assert.deepEqual(decodeIds(encodeIds(halves)), halves);
@@ -215,7 +215,7 @@ test("lease frames are decoded as encoded, or empty", () => {
 test("a request to the leader gets one response, whatever other frames arrive", async () => {
   const frames = fc.array(fc.tuple(fuzzBytes(20), damages));
   await fc.assert(
-    fc.asyncProperty(frames, fc.nat(), async (all, firstId) => {
+    fc.property(frames, fc.nat(), async (all, firstId) => {
       const sent: Uint8Array[] = [];
       const requests = new LeaderRequests(
         {
@@ -263,10 +263,10 @@ const changes: fc.Arbitrary<RequestedMemberChange> = fc.oneof(
   uint64.map((id) => ({ kind: "promote" as const, id })),
 );
 
-test("member requests and responses are decoded as encoded, or refused", () => {
+test("member requests and responses are decoded as encoded, or refused", async () => {
   const error = new MemberChangeError("member-not-found", "Cannot remove 7: it is no member");
   const answer = encodeMemberResponse({ kind: "refused", error });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(), changes, damages, fuzzBytes(60), (term, change, all, random) => {
       const question = { term, requestId: { member: 7n, sequence: 3 }, change };
       const whole = encodeMemberRequest(question);
@@ -282,10 +282,10 @@ test("member requests and responses are decoded as encoded, or refused", () => {
   );
 });
 
-test("acknowledged state is decoded as encoded, or refused", () => {
+test("acknowledged state is decoded as encoded, or refused", async () => {
   assert.equal(decodeAcknowledgedState(Buffer.alloc(63)), undefined);
   assert.equal(decodeAcknowledgedState(Buffer.alloc(64, 0xff)), undefined);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(count, { minLength: 8, maxLength: 8 }), damages, (numbers, all) => {
       const [term = 0, voted = 0, accepted = 0, acceptedAt = 0, committed = 0] = numbers;
       const [witnessTerm = 0, lastTerm = 0, lastIndex = 0] = numbers.slice(5);

@@ -128,7 +128,7 @@ test("a snapshot with frames in any order is complete as it was sent, or leaves 
     fc.tuple(fc.constantFrom(...Object.values(FrameKind)), fuzzBytes(60)),
   );
   await fc.assert(
-    fc.asyncProperty(fc.array(frame, { maxLength: 8 }), async (frames) => {
+    fc.property(fc.array(frame, { maxLength: 8 }), async (frames) => {
       const { files, told, intake } = await createIntake();
       const stream = new SnapshotFileReceiver(toSocket(new PassThrough()), intake, noopLogger);
       const hash = createHash("sha256");

@@ -46,11 +46,11 @@ test("TermHistory.divergesFrom tells two logs from two views of one", () => {
   }
 });
 
-test("views of one log never diverge, whatever they lack or take from each other", () => {
+test("views of one log never diverge, whatever they lack or take from each other", async () => {
   const view = fc.tuple(fc.nat(30), fc.nat(30));
   const steps = fc.array(fc.tuple(fc.nat(1), fc.constantFrom("", "a", "b")), { minLength: 30 });
-  fc.assert(
-    fc.property(steps, view, view, view, (all, ...views) => {
+  await fc.assert(
+    fc.property(steps, fc.tuple(view, view, view), (all, views) => {
       let term = 1;
       const words = all.map(([step, data]) => `${(term += step)}${data}`);
       const [one, other, third] = views.map(([begin, length]) =>

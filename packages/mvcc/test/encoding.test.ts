@@ -16,9 +16,9 @@ import { encodeKeyValue } from "../src/key-value.ts";
 import { isTombstoneKey, mainOf, revisionKey, subOf } from "../src/revision-key.ts";
 import { bytes } from "./support.ts";
 
-test("keys: strings and bytes convert exactly and order alike", () => {
+test("keys: strings and bytes convert exactly and order alike", async () => {
   const key = fc.uint8Array({ maxLength: 6 });
-  fc.assert(
+  await fc.assert(
     fc.property(key, key, (left, right) => {
       assert.deepEqual(new Uint8Array(keyToBytes(keyFromBytes(left))), left);
       const order = Buffer.compare(left, right);
@@ -32,14 +32,14 @@ test("keys: strings and bytes convert exactly and order alike", () => {
   assert.equal(prefixRangeEnd("\xff\xff"), "\0");
 });
 
-test("row keys have etcd's form, and byte order is history", () => {
+test("row keys have etcd's form, and byte order is history", async () => {
   assert.equal(
     Buffer.from(revisionKey(2 ** 40 + 5, 258, true), "latin1").toString("hex"),
     "0000010000000005" + "5f" + "0000000000000102" + "74",
   );
   const main = fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER });
   const sub = fc.nat(2 ** 31 - 1);
-  fc.assert(
+  await fc.assert(
     fc.property(main, sub, fc.boolean(), main, sub, (m1, s1, isTombstone, m2, s2) => {
       const row = revisionKey(m1, s1, isTombstone);
       assert.equal(mainOf(row), m1);
@@ -52,11 +52,11 @@ test("row keys have etcd's form, and byte order is history", () => {
   );
 });
 
-test("rows round-trip, and damage is a typed error", () => {
+test("rows round-trip, and damage is a typed error", async () => {
   const revision = fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER });
   const text = fc.uint8Array({ maxLength: 200 });
   const lease = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n });
-  fc.assert(
+  await fc.assert(
     fc.property(
       text,
       revision,
@@ -92,8 +92,8 @@ test("xxh32 gives the check values of the reference implementation", () => {
   assert.equal(hash("Nobody inspects the spammish repetition"), "e2293b2f");
 });
 
-test("B7 a sealed row differs in its checksum after any one flipped bit", () => {
-  fc.assert(
+test("B7 a sealed row differs in its checksum after any one flipped bit", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), fc.nat(), (value, at) => {
       const sealed = sealRow("lease", "a", value);
       assert.deepEqual(sealed.subarray(0, value.length), Buffer.from(value));

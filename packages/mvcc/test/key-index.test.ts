@@ -42,7 +42,7 @@ const operation = fc.record({
   behind: fc.nat(100),
 });
 
-test("KeyIndex agrees with a list of all versions, through compactions and a rebuild", () => {
+test("KeyIndex agrees with a list of all versions, through compactions and a rebuild", async () => {
   const property = fc.property(fc.array(operation, { maxLength: 120, size: "max" }), (all) => {
     const index = new KeyIndex(4);
     const slow = new SlowIndex();
@@ -95,10 +95,10 @@ test("KeyIndex agrees with a list of all versions, through compactions and a reb
     }
     assert.equal(rebuilt.size, index.size);
   });
-  fc.assert(property, { numRuns: 100, seed: 1 });
+  await fc.assert(property, { numRuns: 100, seed: 1 });
 });
 
-test("KeyIndex holds any number of keys in order through inserts and removals", () => {
+test("KeyIndex holds any number of keys in order through inserts and removals", async () => {
   const steps = fc.array(fc.tuple(fc.boolean(), fc.nat(400)), {
     minLength: 200,
     maxLength: 1500,
@@ -131,7 +131,7 @@ test("KeyIndex holds any number of keys in order through inserts and removals", 
       assert.equal(index.countLive(key, "\0"), sorted.length - at);
     }
   });
-  fc.assert(property, { numRuns: 15, seed: 1 });
+  await fc.assert(property, { numRuns: 15, seed: 1 });
 });
 
 test("KeyHistory keeps a tombstone at the compact revision beside a new put", () => {

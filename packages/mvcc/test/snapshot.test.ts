@@ -38,7 +38,7 @@ test("a snapshot keeps its rows through later commits and defragmentations", asy
   );
   const steps = fc.array(step, { minLength: 3, maxLength: 6 });
   let files = 0;
-  const property = fc.asyncProperty(steps, steps, async (before, after) => {
+  const property = fc.property(steps, steps, async (before, after) => {
     const path = join(directory.path, `db${files++}`);
     const backend = await openLmdb(path);
     const play = async (all: typeof before): Promise<void> => {
@@ -59,7 +59,7 @@ test("a snapshot keeps its rows through later commits and defragmentations", asy
     assert.deepEqual(rowsOf(backend), wanted, "its copy");
     await backend.close();
   });
-  await fc.assert(property, { numRuns: 6, includeErrorInReport: true });
+  await fc.assert(property, { numRuns: 6 });
 });
 
 /** A backend with some rows, on virtual time and on a disk whose free space the test sets. */

@@ -119,7 +119,7 @@ async function run(steps: readonly Step[]): Promise<void> {
 
 test("MvccStore answers as a list of versions does", async () => {
   const histories = fc.array(step, { maxLength: 100, size: "max" });
-  await fc.assert(fc.asyncProperty(histories, run), { numRuns: 80, seed: 1 });
+  await fc.assert(fc.property(histories, run), { numRuns: 80, seed: 1 });
 });
 
 function write(store: Awaited<ReturnType<typeof openStore>>, changes: readonly SlowChange[]): void {
@@ -198,7 +198,7 @@ function sliced(
 test("MvccStore.openRange sees one revision, whatever is written between its slices", async () => {
   const history = fc.array(fc.array(change, { minLength: 1, maxLength: 4 }), { maxLength: 30 });
   await fc.assert(
-    fc.asyncProperty(history, history, query, fc.integer({ min: 1, max: 3 }), async (...args) => {
+    fc.property(history, history, query, fc.integer({ min: 1, max: 3 }), async (...args) => {
       const [before, later, asked, size] = args;
       const slow = new SlowStore();
       const store = await openStore(new MemoryBackend());

@@ -488,7 +488,7 @@ const bounds: fc.Arbitrary<Partial<StoreOptions>> = fc.record({
 test("W1 to W9: a watcher sees exactly the history, or is cancelled", async () => {
   const history = fc.array(watchStep, { maxLength: 80, size: "max" });
   await fc.assert(
-    fc.asyncProperty(history, bounds, async (steps, options) => {
+    fc.property(history, bounds, async (steps, options) => {
       const { store, scheduler } = await openHub(options);
       const slow = new SlowStore();
       const sink = new WatchRecorder();
@@ -570,10 +570,10 @@ test("W1 to W9: a watcher sees exactly the history, or is cancelled", async () =
   );
 });
 
-test("IntervalTree finds what a list of intervals finds", () => {
+test("IntervalTree finds what a list of intervals finds", async () => {
   const bound = fc.stringMatching(/^[abc]{1,2}$/);
   const interval = fc.tuple(bound, fc.oneof(bound, fc.constant("\0")), fc.boolean(), fc.nat(3));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(interval, { maxLength: 80, size: "max" }), bound, (intervals, key) => {
       const tree = new IntervalTree<string>();
       const list = new Map<string, readonly [string, string]>();

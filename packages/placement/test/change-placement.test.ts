@@ -154,8 +154,8 @@ const step = fc.record({
   windowMillis: fc.constantFrom(undefined, undefined, 10_000, 60_000, 300_000),
 });
 
-test("any sequence of changes leaves each shard on one shard set, fairly, with the fewest moves", () => {
-  fc.assert(
+test("any sequence of changes leaves each shard on one shard set, fairly, with the fewest moves", async () => {
+  await fc.assert(
     fc.property(
       fc.record({
         shards: fc.integer({ min: 12, max: 40 }),

@@ -1,5 +1,5 @@
 /** The version of all packages. */
-export const softwareVersion = "0.6.0";
+export const softwareVersion = "0.7.0";
 
 // `git archive` fills this in (see .gitattributes). In a clone, the build does, in the compiled
 // file.

@@ -32,12 +32,12 @@ const voting = fc
     votersOutgoing,
   }));
 
-test("committedIndex is the highest index that a majority of each set has reached", () => {
+test("committedIndex is the highest index that a majority of each set has reached", async () => {
   const matches = fc.dictionary(
     fc.integer({ min: 1, max: 9 }).map(String),
     fc.integer({ min: 0, max: 12 }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(voting, matches, (config, match) => {
       const matchOf = (id: MemberId): number => match[String(id)] ?? 0;
       const isReached = (index: number): boolean =>
@@ -57,9 +57,9 @@ test("committedIndex is the highest index that a majority of each set has reache
   );
 });
 
-test("voteResult is final only if no missing vote can change it", () => {
+test("voteResult is final only if no missing vote can change it", async () => {
   const votes = fc.dictionary(fc.integer({ min: 1, max: 9 }).map(String), fc.boolean());
-  fc.assert(
+  await fc.assert(
     fc.property(voting, votes, (config, vote) => {
       const voteOf = (id: MemberId): boolean | undefined => vote[String(id)];
       const missing = [...new Set([...config.voters, ...config.votersOutgoing])].filter(
@@ -102,9 +102,9 @@ const start = fc
     ),
   );
 
-test("any change keeps the invariants, and consecutive configurations share every quorum", () => {
+test("any change keeps the invariants, and consecutive configurations share every quorum", async () => {
   const changes = fc.array(change, { maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(start, changes, fc.boolean(), (from, list, isJointWanted) => {
       const result = changeConfiguration(from, list, isJointWanted);
       if (result.kind === "invalid") return;

@@ -52,8 +52,8 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   fc.record({ kind: fc.constantFrom("commit", "compact"), part }),
 );
 
-test("RaftLog agrees with a simple log after random operations", () => {
-  fc.assert(
+test("RaftLog agrees with a simple log after random operations", async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const zero = toLogIndex(0);
       const base = { index: zero, term: toTerm(0), configuration: emptyConfiguration };

@@ -69,12 +69,12 @@ test("the byte limit allows at least one message", () => {
   );
 });
 
-test("Inflights counts messages and bytes, and frees what is acknowledged", () => {
+test("Inflights counts messages and bytes, and frees what is acknowledged", async () => {
   const step = fc.oneof(
     fc.record({ add: fc.integer({ min: 1, max: 3 }), bytes: fc.nat(50) }),
     fc.record({ free: fc.nat(8) }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step), fc.integer({ min: 1, max: 4 }), (steps, maxCount) => {
       const inflights = new Inflights(maxCount, 100);
       let model: { index: number; bytes: number }[] = [];
@@ -100,14 +100,14 @@ test("Inflights counts messages and bytes, and frees what is acknowledged", () =
   );
 });
 
-test("Progress: match never decreases and stays below next, whatever the responses", () => {
+test("Progress: match never decreases and stays below next, whatever the responses", async () => {
   const step = fc.oneof(
     fc.record({ kind: fc.constant("accept"), index: fc.nat(20) }),
     fc.record({ kind: fc.constant("reject"), index: fc.nat(20), hint: fc.nat(20) }),
     fc.record({ kind: fc.constantFrom("probe", "replicate"), index: fc.nat(20) }),
     fc.record({ kind: fc.constant("snapshot"), index: fc.nat(20) }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step), (steps) => {
       const progress = new Progress(5, { maxCount: 256, maxBytes: 1e9 });
       for (const each of steps) {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { KeyValue } from "@quorate/client";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { damage, fuzz, fuzzDamage } from "../../../test/support/fuzz.ts";
 import { growsLinearly } from "../../../test/support/growth.ts";
 import { parseForeignRow } from "../src/foreign-rows.ts";

@@ -3,9 +3,9 @@ import { test } from "node:test";
 import { fc } from "../../../test/support/property.ts";
 import { PackedRows } from "../src/suggest/packed-rows.ts";
 
-test("packed rows come back as they were added, whatever their sizes and numbers", () => {
+test("packed rows come back as they were added, whatever their sizes and numbers", async () => {
   const cell = fc.oneof(fc.nat(300), fc.nat(2 ** 31 - 1));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.array(cell, { maxLength: 200 })), (rows) => {
       const packed = new PackedRows();
       for (const row of rows) packed.add(row);

@@ -447,7 +447,7 @@ test("costliestMetrics finds labels that save series only when removed together"
   ]);
 });
 
-test("costliestMetrics counts exactly, also where series lack labels", () => {
+test("costliestMetrics counts exactly, also where series lack labels", async () => {
   const labels = fc.dictionary(fc.constantFrom("a", "b", "c", "d"), fc.constantFrom("1", "2", "3"));
   const idOf = (series: Record<string, string>, without: readonly string[] = []): string => {
     const kept = Object.keys(series).filter((label) => !without.includes(label));
@@ -462,7 +462,7 @@ test("costliestMetrics counts exactly, also where series lack labels", () => {
     maxLength: 60,
     size: "max",
   });
-  fc.assert(
+  await fc.assert(
     fc.property(many, (series) => {
       const table = new SeriesTable();
       for (const each of series) table.add(parseMetric(idOf(each)));

@@ -17,7 +17,7 @@ function indexOf(selectors: readonly SeriesSelector[]): AggregationIndex {
 
 const idsOf = (versions: readonly AggregationVersion[]) => versions.map(({ uuid }) => uuid);
 
-test("the index finds what trying every rule finds, with the rules that list their names first", () => {
+test("the index finds what trying every rule finds, with the rules that list their names first", async () => {
   const atoms = [
     "a",
     "b",
@@ -45,7 +45,7 @@ test("the index finds what trying every rule finds, with the rules that list the
     )
     .map((parts) => new LabelMatcher(...parts));
   const selectors = fc.array(fc.array(matcher, { maxLength: 2 }), { minLength: 1, maxLength: 2 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(selectors), fc.array(fc.tuple(text, text)), (rules, series) => {
       const index = indexOf(rules.map((each) => new SeriesSelector(each)));
       const rank = ({ selector }: AggregationVersion) => Number(selector.names() === undefined);

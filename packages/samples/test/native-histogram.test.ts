@@ -35,14 +35,14 @@ function commonThreshold(sources: readonly (readonly [readonly number[], Options
 type Options = Pick<NativeHistogram, "schema" | "zeroThreshold">;
 
 suite("NativeHistogram", () => {
-  test("the sum of histograms is the histogram of all values", () => {
+  test("the sum of histograms is the histogram of all values", async () => {
     const threshold = fc.oneof(fc.constant(0), power, fc.double({ min: 0, max: 40, noNaN: true }));
     const options = fc.record({
       schema: fc.integer({ min: -4, max: 8 }),
       zeroThreshold: threshold.map((each) => each + 0),
     });
     const sources = fc.array(fc.tuple(values, options), { minLength: 1, maxLength: 6 });
-    fc.assert(
+    await fc.assert(
       fc.property(sources, (drawn) => {
         const histograms = drawn.map(([observed, each]) => observe(observed, each));
         const expected = observe(
@@ -59,9 +59,9 @@ suite("NativeHistogram", () => {
     );
   });
 
-  test("the increase is the histogram of the new values, even if the buckets have widened", () => {
+  test("the increase is the histogram of the new values, even if the buckets have widened", async () => {
     const schema = fc.integer({ min: 0, max: 8 });
-    fc.assert(
+    await fc.assert(
       fc.property(values, values, schema, schema, power, power, (before, since, a, b, c, d) => {
         const previous = observe(before, {
           schema: Math.max(a, b),

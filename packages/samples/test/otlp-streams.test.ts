@@ -193,7 +193,7 @@ test("a point with a nameless attribute is skipped, and the other points are acc
   assert.deepEqual(counts.skipped, [{ reason: "invalid-labels", count: 1, example }]);
 });
 
-test("random attributes become the same sorted labels as in a simple model", () => {
+test("random attributes become the same sorted labels as in a simple model", async () => {
   const key = fc.oneof(
     fc.constantFrom("le", "__name__", "job", "a.b", "a_b", "A", "_", "ld", "lf", "2"),
     fc.string({ minLength: 1, maxLength: 140, size: "max" }),
@@ -201,7 +201,7 @@ test("random attributes become the same sorted labels as in a simple model", () 
   const value = fc.string({ unit: "grapheme", maxLength: 60, size: "max" });
   const pairs = fc.array(fc.tuple(key, value), { maxLength: 40, size: "max" });
   const order = (a: string, b: string): number => Buffer.compare(Buffer.from(a), Buffer.from(b));
-  fc.assert(
+  await fc.assert(
     fc.property(pairs, (drawn) => {
       const own = validLabels(drawn.map(([name, value]) => ({ name, value })));
       const labelsWith = (...more: Pairs): object[] =>

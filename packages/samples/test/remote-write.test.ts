@@ -287,7 +287,7 @@ describe("readInput of remote write", () => {
     ]);
   });
 
-  test("gives the same series keys as encodeLabels, in both versions", () => {
+  test("gives the same series keys as encodeLabels, in both versions", async () => {
     const text = fc.oneof(
       fc.string({ maxLength: 12 }),
       fc.string({ unit: "binary", maxLength: 300 }),
@@ -297,7 +297,7 @@ describe("readInput of remote write", () => {
       labels: fc.uniqueArray(tag, { selector: ({ name }) => name, maxLength: 8 }),
       samples: fc.array(fc.record({ value: fc.double(), timestamp: fc.maxSafeInteger() })),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(series, { maxLength: 5 }), (drawn) => {
         const all = drawn.map((one) => ({
           ...one,
@@ -450,14 +450,14 @@ describe("readInput of remote write", () => {
 const readInto = (scratch: Scratch, bytes: Uint8Array) =>
   readBatch({ format: "prometheus-1", source: "", receivedMillis, bytes }, { scratch });
 
-test("a selection of whole series has the index that its bytes give, also in the memory of its source", () => {
+test("a selection of whole series has the index that its bytes give, also in the memory of its source", async () => {
   const drawn = fc.record({ isKept: fc.boolean(), count: fc.nat(3), exemplars: fc.nat(1) });
   const indexOf = ({ layout, seriesCount, numbers, sampleCount, exemplarCount }: SeriesBatch) => [
     layout.slice(0, seriesCount * seriesLayout.stride),
     numbers.slice(0, 2 * sampleCount),
     exemplarCount,
   ];
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(drawn), (all) => {
       const series = all.map(({ count, exemplars }, at) => ({
         labels: [{ name: "__name__", value: "up".repeat(1 + 20 * at) }],
@@ -479,7 +479,7 @@ test("a selection of whole series has the index that its bytes give, also in the
   );
 });
 
-test("labels in any order and empty ones give the key of the sorted ones, in a request as large as vmagent's", () => {
+test("labels in any order and empty ones give the key of the sorted ones, in a request as large as vmagent's", async () => {
   const names = ["A", "a", "a_", "ab", "job", "ä", "n".repeat(130)];
   const values = ["", "x", "v".repeat(200)];
   const keysOf = (bytes: Uint8Array) => {
@@ -494,7 +494,7 @@ test("labels in any order and empty ones give the key of the sorted ones, in a r
     );
   const tidy = (labels: Tag[]) =>
     labels.filter(({ value }) => value !== "").sort((a, b) => (a.name < b.name ? -1 : 1));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.shuffledSubarray(names), { maxLength: 3 }), (drawn) => {
       const all = drawn.map((each) => [
         name,

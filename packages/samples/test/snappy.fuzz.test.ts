@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { compressSync, uncompressSync } from "snappy";
 import { damage, fuzz, fuzzDamage } from "../../../test/support/fuzz.ts";
 import { uncompressSnappy } from "../src/snappy.ts";

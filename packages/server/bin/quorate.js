@@ -10,9 +10,8 @@ const folder = join(__dirname, "..");
 const bundle = join(folder, "dist/bundle/quorate.cjs");
 const program = join(folder, "dist/main.js");
 const { node } = process.versions;
-const [major = 0, minor = 0] = node.split(".").map(Number);
-if (major < 20 || (major === 20 && minor < 19)) {
-  fail(`Cannot run on Node ${node}: Quorate needs Node >=20.19 (see https://nodejs.org).`);
+if (Number.parseInt(node) < 26) {
+  fail(`Cannot run on Node ${node}: Quorate needs Node >=26 (see https://nodejs.org).`);
 } else if (!process.env["QUORATE_NO_NODE_INTERNALS"] && isCurrent()) {
   const { isCompiledAnew, keepCompiled } = require("./run-bundle.js").runBundle(bundle);
   // The build kept what its own version of Node compiles. Ten seconds on, a member has what it needs.

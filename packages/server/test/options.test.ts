@@ -152,7 +152,7 @@ test("durations are parsed as in Go", () => {
   for (const text of ["5", "ms", "5 s", ""]) assert.equal(parseDuration(text), undefined, text);
 });
 
-test("any settings lead to options or problems, never to an exception", () => {
+test("any settings lead to options or problems, never to an exception", async () => {
   const names = fc.oneof(fc.constantFrom(...flags.map(({ name }) => name)), fc.string());
   const words = fc.oneof(
     fc.string(),
@@ -160,7 +160,7 @@ test("any settings lead to options or problems, never to an exception", () => {
     fc.constantFrom("http://[::1]:99999", "__proto__", "off", "periodic", "\0", "NaN"),
   );
   const settings = fc.array(fc.tuple(names, words));
-  fc.assert(
+  await fc.assert(
     fc.property(settings, fc.array(words), fc.json({ maxDepth: 4 }), (given, rest, text) => {
       const source = readArguments([...given.map(([name, word]) => `--${name}=${word}`), ...rest]);
       const variables = given.map(([name, word]) => [variableOf(name, "ETCD_"), word]);

@@ -102,8 +102,8 @@ function assertSame(actual: Uint8Array, expected: Uint8Array): void {
   assert.equal(Buffer.compare(actual, expected), 0, Buffer.from(actual).toString("hex"));
 }
 
-test("responses to writes equal those of the codec, including nested transactions", () => {
-  fc.assert(
+test("responses to writes equal those of the codec, including nested transactions", async () => {
+  await fc.assert(
     fc.property(anyPut, anyDeletion, anyTxn, anyTerm, (put, deletion, txn, raftTerm) => {
       const headerOf = ({ revision }: { revision: number }) => ({ ...ids, revision, raftTerm });
       assertSame(
@@ -126,8 +126,8 @@ test("responses to writes equal those of the codec, including nested transaction
   );
 });
 
-test("responses to ranges equal those of the codec, for one key and for many", () => {
-  fc.assert(
+test("responses to ranges equal those of the codec, for one key and for many", async () => {
+  await fc.assert(
     fc.property(anyRevision, anyTerm, fc.array(anyKeyValue), fc.boolean(), (...args) => {
       const [revision, raftTerm, kvs, more] = args;
       const header = { ...ids, revision, raftTerm };
@@ -145,7 +145,7 @@ test("responses to ranges equal those of the codec, for one key and for many", (
   );
 });
 
-test("readPointRequest accepts exactly the requests for one key at the current revision", () => {
+test("readPointRequest accepts exactly the requests for one key at the current revision", async () => {
   const request = fc.record(
     {
       ...{ key: fc.uint8Array({ maxLength: 300 }), rangeEnd: fc.uint8Array({ maxLength: 2 }) },
@@ -155,7 +155,7 @@ test("readPointRequest accepts exactly the requests for one key at the current r
     { requiredKeys: ["key"] },
   );
   const damaged = fc.uint8Array({ maxLength: 12 }).map((tail) => Uint8Array.from([0x0a, ...tail]));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(request.map(encodeRangeRequest), damaged), (bytes) => {
       const found = { keyBegin: 0, keyEnd: 0, isSerializable: false };
       const isPoint = readPointRequest(bytes, found);
@@ -181,8 +181,8 @@ test("readPointRequest accepts exactly the requests for one key at the current r
   );
 });
 
-test("responses to watches decode to their fields", () => {
-  fc.assert(
+test("responses to watches decode to their fields", async () => {
+  await fc.assert(
     fc.property(anyId, anyRevision, (id, revision) => {
       const event = encodeEvent({ kv: { key: Buffer.from("k"), modRevision: revision } });
       const chunks = composeWatchResponse(headers, {
@@ -225,11 +225,11 @@ function batchOf(revision: number, events: readonly Uint8Array[]): WatchBatch {
   return { revision: toRevision(revision), events, sizeBytes };
 }
 
-test("WatchMessages encodes the same as composeWatchResponse, in any order of calls", () => {
+test("WatchMessages encodes the same as composeWatchResponse, in any order of calls", async () => {
   const events = fc.array(fc.uint8Array({ minLength: 1, maxLength: 400 }), { minLength: 1 });
   const batch = fc.tuple(fc.integer({ min: 1, max: 2 ** 40 }), events);
   const step = fc.tuple(fc.nat(2), fc.integer({ min: 1, max: 2 }), anyId);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.tuple(batch, batch, batch), fc.array(step), (made, steps) => {
       const batches = made.map(([revision, each]) => batchOf(revision, each));
       const messages = new WatchMessages(headers);
@@ -261,7 +261,7 @@ function outcome(read: () => bigint): string {
   }
 }
 
-test("RenewalReader reads every request as the codec does, even malformed ones", () => {
+test("RenewalReader reads every request as the codec does, even malformed ones", async () => {
   const reader = new RenewalReader();
   const check = (bytes: Uint8Array): void => {
     const read = outcome(() => {
@@ -286,7 +286,7 @@ test("RenewalReader reads every request as the codec does, even malformed ones",
   for (const hex of Object.values(cases)) check(Buffer.from(hex, "hex"));
   const byte = fc.oneof(fc.constantFrom(0x08, 0x80, 0x00, 0xff, 0x7f), fc.nat(255));
   const bytes = fc.array(byte, { maxLength: 14, size: "max" });
-  fc.assert(
+  await fc.assert(
     fc.property(anyId, bytes, (id, each) => {
       check(encodeLeaseKeepAliveRequest({ id }));
       check(Uint8Array.from([0x08, ...each]));
@@ -295,14 +295,14 @@ test("RenewalReader reads every request as the codec does, even malformed ones",
   );
 });
 
-test("composeRenewals encodes and frames all responses in order, as the codec does", () => {
+test("composeRenewals encodes and frames all responses in order, as the codec does", async () => {
   const answer = fc.record({
     id: anyId,
     ttl: fc.oneof(fc.nat(300), fc.nat(9_000_000_000)),
     revision: anyRevision,
   });
   const owner = { handleRenewed: (): void => undefined };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(answer, { minLength: 1 }), fc.nat(), anyTerm, (answers, from, term) => {
       const renewals = answers.map(({ id, ttl, revision }) => {
         const renewal = new LeaseRenewal(highOfId(id), lowOfId(id), revision, owner);

@@ -128,7 +128,7 @@ async function answerTo({ path, request }: Call): Promise<RecordedStream> {
 test("every request, damaged or not, gets a response or an error that blames the request", async () => {
   const inputs = fc.tuple(fc.tuple(...calls), fc.array(fuzzDamage, { maxLength: 3 }));
   await fc.assert(
-    fc.asyncProperty(inputs, async ([all, damages]) => {
+    fc.property(inputs, async ([all, damages]) => {
       for (const call of all) {
         const stream = await answerTo(call);
         assert.ok(!isBroken(stream), `${call.path}: ${JSON.stringify(stream.status)}`);
@@ -156,7 +156,7 @@ test("streams of watches and renewals accept any requests, and the member contin
   );
   const steps = fc.array(fc.tuple(requests, put, leaseId), { maxLength: 12 });
   await fc.assert(
-    fc.asyncProperty(steps, async (all) => {
+    fc.property(steps, async (all) => {
       const watcher = setting.open(watch.watch);
       const renewals = setting.open(lease.leaseKeepAlive);
       for (const [requestUnion, write, renewed] of all) {

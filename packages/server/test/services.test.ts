@@ -436,7 +436,7 @@ test("a range in slices has the same result as a range in one step, in every ord
     ...{ minCreateRevision: bound, maxCreateRevision: bound },
     serializable: fc.constant(true),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(request, (wanted: RangeRequestInit) => {
       const bytes = encodeRangeRequest(wanted);
       const stream = setting.call(kv.range, bytes);

@@ -1,7 +1,7 @@
 /** A database without a checksum is restored whole or refused, in linear time and memory (S11). */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { damage, fuzz, fuzzDamage } from "../../../test/support/fuzz.ts";
 import { growsLinearly } from "../../../test/support/growth.ts";
 import { BoltError } from "../src/bolt-reader.ts";

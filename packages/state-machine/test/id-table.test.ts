@@ -9,13 +9,13 @@ const fewIds = fc
   .tuple(fc.integer({ min: -2, max: 2 }), fc.integer({ min: -20, max: 20 }))
   .map(([high, low]) => idOfHalves(high, low));
 
-test("IdTable does what a Map does", () => {
+test("IdTable does what a Map does", async () => {
   const step = fc.record({
     kind: fc.constantFrom("set", "set", "set", "delete", "delete", "get", "clear"),
     id: fc.oneof({ weight: 9, arbitrary: fewIds }, { weight: 1, arbitrary: anyId }),
     value: fc.nat(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 400, size: "max" }), (steps) => {
       const table = new IdTable<number>();
       const model = new Map<bigint, number>();

@@ -89,10 +89,10 @@ function outcomeOf(read: () => unknown, expected: new (...given: never[]) => Err
   }
 }
 
-test("C34: damaged bytes are a batch or refused, by checkBatch as by decodeBatch", () => {
+test("C34: damaged bytes are a batch or refused, by checkBatch as by decodeBatch", async () => {
   const data = encodeBatch(7n, [put(5, "first"), put(9, "second")]);
   const damaged = fc.tuple(fc.nat(data.length - 1), fc.nat(255), fc.uint8Array({ maxLength: 9 }));
-  fc.assert(
+  await fc.assert(
     fc.property(damaged, ([position, byte, tail]) => {
       const bytes = Buffer.concat([data.with(position, byte), tail]);
       const decoded = outcomeOf(() => decodeBatch(bytes), MalformedBatchError);
@@ -103,7 +103,7 @@ test("C34: damaged bytes are a batch or refused, by checkBatch as by decodeBatch
   );
 });
 
-test("P8: PutCommand reads and refuses the same bytes as the codec", () => {
+test("P8: PutCommand reads and refuses the same bytes as the codec", async () => {
   const viaCommand = (bytes: Uint8Array): unknown => {
     const command = new PutCommand(bytes);
     const { key, value, lease, prevKv, ignoreValue, ignoreLease } = command;
@@ -131,7 +131,7 @@ test("P8: PutCommand reads and refuses the same bytes as the codec", () => {
     fc.array(field, { maxLength: 5 }).map((fields) => [...Buffer.from(fields.join(""), "hex")]),
     fc.array(fc.nat(255), { maxLength: 12 }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(anyBytes, (values) => {
       // Somewhere in a larger array, as requests come from a socket.
       const bytes = Uint8Array.from([1, 2, 3, ...values, 0x12, 0x12]).subarray(3, -2);

@@ -79,7 +79,7 @@ test("the operation limit is judged before arguments, and arguments before overl
 
 const anyKey = fc.constantFrom("a", "b", "c", "d", "e");
 
-test("the overlap check of one level agrees with comparing every pair", () => {
+test("the overlap check of one level agrees with comparing every pair", async () => {
   const anyOperation = fc.oneof(
     fc.record({ kind: fc.constant("put" as const), key: anyKey }),
     fc.record({
@@ -88,7 +88,7 @@ test("the overlap check of one level agrees with comparing every pair", () => {
       end: fc.oneof(anyKey, fc.constantFrom("", "\0")),
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(anyOperation, { maxLength: 6 }), (operations) => {
       const overlaps = operations.some((left, index) =>
         operations.some((right, other) => {

@@ -90,8 +90,8 @@ suite("readRecord", () => {
     assert.ok("kind" in found && found.problem === "the padding is not zero");
   });
 
-  test("it never reads or allocates beyond the file, whatever length the header claims", () => {
-    fc.assert(
+  test("it never reads or allocates beyond the file, whatever length the header claims", async () => {
+    await fc.assert(
       fc.property(
         fc.uint8Array({ maxLength: 120 }),
         fc.nat(100),

@@ -101,7 +101,7 @@ async function converse(
   s.note(`the protocol for ${path}`, socket.protocol);
   for (const message of messages) {
     socket.send(message);
-    const { value } = (await responses.next()) as { readonly value: readonly [Buffer] };
+    const value = (await responses.next()).value as [Buffer];
     s.note(`${path} ${message}`, normalized(s, value[0].toString()));
   }
   socket.close();

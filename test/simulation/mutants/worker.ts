@@ -10,7 +10,7 @@ startWatchdog();
 // The parent has what it wants, or is gone.
 process.once("disconnect", () => process.exit());
 process.once("message", (order) => {
-  void playAll(order as Order).then(() => process.disconnect());
+  void playAll(order as Order).then(() => process.disconnect?.());
 });
 
 async function playAll({ plays, isTold }: Order): Promise<void> {

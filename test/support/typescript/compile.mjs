@@ -26,7 +26,7 @@ export async function compile(url, text) {
   const { transform } = await import("esbuild");
   const { code } = await transform(text, {
     loader: "ts",
-    target: "es2023",
+    target: "node26",
     sourcefile: fileURLToPath(url),
     sourcemap: "inline",
     sourcesContent: false,

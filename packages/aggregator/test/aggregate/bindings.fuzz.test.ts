@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { parseMetric, prometheusMetric } from "@quorate/rules";
 import { encodeLabels } from "@quorate/samples";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { fuzz } from "../../../../test/support/fuzz.ts";
 import { type Plan, predict } from "@quorate/planner";
 import { SeriesRef } from "../../src/series/series-ref.ts";

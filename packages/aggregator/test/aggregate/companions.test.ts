@@ -97,7 +97,7 @@ test("a backlog keeps its shape, and a companion that a receiver sends back is n
   assert.deepEqual(it.close(160), { "x_total @160": 220 });
 });
 
-test("under any gaps and backlogs, series stay in order, nothing is lost, and a restart changes nothing", () => {
+test("under any gaps and backlogs, series stay in order, nothing is lost, and a restart changes nothing", async () => {
   const fates = fc.array(
     fc.tuple(
       fc.constantFrom("sent", "missed", "held", "overtaken"),
@@ -105,7 +105,7 @@ test("under any gaps and backlogs, series stay in order, nothing is lost, and a 
     ),
     { maxLength: 3 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fates, { minLength: 1, maxLength: 4 }),
       fc.boolean(),

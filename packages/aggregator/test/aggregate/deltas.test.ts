@@ -36,10 +36,10 @@ function add({ aggregation }: Harness, deltas: readonly Delta[]): readonly strin
 
 const totalOf = (harness: Harness): unknown => Object.values(harness.close(120)).at(-1);
 
-test("each delta counts once, in any order, however often it is sent, and across checkpoints", () => {
+test("each delta counts once, in any order, however often it is sent, and across checkpoints", async () => {
   const nanos = fc.constantFrom(0, 1, 2, 999_999, 1_000_000, 1_000_001, 5_000_000);
   const request = fc.tuple(fc.array(fc.tuple(nanos, nanos), { minLength: 1 }), fc.boolean());
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(request, { minLength: 1 }), (requests) => {
       const harness = new Harness(rollup());
       const distinct = new Set<string>();

@@ -68,9 +68,9 @@ function samplesOf(turn: number, collector: number, hasInstance: boolean): reado
 
 const turnsOf = <T>(turn: fc.Arbitrary<T>) => fc.array(turn, { minLength: 24, maxLength: 24 });
 
-test("no mix of routers and restarts changes the results of a stored series", () => {
+test("no mix of routers and restarts changes the results of a stored series", async () => {
   const turns = turnsOf(fc.tuple(fc.boolean(), fc.boolean()));
-  fc.assert(
+  await fc.assert(
     fc.property(turns, fc.constantFrom({}, { dedupInterval: "10s" }), (drawn, options) => {
       const mixed = new Harness(rulesWith(options));
       const plain = new Harness(rulesWith(options));

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { fuzz } from "../../../../test/support/fuzz.ts";
 import { type Given, Harness } from "./harness.ts";
 import { rulesOf } from "./rules-of.ts";

@@ -1,5 +1,5 @@
 /** Random rules, and label values for the series that they match. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 export const names = ["Zone", "__type__", "agg", "code", "exported_agg", "pod", "tier"];
 const value = fc.constantFrom("gauge", "a", 'ü"\\', "x".repeat(200));

@@ -26,7 +26,7 @@ function read(format: "prometheus-1" | "prometheus-2", bytes: Uint8Array): reado
   return rows;
 }
 
-test("native histograms and floats survive encoding in remote write 1.0 and 2.0", () => {
+test("native histograms and floats survive encoding in remote write 1.0 and 2.0", async () => {
   const size = fc.integer({ min: 1, max: 2 ** 40 }).map((each) => each / 2 ** 20);
   const value = fc.oneof(
     size,
@@ -39,7 +39,7 @@ test("native histograms and floats survive encoding in remote write 1.0 and 2.0"
   });
   const scale = fc.constantFrom(1, 0.3, 2 ** 30);
   const histograms = fc.array(fc.tuple(fc.array(value), options, scale), { maxLength: 5 });
-  fc.assert(
+  await fc.assert(
     fc.property(histograms, (drawn) => {
       const builder = new RemoteWriteFlushBuilder({ windowMillis: minute, endMillis: end });
       const rows = drawn.flatMap(([values, each, factor], at): Row[] => [

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { noopLogger } from "@quorate/platform";
 import { SimClock, SimFileSystem, SimScheduler } from "@quorate/platform/sim";
 import { rereadBatch, type SeriesBatch } from "@quorate/samples";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { compressSync } from "snappy";
 import { filterFlush } from "../../src/storage/filter-flush.ts";
 import { defaultDestination } from "../../src/model/destination.ts";
@@ -112,7 +112,7 @@ test("pass-through samples arrive complete and in order, however a sender reorde
     fc.boolean(),
   ] as const;
   await fc.assert(
-    fc.asyncProperty(...drawn, async (requests, isOrderly, isBacklog) => {
+    fc.property(...drawn, async (requests, isOrderly, isBacklog) => {
       const setting = await createSetting(!isOrderly);
       const { scheduler, write, rounds, pass } = setting;
       let count = 0;

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { SeriesOrder, verdicts } from "../../src/remote-write/pass-through/series-order.ts";
 import { batchOf } from "../aggregate/harness.ts";
 
@@ -77,7 +77,7 @@ test("a restored SeriesOrder knows the live series that were saved among ended o
   assert.equal(judge(copy, 3_600, 3_601), "repeated");
 });
 
-test("SeriesOrder calls no sample repeated that it has not seen, if scrapes arrive a little out of order", () => {
+test("SeriesOrder calls no sample repeated that it has not seen, if scrapes arrive a little out of order", async () => {
   const scrape = fc.record({
     jitterMillis: fc.integer({ min: 0, max: 20 }),
     /** The time by which its request is late, in scrape intervals. */
@@ -85,7 +85,7 @@ test("SeriesOrder calls no sample repeated that it has not seen, if scrapes arri
     copyDelay: fc.constantFrom(undefined, 0.1, 3),
     hasFailed: fc.constantFrom(false, false, false, false, false, true),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(scrape, { maxLength: 30, size: "max" }), (scrapes) => {
       const arrivals = scrapes.flatMap(({ jitterMillis, delay, copyDelay, hasFailed }, index) => {
         const at = 1_000 + 5 * index + jitterMillis / 1_000;

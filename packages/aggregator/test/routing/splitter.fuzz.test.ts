@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { addInstances, createPlacement } from "@quorate/placement";
 import { prometheusMetric } from "@quorate/rules";
 import { rereadBatch } from "@quorate/samples";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { fuzz } from "../../../../test/support/fuzz.ts";
 import { Ownership } from "../../src/model/ownership.ts";
 import { Splitter } from "../../src/routing/splitter.ts";

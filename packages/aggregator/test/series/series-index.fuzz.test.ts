@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { encodeLabels } from "@quorate/samples";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { fuzz } from "../../../../test/support/fuzz.ts";
 import { SeriesIndex } from "../../src/series/series-index.ts";
 import { SeriesRef } from "../../src/series/series-ref.ts";

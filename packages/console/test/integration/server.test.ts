@@ -10,7 +10,7 @@ import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { json } from "node:stream/consumers";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { connect, op, prefixEnd } from "@quorate/client";
 import type { ClusterView, KeyList, Page, Queue, ServiceNames } from "@quorate/console";
 import { keyBytes, keyText } from "@quorate/platform/internal";
@@ -19,7 +19,7 @@ import { issue, save } from "../../../../test/support/certificates.ts";
 import { ChildProgram } from "../../../../test/support/child-program.ts";
 import { ClusterProcesses } from "../../../../test/support/cluster-processes.ts";
 
-test("a key's text form round-trips to its bytes, and escapes invisible characters", () => {
+test("a key's text form round-trips to its bytes, and escapes invisible characters", async () => {
   const part = fc.oneof(
     fc.uint8Array({ maxLength: 4 }),
     fc
@@ -27,7 +27,7 @@ test("a key's text form round-trips to its bytes, and escapes invisible characte
       .map((text) => Buffer.from(text)),
   );
   const key = fc.array(part).map((parts) => Buffer.concat(parts));
-  fc.assert(
+  await fc.assert(
     fc.property(key, (bytes) => keyBytes(keyText(bytes)).equals(bytes)),
     { seed: 1 },
   );

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { damage, fuzz, fuzzDamage } from "../../../../test/support/fuzz.ts";
 import { parseStatsdMappings } from "../../src/statsd/mapping-file.ts";
 import { StatsdMappingError } from "../../src/statsd/setting.ts";

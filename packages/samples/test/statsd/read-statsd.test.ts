@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { fuzz } from "../../../../test/support/fuzz.ts";
 import { encodeLabels } from "../../src/labels.ts";
 import { LabelEncoder } from "../../src/statsd/label-encoder.ts";
@@ -68,7 +68,7 @@ describe("readStatsd", () => {
     ]);
   });
 
-  test("the labels of a line do not depend on the lines before it", () => {
+  test("the labels of a line do not depend on the lines before it", async () => {
     const tag = fc.tuple(
       fc.constantFrom("a", "a=b", "a.b", "a_b", "region", "regiom"),
       fc.constantFrom("", ":", ":1", ":12", ":true", ":a:1", `:${"long ".repeat(20)}.`),
@@ -80,7 +80,7 @@ describe("readStatsd", () => {
         entriesOf(batchOf(lines.join("\n"))).map((entry) => entry.split(" delta")[0] ?? ""),
       ),
     ];
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(change, { maxLength: 30, size: "max" }), (changes) => {
         const tags = ["w:1", "x:1", "y:1", "z:1"];
         const lines = changes.map(([place, parts, count, isTelegraf]) => {
