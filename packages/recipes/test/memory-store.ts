@@ -30,6 +30,8 @@ interface Data {
   readonly pairs: ReadonlyMap<string, Pair>;
   /** Seconds by lease. */
   readonly leases: ReadonlyMap<bigint, number>;
+  /** The changes that watches can get, and the pairs before them. */
+  readonly past?: { readonly base: ReadonlyMap<string, Pair>; readonly changes: readonly Change[] };
 }
 
 interface Watch {
@@ -130,6 +132,11 @@ export class MemoryStore {
     return { revision: this.#revision, pairs: new Map(this.#pairs), leases };
   }
 
+  /** A real store keeps the history that has not been compacted, also through a restore. */
+  copyWithHistory(): Data {
+    return { ...this.copy(), past: { base: new Map(this.#base), changes: [...this.#history] } };
+  }
+
   /** Restarts with other data, or with an empty store. */
   restart(data: Data = { revision: 1, pairs: new Map(), leases: new Map() }): void {
     this.stop();
@@ -137,8 +144,8 @@ export class MemoryStore {
     this.#pairs = new Map(data.pairs);
     this.#leases = new Map(data.leases);
     this.#deadlines.clear();
-    this.#history = [];
-    this.#base = new Map(data.pairs);
+    this.#history = [...(data.past?.changes ?? [])];
+    this.#base = new Map(data.past?.base ?? data.pairs);
     this.#compactedRevision = 0;
     this.start();
   }
