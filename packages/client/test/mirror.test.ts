@@ -98,16 +98,68 @@ test("too many keys are an error until they are gone", async () => {
   assert.equal(mirror.rows.size, 1);
 });
 
-test("a pair that cannot be parsed is named, and its revision is held back whole", async () => {
-  const parse = (kv: KeyValue): string => (kv.text() === "bad" ? assert.fail("no") : kv.text());
-  const { world, writer, put, mirror, told, pass } = await start({ parse });
-  await world.settle(writer.txn().then(op.put("a/2", "good"), op.put("a/3", "bad")).commit());
-  await pass(5_000);
-  assert.match(told.at(-1) ?? "", /Cannot mirror the key "a\/3": parse has thrown: no/);
-  assert.deepEqual([...mirror.rows.keys()], ["a/1"]);
-  await put("a/3", "mended");
-  await pass(5_000);
-  assert.equal(mirror.rows.size, 3);
+const parseGood = (kv: KeyValue): string => (kv.text() === "bad" ? assert.fail("no") : kv.text());
+
+test("a pair that cannot be parsed is named and keeps its row, and other keys go on", async () => {
+  const options = { parse: parseGood, reloadMillis: 60_000 };
+  const { world, writer, put, mirror, told, pass } = await start(options);
+  const puts = [op.put("a/1", "bad"), op.put("a/2", "good"), op.put("a/3", "bad")];
+  await world.settle(
+    writer
+      .txn()
+      .then(...puts)
+      .commit(),
+  );
+  await pass(10_000);
+  const error = (key: string) => `Error: Cannot mirror the key "${key}": parse has thrown: no`;
+  assert.deepEqual(told.splice(0), ["a/1=one", error("a/1"), error("a/3"), "a/2=good"]);
+  await pass(65_000);
+  assert.deepEqual(told.splice(0), [error("a/1"), error("a/3"), "a/1=one", "a/2=good"]);
+  assert.ok(mirror.ageMillis <= 2_100);
+  await world.settle(writer.delete("a/3"));
+  await put("a/1", "mended");
+  await world.settle(mirror.sync());
+  assert.deepEqual(told, ["a/1=mended"]);
+});
+
+test("without a listener for errors, a mirror warns of what does not pass by itself", async (context) => {
+  const warn = context.mock.method(process, "emitWarning", () => undefined);
+  const world = new SimulatedStore();
+  const client = world.connect();
+  await world.settle(client.put("a/1", "bad"));
+  await world.settle(client.put("a/2", "good"));
+  using iterated = new Mirror(client, { prefix: "a/" }, { parse: parseGood });
+  await world.settle(iterated[Symbol.asyncIterator]().next());
+  assert.deepEqual([...iterated.rows.keys()], ["a/2"]);
+  using small = new Mirror(client, { prefix: "a/" }, { parse: parseGood, maxRows: 1 });
+  small.start();
+  await world.scheduler.advanceAndDrain(30_000);
+  assert.deepEqual(
+    warn.mock.calls.map((call) => call.arguments[0]),
+    [
+      'Cannot mirror the key "a/1": parse has thrown: no',
+      "Cannot mirror 2 keys: expected at most 1",
+    ],
+  );
+});
+
+test("to resume, a mirror asks for nothing that makes etcd load all values", async (context) => {
+  const world = new SimulatedStore();
+  const client = world.connect();
+  await world.settle(client.put("a/1", "one"));
+  using mirror = new Mirror(client, { prefix: "a/" }, { parse: (kv) => kv.text() });
+  mirror.start();
+  await world.settle(mirror.sync());
+  const range = context.mock.method(client, "range");
+  world.store.restart(world.store.copy());
+  await world.scheduler.advanceAndDrain(10_000);
+  const calls = range.mock.calls.map((call) => call.arguments);
+  assert.ok(calls.some(([, options]) => options?.revision !== undefined));
+  const ofAll = calls.filter(([keys]) => !(keys instanceof Uint8Array));
+  assert.deepEqual(
+    ofAll.filter(([, options]) => options?.countOnly !== true),
+    [],
+  );
 });
 
 /**
@@ -141,7 +193,7 @@ for (const [what, lost, skipped, when] of histories) {
     const backup = store.copy();
     store.restart(backup);
     await play(skipped);
-    const restored = store.copy();
+    const restored = store.copyWithHistory();
     store.restart(backup);
     const client = world.connect();
     using mirror = new Mirror(client, { prefix: "a/" }, { parse: (kv) => kv.text() });

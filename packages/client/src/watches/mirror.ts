@@ -24,13 +24,13 @@ import { checkOptions, type OptionNames } from "../option-names.ts";
 import { callOptionNames, type CallOptions } from "../options.ts";
 import { isHistoryGone } from "./range-outline.ts";
 import { WatchAge } from "./watch-age.ts";
-import type { WatchEvent, Watcher } from "./watcher.ts";
+import type { WatchBatch, WatchEvent, Watcher } from "./watcher.ts";
 
 /** Options of a {@link Mirror}. */
 export interface MirrorOptions<Row> {
   /**
-   * Makes the row that is kept of a pair. If it throws, the old rows stay until the pair
-   * changes, and `onError` gets an error that names the key.
+   * Makes the row that is kept of a pair. If it throws, that key keeps its last row, if it has one,
+   * and `onError` gets an error that names the key. All other keys are followed as usual.
    */
   readonly parse: (kv: KeyValue) => Row;
   /** How often a quorum is asked whether the rows are current; `Infinity`: never. @default 2000 */
@@ -80,9 +80,26 @@ export interface MirrorUpdate<Row> {
 /** What {@link Mirror.start} calls. Neither may throw. */
 export interface MirrorListener<Row> {
   readonly onUpdate?: (update: MirrorUpdate<Row>) => void;
-  /** A read or a watch has failed, and will be tried again. */
+  /**
+   * A pair cannot be parsed, or a read or a watch has failed and will be tried again.
+   *
+   * @default a warning, unless the error is transient
+   */
   readonly onError?: (error: unknown) => void;
 }
+
+type ErrorListener = (error: unknown) => void;
+
+/** The result of reading the whole range. */
+interface Reading<Row> {
+  readonly update: MirrorUpdate<Row>;
+  /** The number of pairs, with those that cannot be parsed. */
+  readonly count: number;
+  /** The pair that was written last. */
+  readonly newest: KeyValue | undefined;
+}
+
+class UnparsedPairError extends Error {}
 
 const mirrorOptionNames: OptionNames<MirrorOptions<unknown>> = {
   parse: true,
@@ -126,6 +143,7 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
   #rows = new Map<string, Row>();
   #watcher: Watcher | undefined;
   #changedRevision = 0;
+  #lastWarning: string | undefined;
   /** Whether an update is on its way to the listener. No wait ends then: its views are behind. */
   #isTelling = (): boolean => false;
 
@@ -169,7 +187,7 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
   /** Follows the range in the background until the mirror is closed, whatever fails meanwhile. */
   start(listener: MirrorListener<Row> = {}): void {
     checkOptions("start the mirror", listener, listenerNames);
-    const { onUpdate, onError = () => undefined } = listener;
+    const { onUpdate, onError = (error) => this.#warn(error) } = listener;
     let told = this.#changedRevision;
     inBackground(this.#client.runtime, async () => {
       this.#isTelling = () => told !== this.#changedRevision;
@@ -180,10 +198,14 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
     });
   }
 
-  /** Iterates over {@link Mirror.updates}, and throws errors unless they are transient. */
+  /**
+   * Iterates over {@link Mirror.updates}. It warns of pairs that cannot be parsed, and throws other
+   * errors unless they are transient.
+   */
   [Symbol.asyncIterator](): AsyncGenerator<MirrorUpdate<Row>, void, undefined> {
     return this.updates((error) => {
-      if (!(error instanceof EtcdError && error.isTransient)) throw error;
+      if (error instanceof UnparsedPairError) this.#warn(error);
+      else if (!isTransient(error)) throw error;
     });
   }
 
@@ -191,7 +213,7 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
    * Follows the range as fast as the loop takes the updates. Leaving the loop closes the mirror,
    * and closing the mirror ends the loop.
    *
-   * @param onError - Gets each failure. If it returns, the mirror tries again.
+   * @param onError - Gets each failure. If it returns, the mirror goes on.
    */
   async *updates(
     onError: (error: unknown) => void,
@@ -206,7 +228,7 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
     try {
       while (!signal.aborted) {
         try {
-          for await (const update of this.#readAndWatch()) {
+          for await (const update of this.#readAndWatch(onError)) {
             if (!update.isReload) backoff.reset();
             yield update;
             this.#wake();
@@ -227,19 +249,8 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
    *
    * @returns False if the signal aborted or the mirror was closed first.
    */
-  async waitFor(revision: number, signal?: AbortSignal): Promise<boolean> {
-    const { timers } = this.#client.runtime;
-    const ask = (): void => {
-      this.#watcher?.requestProgress();
-      timer = timers.setTimer(progressMillis, ask);
-      this.#wake();
-    };
-    let timer = timers.setTimer(progressMillis, ask);
-    try {
-      return await this.#until(() => this.revision >= revision, signal);
-    } finally {
-      timer.cancel();
-    }
+  waitFor(revision: number, signal?: AbortSignal): Promise<boolean> {
+    return this.#untilProgress(() => this.revision >= revision, signal);
   }
 
   /**
@@ -261,12 +272,12 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
     checkOptions("sync the mirror", options, callOptionNames);
     const { revision } = await this.#client.range(this.#range, { ...options, countOnly: true });
     if (this.revision < revision) this.#watcher?.requestProgress();
-    if (!(await this.waitFor(revision, options.signal))) return false;
     // A restored store can be at the revision that the rows have, with other rows.
-    const watcher = this.#watcher;
-    if (watcher === undefined || !this.#age.isInDoubt) return true;
-    if (await this.#age.checkHistory(watcher.breaks, options)) return true;
-    return await this.#until(() => this.#watcher !== watcher, options.signal);
+    const isInDoubt = (): boolean => this.#watcher !== undefined && this.#age.isInDoubt;
+    return await this.#untilProgress(
+      () => this.revision >= revision && !isInDoubt(),
+      options.signal,
+    );
   }
 
   /** Stops following. The rows stay as they are. Idempotent. */
@@ -280,12 +291,12 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
   }
 
   /** Ends when the range has to be read again. */
-  async *#readAndWatch(): AsyncGenerator<MirrorUpdate<Row>, void, undefined> {
+  async *#readAndWatch(onError: ErrorListener): AsyncGenerator<MirrorUpdate<Row>, void, undefined> {
     const { signal } = this.#closed;
     const { maxRows = Infinity, reloadMillis = Infinity } = this.#options;
     const { clock, timers } = this.#client.runtime;
     const askedMillis = clock.monotonicMillis();
-    const { update, newest } = await this.#read();
+    const { update, count, newest } = await this.#read(onError);
     this.#watcher = undefined;
     const { revision } = update;
     const { epoch } = this.#client.clusterChoice;
@@ -295,13 +306,13 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
     const watching = { startRevision: revision + 1, progress: true, resumptions: true, signal };
     await using watcher = this.#client.watch(this.#range, watching);
     this.#watcher = watcher;
-    this.#age.begin(watcher, { revision, count: this.#rows.size, askedMillis }, newest);
+    this.#age.begin(watcher, { revision, count, askedMillis }, newest);
     const reload =
       reloadMillis < Infinity ? timers.setTimer(reloadMillis, () => watcher.close()) : undefined;
     try {
       for await (const batch of watcher.batches()) {
-        if (batch.kind === "events") yield this.#apply(batch.revision, batch.events);
-        else if (batch.breaks !== undefined && !(await this.#isSameHistory(batch.breaks))) return;
+        if (batch.kind === "events") yield this.#apply(batch.revision, batch.events, onError);
+        else if (batch.breaks !== undefined && !(await this.#isSameHistory(batch))) return;
         this.#age.follow(batch);
         this.#wake();
         if (this.#rows.size > maxRows) return;
@@ -314,22 +325,21 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
   /**
    * Asks until the store responds. Reading all rows again would add to the load of a busy store.
    */
-  async #isSameHistory(breaks: number): Promise<boolean> {
+  async #isSameHistory(resumption: WatchBatch & { readonly kind: "progress" }): Promise<boolean> {
     const { signal } = this.#closed;
     const { timers, random } = this.#client.runtime;
     const backoff = new Backoff(retryBounds, random);
     for (;;) {
       try {
-        return await this.#age.checkHistory(breaks, { signal });
+        return await this.#age.checkHistory(resumption, { signal });
       } catch (error) {
-        if (!(error instanceof EtcdError && error.isTransient)) throw error;
+        if (!isTransient(error)) throw error;
         if (!(await sleep(timers, backoff.next(), signal))) throw error;
       }
     }
   }
 
-  /** @returns The update, and the pair that was written last. */
-  async #read(): Promise<{ update: MirrorUpdate<Row>; newest: KeyValue | undefined }> {
+  async #read(onError: ErrorListener): Promise<Reading<Row>> {
     const { signal } = this.#closed;
     const { maxRows = Infinity, pageSize = 1_000 } = this.#options;
     if (maxRows < Infinity) {
@@ -341,15 +351,20 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
     const rows = new Map<string, Row>();
     const present: MirrorChange<Row>[] = [];
     let revision = 0;
+    let count = 0;
     let newest: KeyValue | undefined;
     for await (const page of this.#client.pages(this.#range, { pageSize, signal })) {
       revision = page.revision;
+      count += page.kvs.length;
       for (const kv of page.kvs) {
-        const key = keyOf(kv);
-        const row = this.#parse(kv);
-        rows.set(key, row);
         if (kv.modRevision > (newest?.modRevision ?? 0)) newest = kv;
-        present.push({ key, row, previous: this.#rows.get(key), revision: kv.modRevision });
+        const key = keyOf(kv);
+        const previous = this.#rows.get(key);
+        const parsed = this.#parse(kv, onError);
+        if (parsed === undefined && !this.#rows.has(key)) continue;
+        const row = parsed === undefined ? (previous as Row) : parsed.row;
+        rows.set(key, row);
+        present.push({ key, row, previous, revision: kv.modRevision });
       }
     }
     const gone = [...this.#rows]
@@ -358,34 +373,67 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
     this.#rows = rows;
     this.#changedRevision = revision;
     const update = { revision, isReload: true, changes: [...gone, ...present] };
-    return { update, newest };
+    return { update, count, newest };
   }
 
-  #apply(revision: number, events: readonly WatchEvent[]): MirrorUpdate<Row> {
-    // All are parsed first: a failure must not leave half of a revision in the rows.
+  #apply(
+    revision: number,
+    events: readonly WatchEvent[],
+    onError: ErrorListener,
+  ): MirrorUpdate<Row> {
+    // All are parsed first: `onError` must not see half of a revision in the rows.
     const parsed = events.map(({ type, kv }) => ({
       kv,
-      put: type === "delete" ? undefined : { row: this.#parse(kv) },
+      isDeleted: type === "delete",
+      put: type === "delete" ? undefined : this.#parse(kv, onError),
     }));
-    const changes = parsed.map(({ kv, put }): MirrorChange<Row> => {
+    const changes: MirrorChange<Row>[] = [];
+    for (const { kv, isDeleted, put } of parsed) {
       const key = keyOf(kv);
       const previous = this.#rows.get(key);
-      if (put === undefined) this.#rows.delete(key);
-      else this.#rows.set(key, put.row);
-      return { key, row: put?.row, previous, revision: kv.modRevision };
-    });
+      if (put !== undefined) this.#rows.set(key, put.row);
+      else if (!isDeleted || !this.#rows.delete(key)) continue;
+      changes.push({ key, row: put?.row, previous, revision: kv.modRevision });
+    }
     this.#changedRevision = revision;
     return { revision, isReload: false, changes };
   }
 
-  #parse(kv: KeyValue): Row {
+  /** @returns Undefined if the pair cannot be parsed. */
+  #parse(kv: KeyValue, onError: ErrorListener): { readonly row: Row } | undefined {
     try {
-      return this.#options.parse(kv);
+      return { row: this.#options.parse(kv) };
     } catch (cause) {
       const key = JSON.stringify(kv.keyText());
-      throw new Error(`Cannot mirror the key ${key}: parse has thrown: ${messageOf(cause)}`, {
-        cause,
-      });
+      const message = `Cannot mirror the key ${key}: parse has thrown: ${messageOf(cause)}`;
+      onError(new UnparsedPairError(message, { cause }));
+      return undefined;
+    }
+  }
+
+  /** Reports what does not pass by itself. A failure that is tried again is reported once. */
+  #warn(error: unknown): void {
+    const message = messageOf(error);
+    if (isTransient(error) || message === this.#lastWarning) return;
+    this.#lastWarning = error instanceof UnparsedPairError ? undefined : message;
+    const { logger } = this.#client.runtime;
+    if (logger === undefined) process.emitWarning(message, "Quorate");
+    else logger.warn("a mirror lacks changes", { error: message });
+  }
+
+  /** Waits for something that the progress of the watch may bring about. */
+  async #untilProgress(isSo: () => boolean, signal: AbortSignal | undefined): Promise<boolean> {
+    const { timers } = this.#client.runtime;
+    const ask = (): void => {
+      this.#watcher?.requestProgress();
+      timer = timers.setTimer(progressMillis, ask);
+      this.#wake();
+    };
+    let timer = timers.setTimer(progressMillis, ask);
+    try {
+      return await this.#until(isSo, signal);
+    } finally {
+      timer.cancel();
     }
   }
 
@@ -410,6 +458,10 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
   #wake(): void {
     for (const check of this.#waiters) check();
   }
+}
+
+function isTransient(error: unknown): boolean {
+  return error instanceof EtcdError && error.isTransient;
 }
 
 /**

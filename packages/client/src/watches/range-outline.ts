@@ -11,7 +11,7 @@
  *     revision 41     b = 2, in the restored store; the watch resumes at 42
  *
  * A restore loses the newest changes first, so the last put and the last deletion show a loss. A
- * skipped put is newer than the last known one, and a skipped deletion changes the count.
+ * skipped creation or deletion changes the count.
  */
 import type { Client } from "../client.ts";
 import type { KeyRange } from "../calls/key-range.ts";
@@ -50,8 +50,7 @@ export function outlineAfter(before: RangeOutline, events: readonly WatchEvent[]
 }
 
 /**
- * Compares an outline with the store. The store scans the range once, and sends at most three
- * pairs.
+ * Compares an outline with the store, which counts the range's keys and reads at most two pairs.
  *
  * @param options - `revision` is that of the comparison; by default the present one.
  * @returns The revision at which they agree; undefined if they differ, or if the store does not
@@ -73,6 +72,24 @@ export async function compareOutline(
   }
 }
 
+/**
+ * Whether a pair has been written after the outline's last put. For this, etcd before 3.7 loads
+ * every value of the range.
+ *
+ * @throws The store's error.
+ * @internal
+ */
+export async function hasNewerPut(
+  client: Client,
+  range: KeyRange,
+  { putRevision }: RangeOutline,
+  options: CallOptions,
+): Promise<boolean> {
+  const newer = { minModRevision: putRevision + 1, keysOnly: true, limit: 1 };
+  const { kvs } = await client.range(range, { ...options, ...newer });
+  return kvs.length > 0;
+}
+
 /** Whether a revision was compacted, or lies beyond that of a restored store. @internal */
 export function isHistoryGone(error: unknown): boolean {
   if (error instanceof WatchCompactedError) return true;
@@ -83,12 +100,11 @@ export function isHistoryGone(error: unknown): boolean {
 async function findAgreement(
   client: Client,
   range: KeyRange,
-  { count, putRevision, lastPut, lastDeleted }: RangeOutline,
+  { count, lastPut, lastDeleted }: RangeOutline,
   options: CallOptions & { readonly revision?: number },
 ): Promise<number | undefined> {
-  const newer = { minModRevision: putRevision + 1, keysOnly: true, limit: 1 };
-  const found = await client.range(range, { ...options, ...newer });
-  if (found.kvs.length > 0 || found.count !== count) return undefined;
+  const found = await client.range(range, { ...options, countOnly: true });
+  if (found.count !== count) return undefined;
   const revision = options.revision ?? found.revision;
   const read = async (key: Uint8Array | undefined): Promise<KeyValue | undefined> =>
     key && (await client.range(key, { ...options, revision })).kvs[0];

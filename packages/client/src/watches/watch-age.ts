@@ -21,7 +21,7 @@ import { EtcdError } from "../errors.ts";
 import type { KeyRange } from "../calls/key-range.ts";
 import type { KeyValue } from "../calls/key-value.ts";
 import type { CallOptions } from "../options.ts";
-import { compareOutline, outlineAfter, type RangeOutline } from "./range-outline.ts";
+import { compareOutline, hasNewerPut, outlineAfter, type RangeOutline } from "./range-outline.ts";
 import type { WatchBatch, Watcher } from "./watcher.ts";
 
 const retryMillis = 250;
@@ -106,19 +106,27 @@ export class WatchAge {
    * Compares the picture with the store, and ends the watch if they differ. Must be called when the
    * watch has resumed, before it is followed further.
    *
-   * @param breaks - The breaks of the watch that came before this call.
+   * @param resumption - The batch that reports the resumption.
    * @returns Whether they agree. Otherwise all keys must be read again.
    * @throws The store's error.
    */
-  async checkHistory(breaks: number, options: CallOptions): Promise<boolean> {
+  async checkHistory(
+    { revision, breaks = 0 }: WatchBatch & { readonly kind: "progress" },
+    options: CallOptions,
+  ): Promise<boolean> {
     const watcher = this.#watcher;
     if (watcher === undefined) return false;
     const then = { ...options, revision: this.#revision };
     const agreed = await compareOutline(this.#client, this.#range, this.#outline, then);
     if (watcher !== this.#watcher) return false;
-    if (agreed === undefined) this.#giveUp();
-    else this.#checkedBreaks = Math.max(this.#checkedBreaks, breaks);
-    return agreed !== undefined;
+    if (agreed === undefined) {
+      this.#giveUp();
+      return false;
+    }
+    this.#checkedBreaks = breaks;
+    // The watch goes over the later revisions again, and a restored store has changes there.
+    this.#revision = revision;
+    return true;
   }
 
   /**
@@ -163,9 +171,12 @@ export class WatchAge {
     if (this.#reach(0)) return;
     watcher.requestProgress();
     if (hasProgress) return;
-    const agreed = await compareOutline(this.#client, this.#range, this.#outline, options);
+    const outline = this.#outline;
+    const agreed = await compareOutline(this.#client, this.#range, outline, options);
+    const isCurrent =
+      agreed !== undefined && !(await hasNewerPut(this.#client, this.#range, outline, options));
     if (watcher !== this.#watcher) return;
-    if (agreed !== undefined) {
+    if (isCurrent) {
       this.#asOfMillis = Math.max(this.#asOfMillis, askedMillis);
       this.#reach(agreed);
     } else if (this.#revision === reached) watcher.noteBehind();
