@@ -1,4 +1,5 @@
 // For other packages and for tests. These names may change or go in any release.
+export { handleSignals } from "./signals.ts";
 export {
   parseCollector,
   tracingOf,

@@ -8,6 +8,7 @@ import {
   openLogSink,
   redactUrls,
 } from "@quorate/platform";
+import { handleSignals } from "./signals.ts";
 import type { Environment } from "./sources.ts";
 import { SystemdNotifier } from "./systemd-notifier.ts";
 
@@ -34,6 +35,8 @@ export interface Service {
    * Gets `endpoints` when the configuration file changes them, and throws if it cannot use them.
    */
   readonly setEndpoints?: (endpoints: readonly string[]) => void;
+  /** Called at SIGHUP, to apply changed files at once. A failure is logged. */
+  readonly reload?: () => Promise<unknown>;
   /** Resolves when it serves. @returns What to log, such as where it listens. */
   start(): Promise<Readonly<Record<string, LogField>>>;
   close(): Promise<void>;
@@ -88,22 +91,29 @@ async function run<Options extends { readonly logLevel: LogLevel }>(
   };
   const systemd = new SystemdNotifier(environment, logger);
   const stopping = new AbortController();
+  let service: Service | undefined;
+  let isStarting = true;
+  const stop = (signal: NodeJS.Signals): void => {
+    if (stopping.signal.aborted) return;
+    stopping.abort();
+    // A start that is under way would open more after the close, and keep the process alive.
+    const mustExit = isStarting;
+    logger.info("stopping", { signal });
+    Promise.all([systemd.stopping(), service?.close()])
+      .then(() => logger.close(1_000))
+      .then(() => mustExit && process.exit(0))
+      .catch(fail);
+  };
+  const reload = (): void => {
+    logger.info("received SIGHUP");
+    service?.reload?.().catch((error: unknown) => {
+      logger.error("cannot reload", { error: messageOf(error) });
+    });
+  };
+  handleSignals({ stop, reload });
   try {
-    const service = await program.create(options, logger);
-    let isStarting = true;
-    const stop = (signal: NodeJS.Signals): void => {
-      if (stopping.signal.aborted) return;
-      stopping.abort();
-      // A start that is under way would open more after the close, and keep the process alive.
-      const mustExit = isStarting;
-      logger.info("stopping", { signal });
-      Promise.all([systemd.stopping(), service.close()])
-        .then(() => logger.close(1_000))
-        .then(() => mustExit && process.exit(0))
-        .catch(fail);
-    };
-    process.once("SIGINT", stop);
-    process.once("SIGTERM", stop);
+    service = await program.create(options, logger);
+    if (stopping.signal.aborted) return;
     if (service.waitsFor !== undefined) systemd.starting(`Waiting for ${service.waitsFor}`);
     const fields = await service.start();
     isStarting = false;
