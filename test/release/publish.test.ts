@@ -272,7 +272,7 @@ async function startDockerRegistry(
     auth: { htpasswd: { realm: "test", path } },
   };
   writeFileSync(file, JSON.stringify(configuration));
-  writeFileSync(path, `${user}:${hashSync(password, { cost: 4 })}\n`);
+  writeFileSync(path, `${user}:${hashSync(password, 4)}\n`);
   const program = new ChildProgram("docker-registry", ["serve", file], { timeoutMillis });
   await program.errorOutput(/listening on/);
   return program;

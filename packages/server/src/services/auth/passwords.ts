@@ -49,7 +49,7 @@ export class Passwords {
     if (password.includes("\0")) throw new ServiceError("invalid-auth-management");
     const bcrypt = await loadBcrypt();
     const isOfToken = user.startsWith("token:") && /^[\da-f]{64}$/.test(password);
-    return await this.#run(() => bcrypt.hash(password, { cost: isOfToken ? minCost : this.#cost }));
+    return await this.#run(() => bcrypt.hash(password, isOfToken ? minCost : this.#cost));
   }
 
   /**
