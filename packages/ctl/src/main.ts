@@ -10,6 +10,7 @@ import { program } from "./commands.ts";
 import { exitCodes, Failure } from "./program/failure.ts";
 import { globalFlags } from "./program/global-flags.ts";
 import { runProgram } from "./program/program.ts";
+import { guardStream } from "./program/standard-streams.ts";
 
 const interruption = new AbortController();
 for (const signal of ["SIGINT", "SIGTERM"] as const) {
@@ -23,24 +24,17 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
     interruption.abort();
   });
 }
-for (const stream of [process.stdout, process.stderr]) {
-  stream.on("error", (error: NodeJS.ErrnoException) => {
-    if (error.code !== "EPIPE") process.exit(exitCodes.io);
-    // The reader of the pipe, such as "head", has exited. That is no error, but a command that
-    // fails right after its report keeps its exit code.
-    if (stream === process.stdout) setImmediate(() => process.exit());
-  });
-}
+const stdout = guardStream(process.stdout);
+const stderr = guardStream(process.stderr);
 
 const words = process.argv.slice(2);
 if (words[0] === completeWord) {
-  for (const word of completions(program, globalFlags, words.slice(1)))
-    process.stdout.write(`${word}\n`);
+  for (const word of completions(program, globalFlags, words.slice(1))) stdout.write(`${word}\n`);
 } else {
   // The bundle is CommonJS, which has no top-level "await".
   const end = runProgram(program, words, {
-    stdout: process.stdout,
-    stderr: process.stderr,
+    stdout,
+    stderr,
     stdin: process.stdin,
     environment: process.env,
     signal: interruption.signal,

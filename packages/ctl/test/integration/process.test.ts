@@ -1,5 +1,6 @@
 /** The program in a process of its own, as shells start it. */
 import assert from "node:assert/strict";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
@@ -32,6 +33,17 @@ test("exits silently when its output pipe is closed", async () => {
   const { stdout, stderr } = await shell(`${series} | ${explain} | head -n 1`);
   assert.match(stdout, /^\{"id":"up1",.*\}\n$/);
   assert.equal(stderr, "");
+});
+
+test("fails if a file takes only a part of its output, or none", async () => {
+  const limited = '(ulimit -f 1; quoratectl --help > "$file"); echo $?; rm "$file"';
+  const cut = await shell(`file=$(mktemp); ${limited}`);
+  assert.equal(cut.stdout, "6\n");
+  assert.match(cut.stderr, /^Cannot write the output: /);
+  if (!existsSync("/dev/full")) return;
+  const full = await shell("quoratectl --version > /dev/full");
+  assert.equal(full.code, 6);
+  assert.match(full.stderr, /^Cannot write the output: .*(full|space)/);
 });
 
 test("a failure keeps its exit code when its pipes are closed", async () => {
