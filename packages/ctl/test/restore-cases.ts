@@ -1,4 +1,4 @@
-/** Which deletions `restore` takes for the loss. The same cases run on Quorate and on etcd. */
+/** Which deletions `restore` undoes, and what it says in doubt. The same cases run on Quorate and on etcd. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -29,6 +29,7 @@ export function testLosses(client: Client, { run, ok }: AtStore, directory: stri
     const orders = async () =>
       (await client.getAll({ prefix })).kvs.map((kv) => Number(kv.keyText().slice(prefix.length)));
     return {
+      prefix,
       key,
       line,
       orders,
@@ -37,145 +38,128 @@ export function testLosses(client: Client, { run, ok }: AtStore, directory: stri
       },
       deleteRange: async (begin: number, end: number) =>
         (await client.delete({ begin: key(begin), end: key(end) })).revision,
+      /** Checks that a restore fails and writes nothing. @returns Its notes, and their commands. */
+      refuse: async (flags = "--yes", words = line) => {
+        const before = (await client.range(prefix)).revision;
+        const { code, stderr } = await run(`${words} ${flags}`);
+        assert.deepEqual([code, (await client.range(prefix)).revision], [1, before], stderr);
+        return { notes: stderr, commands: stderr.match(/(?<=\$ quoratectl ).*/g) ?? [] };
+      },
       /** Checks which orders exist after a restore. @returns Its notes. */
-      restore: async (expected: readonly number[], flags = "--yes", exitCode = 0) => {
-        const { code, stderr } = await run(`${line} ${flags}`);
-        assert.equal(code, exitCode, stderr);
+      restore: async (expected: readonly number[], words = line) => {
+        const { code, stderr } = await run(`${words} --yes`);
+        assert.equal(code, 0, stderr);
         assert.deepEqual(await orders(), expected, stderr);
         return stderr;
       },
     };
   }
 
-  for (const kind of ["rev", "backup", "export"] as const)
-    test(`${kind}: a mass deletion is undone, and nothing that the application deleted before or after`, async () => {
-      const { key, deleteEach, deleteRange, restore } = await openQueue(kind);
+  for (const kind of ["rev", "backup", "export"] as const) {
+    test(`${kind}: the only deletion since is undone, also again`, async () => {
+      const { deleteRange, restore } = await openQueue(kind);
+      await client.put("elsewhere", "");
+      await deleteRange(0, 30);
+      await restore(numbers(0, 40));
+      await restore(numbers(0, 40));
+    });
+
+    test(`${kind}: several deletions are listed, and a listed command undoes only its own`, async () => {
+      const { prefix, key, deleteEach, deleteRange, restore, refuse } = await openQueue(kind);
       await deleteEach(0, 3);
       // This order is deleted, queued again, and then lost.
       await client.put(key(2), "pay");
       const accident = await deleteRange(0, 30);
       await client.put(key(29), "pay");
       await deleteEach(29, 32);
-      const notes = await restore([...numbers(2, 29), ...numbers(32, 40)]);
-      assert.match(notes, new RegExp(`the loss: 27 keys deleted in revision ${accident}\\.`));
-      assert.match(notes, /Left out: 5 keys deleted apart from the loss/);
-      assert.match(notes, /Cannot tell whether that deletion was the mistake/);
-      assert.doesNotMatch(notes, /older than the loss/);
-      await deleteEach(2, 4);
-      const later = await deleteRange(10, 40);
-      await restore(numbers(4, 10), "--dry-run");
-      // A script must not take it for success that nothing came back.
-      assert.match(
-        await restore(numbers(4, 10), "--yes", 1),
-        RegExp(`It stays; --rev ${later - 1} undoes it`),
+      const { notes, commands } = await refuse();
+      const ranges = [
+        `${accident - 4}-${accident - 2}`,
+        accident,
+        `${accident + 2}-${accident + 4}`,
+      ];
+      assert.deepEqual(
+        commands,
+        ranges.map((range) => `restore ${prefix} --deleted-in ${range}`),
       );
+      const examples = `"${key(2)}" "${key(3)}" ... "${key(28)}"`;
+      assert.ok(notes.includes(`: 28 keys in one request, 27 to bring back\n  ${examples}`), notes);
+      await restore([...numbers(2, 29), ...numbers(32, 40)], commands[1]);
+      await deleteEach(2, 4);
+      await deleteRange(10, 40);
+      await restore(numbers(4, 10), commands[1]);
     });
+  }
 
-  test("the deletion right after the revision is undone without a doubt", async () => {
+  test("--rev undoes the request that follows it, and no other", async () => {
     const { deleteEach, deleteRange, restore } = await openQueue();
-    await deleteRange(0, 30);
+    await deleteRange(0, 2);
+    await deleteRange(2, 30);
     await deleteEach(30, 32);
-    assert.doesNotMatch(await restore([...numbers(0, 30), ...numbers(32, 40)]), /Cannot tell/);
+    await restore([0, 1, ...numbers(32, 40)]);
   });
 
-  test("restore says before it writes that the history has newer values than the backup", async () => {
-    const { key, line, deleteRange, orders } = await openQueue("backup");
-    for (const order of [0, 1, 40]) await client.put(key(order), "paid");
-    const accident = await deleteRange(0, 41);
-    const warning = RegExp(
-      `3 keys had been changed or created.*--rev ${accident - 1} [^]*add --yes`,
-    );
-    assert.match((await run(line)).stderr, warning);
-    assert.deepEqual(await orders(), []);
+  test("a script is chosen as one range, which --dry-run helps to narrow", async () => {
+    const { prefix, deleteEach, restore, refuse } = await openQueue();
+    await deleteEach(0, 25);
+    assert.equal((await refuse()).commands.length, 1);
+    const { commands } = await refuse("--dry-run");
+    const [first, last] = [commands[3], commands[22]].map((each) => each?.split(" ").at(-1));
+    const range = `restore ${prefix} --deleted-in ${first}-${last}`;
+    await restore([...numbers(3, 23), ...numbers(25, 40)], range);
+  });
+
+  test("without a source the deletions are listed: the largest, and all of them with --dry-run", async () => {
+    const { prefix, deleteRange, refuse } = await openQueue();
+    const largest = await deleteRange(0, 3);
+    for (const order of numbers(0, 24)) {
+      const pair = [`${prefix}a${order}`, `${prefix}b${order}`];
+      await client
+        .txn()
+        .then(...pair.map((each) => op.put(each, "")))
+        .commit();
+      await client.delete({ begin: `${prefix}a`, end: `${prefix}c` });
+    }
+    const { notes, commands } = await refuse("--yes", `restore ${prefix}`);
+    assert.deepEqual([commands.length, commands[0]?.split(" ").at(-1)], [20, `${largest}`]);
+    assert.match(notes, /Not listed: 5 smaller deletions/);
+    const { choices } = JSON.parse((await run(`restore ${prefix} --dry-run -o json`)).stdout);
+    assert.equal(choices.length, 25);
+  });
+
+  test("a backup that is older than the deleted values does not stand in for them", async () => {
+    const { key, deleteRange, restore, refuse } = await openQueue("backup");
+    for (const order of [0, 40]) await client.put(key(order), "paid");
+    await deleteRange(0, 41);
+    await restore(numbers(0, 41), (await refuse()).commands[0]);
+    assert.equal((await client.get(key(0)))?.text(), "paid");
+  });
+
+  test("revisions that hold no deletion are no success", async () => {
+    const { prefix, key, deleteRange, refuse } = await openQueue();
+    const accident = await deleteRange(0, 30);
+    await client.put(key(39), "paid");
+    const cases = {
+      [`--rev ${accident}`]: /was deleted after that source/,
+      [`--deleted-in ${accident + 1}`]: /was deleted in revision/,
+      [`--deleted-in ${accident}-${accident + 2}`]: /has not reached it/,
+      [`--rev ${accident - 1} --deleted-earlier`]: /no key went missing before/,
+    };
+    for (const [flags, message] of Object.entries(cases))
+      assert.match((await refuse(`${flags} --yes`, `restore ${prefix}`)).notes, message);
+    for (const flags of ["9-8", "1", "x", "9 --rev 8", "9 --prune", "9 --overwrite"])
+      assert.equal((await run(`restore ${prefix} --deleted-in ${flags}`)).code, 128, flags);
   });
 
   test("what is left out comes back with the revision beside it, or with --overwrite", async () => {
-    const { key, line, deleteEach, deleteRange, restore, orders } = await openQueue();
+    const { key, line, deleteEach, deleteRange, restore } = await openQueue();
+    await deleteRange(2, 40);
     await deleteEach(0, 2);
-    await deleteRange(0, 40);
     const { leftAlone } = JSON.parse(await ok(`${line} --dry-run -o json`));
     const notes = await restore(numbers(2, 40));
     assert.ok(notes.includes(`"${key(1)}" --rev ${leftAlone[1].revision}\n`), notes);
-    await ok(`restore ${key(1)} --rev ${leftAlone[1].revision} --yes`);
-    assert.deepEqual(await orders(), numbers(1, 40));
-    assert.match(await restore(numbers(0, 40), "--overwrite --yes"), /on purpose come back too/);
-  });
-
-  test("a script's deletions are undone with a warning, but none that follow the restore", async () => {
-    const { key, deleteEach, deleteRange, restore } = await openQueue();
-    await deleteEach(0, 5);
-    await client.put(key(0), "pay");
-    await deleteEach(0, 20);
-    assert.match(await restore(numbers(1, 40)), /Cannot tell whether each of these deletions/);
-    await deleteEach(18, 22);
-    await deleteRange(25, 40);
-    await restore([...numbers(1, 18), 22, 23, 24], "--yes", 1);
-  });
-
-  test("a script after the revision is undone, although a mass deletion follows it", async () => {
-    const { deleteEach, deleteRange, restore } = await openQueue();
-    await client.put("elsewhere", "");
-    await deleteEach(0, 20);
-    await deleteRange(20, 35);
-    await deleteEach(35, 36);
-    const notes = await restore([...numbers(0, 35), ...numbers(36, 40)]);
-    assert.match(notes, /Cannot tell whether each of these deletions/);
-  });
-
-  test("orders that were paid one by one after a backup stay deleted, however many", async () => {
-    const { deleteEach, deleteRange, restore } = await openQueue("backup");
-    await deleteEach(0, 20);
-    await deleteRange(20, 40);
-    await restore(numbers(20, 40));
-  });
-
-  for (const kind of ["rev", "backup"] as const)
-    test(`${kind}: leaving more keys out than come back is no success, and names the way on`, async () => {
-      const { key, deleteEach, deleteRange, restore, orders } = await openQueue(kind);
-      await deleteRange(30, 40);
-      await deleteEach(0, 30);
-      const notes = await restore(numbers(30, 40), "--yes", 1);
-      await ok(`restore ${key(0).slice(0, -2)} ${/use (--rev \d+)/.exec(notes)?.[1]} --yes`);
-      assert.deepEqual(await orders(), numbers(0, 40));
-    });
-
-  test("no revision is advised for a script that has run before and after a mass deletion", async () => {
-    const { key, deleteEach, deleteRange, restore } = await openQueue();
-    await deleteEach(0, 2);
-    await deleteRange(2, 14);
-    await deleteEach(14, 40);
-    await client
-      .txn()
-      .then(op.put(key(2), "pay"), op.put(key(3), "pay"))
-      .commit();
-    assert.match(await restore(numbers(2, 14), "--yes", 1), /mistake, add --overwrite/);
-  });
-
-  test("a single key is restored once", async () => {
-    const { deleteEach, restore } = await openQueue();
-    await deleteEach(0, 1);
-    await restore(numbers(0, 40));
-    await deleteEach(0, 1);
-    await restore(numbers(1, 40));
-  });
-
-  test("several deletions are undone, also a small one right after the revision, but none that was meant", async () => {
-    const { deleteRange, restore } = await openQueue();
-    await deleteRange(0, 3);
-    await deleteRange(3, 15);
-    const meant = await deleteRange(15, 27);
-    await deleteRange(27, 40);
-    await run(`doctor --meant ${meant}`);
-    await restore([...numbers(0, 15), ...numbers(27, 40)]);
-  });
-
-  test("the end of a lease with many keys is not taken for the loss", async () => {
-    const { key, deleteEach, restore } = await openQueue();
-    const { id: lease } = await client.lease.grant(600);
-    for (const order of numbers(20, 40)) await client.put(key(order), "taken", { lease });
-    await deleteEach(0, 5);
-    await client.lease.revoke(lease);
-    await restore(numbers(0, 40));
+    await restore(numbers(1, 40), `restore ${key(1)} --rev ${leftAlone[1].revision}`);
+    assert.match(await restore(numbers(0, 40), `${line} --overwrite`), /on purpose come back too/);
   });
 
   test("a key that is created and deleted while restore asks stays deleted", async () => {
@@ -190,15 +174,26 @@ export function testLosses(client: Client, { run, ok }: AtStore, directory: stri
     assert.deepEqual(await orders(), numbers(1, 40), stderr);
   });
 
-  test("where the history is gone, restore says so before it writes, and uses what is left of it", async () => {
-    const { line, deleteEach, deleteRange, restore, orders } = await openQueue("backup");
-    await deleteEach(0, 2);
-    await ok(`compact ${await deleteRange(2, 30)}`);
+  test("keys that went missing before the history begins are a choice of their own", async () => {
+    const { deleteEach, deleteRange, restore, refuse } = await openQueue("backup");
+    await ok(`compact ${await deleteRange(0, 30)}`);
     await deleteEach(30, 32);
-    assert.match((await run(line)).stderr, /Cannot tell why 30 keys[^]*add --yes/);
-    assert.deepEqual(await orders(), numbers(32, 40));
-    await restore([...numbers(0, 30), ...numbers(32, 40)]);
+    const { notes, commands } = await refuse();
+    assert.match(notes, /Before the history begins: 30 keys/);
+    await restore([...numbers(0, 30), ...numbers(32, 40)], commands[0]);
     await deleteEach(0, 33);
-    await restore(numbers(33, 40));
+    await refuse("--yes", commands[0]);
+  });
+
+  test("an export of one deletion outlasts a compaction, without the application's", async () => {
+    const { prefix, key, deleteEach, deleteRange, restore } = await openQueue();
+    const accident = await deleteRange(0, 30);
+    await client.put(key(29), "pay");
+    await deleteEach(29, 32);
+    const file = join(directory, "deleted.jsonl");
+    await ok(`export ${prefix} --deleted-in ${accident} -f ${file}`);
+    await ok("compact --yes");
+    const line = `restore ${prefix} --deleted-earlier --backup ${file}`;
+    await restore([...numbers(0, 29), ...numbers(32, 40)], line);
   });
 }

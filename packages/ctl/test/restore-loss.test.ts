@@ -1,4 +1,4 @@
-/** `restore` tells a loss from the application's deletions, on Quorate. */
+/** `restore` undoes only the deletion that is meant, on Quorate. */
 import { after } from "node:test";
 import { connect } from "@quorate/client";
 import { startMemberInProcess } from "../../../test/support/member-in-process.ts";

@@ -137,6 +137,8 @@ for (const prefix of ["/quorate/", "/own/"]) {
     const before = await rights();
     const lineForNow = async () => `restore ${prefix}acl/ --rev ${await now()} --yes`;
     let line = await lineForNow();
+    const chooseLast = async () =>
+      `${(await run(line)).stderr.match(/(?<=\$ quoratectl ).*/g)?.at(-1)} --yes`;
     const undo = async (flags = "") => {
       assert.notDeepEqual(await rights(), before);
       await ok(line + flags);
@@ -144,6 +146,8 @@ for (const prefix of ["/quorate/", "/own/"]) {
       line = await lineForNow();
     };
     await acl("policy delete shop");
+    // That takes two requests.
+    line = await chooseLast();
     await undo();
     await acl(`token update ${id} --policy global-management`);
     await undo(" --overwrite");
@@ -152,10 +156,10 @@ for (const prefix of ["/quorate/", "/own/"]) {
     await acl("policy delete shop");
     await acl("policy put shop -");
     assert.match(
-      (await run(line)).stderr,
+      (await run(await chooseLast())).stderr,
       /1 key of a policy.* whose name or secret another one has/,
     );
-    await undo(" --prune");
+    await undo(" --overwrite --prune");
     await client.delete({ prefix: `${prefix}acl/` });
     await ok(line);
     assert.deepEqual(await rights(), before);

@@ -362,7 +362,8 @@ test("the commands for a cluster of the chart run where kubectl does, with the f
     "restore a/ --backup FILE": ["kubectl -n ns exec -i deploy/q-admin -- sh -c 'cat >/tmp/backup.db' <FILE", `${exec} restore a/ --backup /tmp/backup.db`],
     "init FILE --users": [`${exec} init /etc/quorate/admin/cluster.yaml --users --out /etc/quorate`],
     "init FILE --renew": ["helm upgrade q deploy/helm -n ns --reuse-values    # if Helm makes the secrets; for a dependency, upgrade its parent"],
-    "export a/ --rev 8 -f deleted-9.jsonl": [`${exec} export a/ --rev 8 -f /tmp/deleted-9.jsonl`],
+    "export a/ --deleted-in 9 -f deleted-9.jsonl": [`${exec} export a/ --deleted-in 9 -f /tmp/deleted-9.jsonl`],
+    "restore a/ --deleted-earlier --backup deleted-9.jsonl": [`${exec} restore a/ --deleted-earlier --backup /tmp/deleted-9.jsonl`],
     "del deleted.jsonl": [`${exec} del deleted.jsonl`],
   };
   for (const [words, commands] of Object.entries(expected))

@@ -3,6 +3,7 @@ import { datacenter } from "../acl/commands.ts";
 import { yes } from "../program/confirm.ts";
 import type { Context } from "../program/context.ts";
 import { delFlags, getFlags, hex, putFlags, revision } from "./flags.ts";
+import { deletedIn } from "./revisions.ts";
 
 /** The commands for keys. They are top-level commands, as in etcdctl. */
 export const keyCommands: ReadonlyArray<Node<Context>> = [
@@ -106,6 +107,7 @@ export const keyCommands: ReadonlyArray<Node<Context>> = [
     ],
     flags: {
       rev: revision("read the keys at this revision"),
+      deletedIn: deletedIn("read only the keys that this revision, or FIRST-LAST, has deleted"),
       file: text({
         short: "f",
         placeholder: "FILE",
@@ -124,7 +126,7 @@ export const keyCommands: ReadonlyArray<Node<Context>> = [
       "that had a lease gets it again, and is left out if the lease does not exist.",
     examples: [
       ["import config.jsonl --dry-run", "what would change"],
-      ["import before.jsonl --keep-existing", "bring deleted keys back"],
+      ["import before.jsonl --keep-existing", "create the keys that are missing"],
       ["import config.jsonl --prune --yes", "make the exported prefix equal to the file"],
     ],
     flags: {
@@ -141,18 +143,21 @@ export const keyCommands: ReadonlyArray<Node<Context>> = [
     summary: "bring back the keys with a prefix from a revision, a backup or old data",
     operands: "PREFIX",
     details:
-      "It lists the keys that differ, asks, and creates those that were lost, while the cluster serves.\n" +
-      "Keys that the application has written or deleted since, as far as the history shows, and keys\n" +
-      "with a lease stay as they are, unless a flag says otherwise; locks and sessions always do.\n" +
-      "It says which deletions it undoes, names what it leaves out, and can be repeated.\n" +
+      "It undoes one deletion, while the cluster serves. If it is not certain which one you mean, it\n" +
+      "changes nothing, fails, and lists the deletions, each with the command that undoes it.\n" +
+      "Keys that were written or deleted again since, and keys with a lease, stay as they are unless a\n" +
+      "flag says otherwise; locks and sessions always do. It asks first, and can be repeated.\n" +
       "It needs the role root. To restore a whole cluster, see recover and snapshot restore.",
     examples: [
-      ["restore config/ --rev 41", "undo a deletion in revision 42"],
-      ["restore config/ --backup backup.db --dry-run", "what differs from a backup"],
+      ["restore config/", "list the deletions that the history has"],
+      ["restore config/ --deleted-in 42", "undo the deletion in revision 42"],
+      ["restore config/ --deleted-in 42-57", "undo a script that deleted key by key"],
+      ["restore config/ --backup backup.db --overwrite --dry-run", "what differs from a backup"],
       ["restore shop/ --old-data /var/lib/quorate/old-1798761600", "keys that a recovery has lost"],
     ],
     flags: {
-      rev: revision("take the keys of this revision"),
+      deletedIn: deletedIn("undo the deletions of this revision, or of FIRST-LAST"),
+      rev: revision("take the keys of this revision, and undo the deletion in the next"),
       backup: text({
         placeholder: "FILE",
         help: "take the keys of this snapshot, or of this export named *.jsonl",
@@ -162,7 +167,10 @@ export const keyCommands: ReadonlyArray<Node<Context>> = [
         help: "take the keys of this folder old-SECONDS, by way of a temporary copy",
       }),
       oldWalDir: text({ placeholder: "DIR", help: "its log, if the member had --wal-dir" }),
-      overwrite: toggle({ help: "also bring back keys that were written or deleted since" }),
+      deletedEarlier: toggle({
+        help: "bring back the source's keys that went missing before the history begins",
+      }),
+      overwrite: toggle({ help: "undo all writes and deletions of the source's keys since" }),
       prune: toggle({ help: "also delete keys with the prefix that the source does not have" }),
       leases: choice(["skip", "attach", "drop"], {
         default: "skip",

@@ -31,7 +31,7 @@ export async function del(
   await printResult(context.output, form, [String(deleted), ...pairLines(previous, flags)]);
   if (context.terminal !== undefined && span.end.length > 0 && deleted > 0) {
     context.output.note(
-      `Until a compaction, get, export and restore find them with --rev ${header.revision - 1}.`,
+      `Until a compaction, get and export find them with --rev ${header.revision - 1}, and restore with --deleted-in ${header.revision}.`,
     );
   }
 }

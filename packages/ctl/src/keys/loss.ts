@@ -1,211 +1,125 @@
 /**
- * Tells the keys that were lost from those that their application has deleted.
+ * Which missing keys a restore brings back.
  *
- * The history does not say which deletion was a mistake. A key that is left out can be restored
- * later, whereas a job that ran twice cannot be undone, so in doubt the loss is the smaller one:
- *
- * - It ends with the first restore, so a restore that is repeated finds the same loss.
- * - If there are mass deletions, or deletions that the history no longer shows, it consists of
- *   those, and of a deletion of several keys that directly follows the source.
- * - A given revision that is followed by enough small deletions points at a script. Those before
- *   the first mass deletion then belong to the loss too.
- * - Otherwise it consists of all deletions, as after a script that deleted key by key.
- * - A key that existed again after its loss, and is missing now, was deleted on purpose.
+ * The history does not say which deletion was a mistake, and a job that has run twice cannot be
+ * undone. So the user names the deletion, unless only one can be meant. A key belongs to its last
+ * deletion: one that was written and deleted again after the mistake stays deleted.
  */
-import { isMassDeletion, parseSettledDeletions, settledDeletionsKey } from "@quorate/api/internal";
 import { counted } from "@quorate/operations/text";
 import type { Context } from "../program/context.ts";
 import { type Export, idOf } from "./export-file.ts";
 import type { Change, Spared } from "./import-plan.ts";
-import { KeyHistory, unknownRevision } from "./key-history.ts";
+import { KeyHistory } from "./key-history.ts";
+import { askForChoice, type ChoiceFlags } from "./loss-choices.ts";
+import { isAmong, type Revisions, revisionsText } from "./revisions.ts";
 
-const deletedSince =
-  "deleted apart from the loss. The --rev beside each still has it, and --overwrite brings back all";
-const maxRevisionsNamed = 10;
+/** The flags that say what was lost. */
+export interface LossFlags extends ChoiceFlags {
+  readonly deletedIn: Revisions | undefined;
+  readonly deletedEarlier: boolean;
+  readonly prune: boolean;
+}
 
 /** The loss that one restore undoes. */
 export class Loss {
-  /** The revisions whose deletions {@link Loss.review} has left in place. */
-  readonly upheld: Set<number> = new Set();
-  /**
-   * Where a deletion begins that may be the real loss, although the review has left it in place:
-   * the last mass deletion if nothing comes back, or else the first of many small ones that
-   * outweigh what comes back.
-   */
-  missedRevision: number | undefined;
-  /** Whether those small ones lie on both sides of a mass deletion, so that no `--rev` undoes all. */
-  isMissedDivided = false;
+  /** The revisions to undo, once {@link Loss.review} has run; undefined if they are not known. */
+  revisions: Revisions | undefined;
   readonly #context: Context;
   readonly #source: Export;
-  readonly #isRevisionGiven: boolean;
+  readonly #flags: LossFlags;
   readonly #history: KeyHistory;
 
-  /** @param isRevisionGiven - Whether the user has chosen the source's revision, with `--rev`. */
-  constructor(context: Context, source: Export, isRevisionGiven: boolean) {
+  constructor(context: Context, source: Export, flags: LossFlags, history?: KeyHistory) {
     this.#context = context;
     this.#source = source;
-    this.#isRevisionGiven = isRevisionGiven;
-    this.#history = new KeyHistory(context, source);
+    this.#flags = flags;
+    this.#history = history ?? new KeyHistory(context, source);
   }
 
-  /** Says which deletions count as the loss. @returns The missing keys that are no part of it. */
+  /**
+   * Finds the loss.
+   *
+   * @returns The missing keys that are no part of it.
+   * @throws {@link Failure} with the choices, unless it is certain what the user means.
+   */
   async review(changes: readonly Change[]): Promise<readonly Spared[]> {
-    const missing = changes.filter(({ kind }) => kind === "create").map(({ key }) => key);
-    if (missing.length === 0) return [];
-    const { output, client } = this.#context;
+    const { output } = this.#context;
+    const history = this.#history;
     await output.withProgress(
       () => "Reading the history",
-      () => this.#history.catchUp(),
+      () => history.catchUp(),
     );
-    const row = await (await client()).get(settledDeletionsKey);
-    const settled = new Set(parseSettledDeletions(row?.text()));
-    // Whoever names the revision before a deletion wants it undone, whatever was said of it before.
-    settled.delete(this.#source.revision + 1);
-    const isLoss = this.#choose(missing);
-    const spared: Spared[] = [];
-    const lost: number[] = [];
-    for (const key of missing) {
-      const deletions = this.#deletionsOf(key);
-      const last = deletions.at(-1) ?? unknownRevision;
-      if (deletions.find(isLoss) === last && !settled.has(last)) {
-        lost.push(last);
-        continue;
-      }
-      this.upheld.add(last);
-      spared.push({ key, why: deletedSince, revision: last - 1 });
+    const missing = changes.filter(({ kind }) => kind === "create").map(({ key }) => key);
+    const earlier = missing.filter((key) => this.#deletionOf(key) === undefined);
+    const doubt = this.#choose(missing.length, earlier.length);
+    if (doubt !== undefined) {
+      const deletions = { prefix: this.#source.prefix, history, earlier };
+      return await askForChoice(this.#context, doubt, deletions, this.#flags);
     }
-    const revisions = [...new Set(lost)].filter((each) => each !== unknownRevision);
-    revisions.sort((one, other) => one - other);
-    const doubtful = [...this.upheld].filter((revision) => !settled.has(revision));
-    const large = doubtful.filter((each) => this.#isLarge(each));
-    const leftCount = spared.filter(({ revision = 0 }) => !settled.has(revision + 1)).length;
-    const isRepeated = lost.length === 0 && this.#history.firstRestore < Infinity;
-    if (lost.length === 0 && large.length > 0)
-      this.missedRevision = large.reduce((last, each) => Math.max(last, each));
-    else if (!isRepeated && this.#outweighs(leftCount, lost.length)) {
-      const first = doubtful.reduce((least, each) => Math.min(least, each));
-      const last = doubtful.reduce((most, each) => Math.max(most, each));
-      this.missedRevision = first;
-      this.isMissedDivided = revisions.some((each) => first < each && each < last);
+    const spared = missing.flatMap((key) => {
+      const revision = this.#deletionOf(key);
+      if (this.includes(revision)) return [];
+      return { key, why: "of other deletions", ...(revision && { revision: revision - 1 }) };
+    });
+    if (this.revisions !== undefined) {
+      const keys = counted(missing.length - spared.length, "key");
+      output.note(`To bring back: ${keys} deleted in revision ${revisionsText(this.revisions)}.`);
     }
-    const lines = [
-      ...describeLoss(lost, revisions),
-      ...this.#describeDoubts(revisions, doubtful),
-      ...this.#describeNewerKeys(revisions),
-    ];
-    for (const line of lines) output.note(line);
     return spared;
   }
 
-  /**
-   * Finds the keys that were created and deleted again since the review, as during the question.
-   */
+  /** Whether a deletion is undone. @param revision - Undefined if the history does not show it. */
+  includes(revision: number | undefined): boolean {
+    if (this.#flags.deletedEarlier) return revision === undefined;
+    return this.revisions !== undefined && isAmong(revision, this.revisions);
+  }
+
+  /** Finds the keys that were created and deleted again since the review. */
   async findOvertaken(changes: readonly Change[]): Promise<readonly Change[]> {
     const creations = changes.filter(({ kind }) => kind === "create");
     if (creations.length === 0) return [];
-    const before = creations.map(({ key }) => this.#deletionsOf(key).at(-1));
     await this.#history.catchUp();
-    return creations.filter(({ key }, at) => {
-      const last = this.#deletionsOf(key).at(-1);
-      return last !== unknownRevision && last !== before[at];
-    });
+    return creations.filter(({ key }) => !this.includes(this.#deletionOf(key)));
   }
 
-  #outweighs(leftCount: number, lostCount: number): boolean {
-    return leftCount > lostCount && isMassDeletion(leftCount, this.#source.pairs.size);
-  }
-
-  #isLarge(revision: number): boolean {
-    return (this.#history.sizes.get(revision) ?? 0) >= this.#history.massSize;
-  }
-
-  #deletionsOf(missingKey: Uint8Array): readonly number[] {
-    const deletions = this.#history.deletions.get(idOf(missingKey)) ?? [];
-    return deletions.length > 0 ? deletions : [unknownRevision];
-  }
-
-  /** @returns Whether the deletion in a revision belongs to the loss. */
-  #choose(missing: readonly Uint8Array[]): (revision: number) => boolean {
-    const { deletions, sizes, massSize, firstRestore } = this.#history;
-    const all = new Set([
-      ...[...deletions.values()].flat(),
-      ...missing.flatMap((key) => this.#deletionsOf(key)),
-    ]);
-    const candidates = [...all].filter((revision) => revision < firstRestore);
-    const sizeOf = (revision: number): number => sizes.get(revision) ?? 0;
-    const large = candidates.filter((each) => each === unknownRevision || sizeOf(each) >= massSize);
-    const chosen = new Set(large.length > 0 ? large : candidates);
-    const next = this.#source.revision + 1;
-    if (sizeOf(next) > 1) chosen.add(next);
-    const firstLarge = large.reduce((first, each) => Math.min(first, each), Infinity);
-    const small = candidates.filter((each) => each < firstLarge);
-    const smallSize = small.reduce((sum, each) => sum + sizeOf(each), 0);
-    const isScript = isMassDeletion(smallSize, this.#source.pairs.size);
-    if (this.#isRevisionGiven && isScript) for (const each of small) chosen.add(each);
-    return (revision) => chosen.has(revision);
+  #deletionOf(key: Uint8Array): number | undefined {
+    return this.#history.lastDeletions.get(idOf(key));
   }
 
   /**
-   * Says where the choice of the loss was a guess.
+   * Sets {@link Loss.revisions}.
    *
-   * @param undone - The revisions that count as the loss.
-   * @param doubtful - Those that do not, although nobody has called them meant.
+   * @param missingCount - How many keys of the source could be created.
+   * @param earlierCount - How many of those have no deletion in the history.
+   * @returns Why the user has to choose, if so.
    */
-  #describeDoubts(undone: readonly number[], doubtful: readonly number[]): readonly string[] {
-    const { sizes } = this.#history;
-    const lines: string[] = [];
-    const [first] = undone;
-    const isNamed = first === this.#source.revision + 1;
-    if (undone.length > 1)
-      lines.push(
-        "Cannot tell whether each of these deletions was a mistake: any that the application " +
-          "made on purpose are undone too. A longer PREFIX or a later --rev leaves some out.",
-      );
-    else if (first !== undefined && !isNamed && doubtful.length > 0)
-      lines.push(
-        "Cannot tell whether that deletion was the mistake. If the keys that are left out are " +
-          "the lost ones instead, give a longer PREFIX that fits only them.",
-      );
-    const large = doubtful.filter((revision) => this.#isLarge(revision));
-    for (const revision of large.slice(0, maxRevisionsNamed))
-      lines.push(
-        `Cannot tell whether the deletion of ${counted(sizes.get(revision) ?? 0, "key")} in ` +
-          `revision ${revision} was a mistake too. It stays; --rev ${revision - 1} undoes it.`,
-      );
-    return lines;
+  #choose(missingCount: number, earlierCount: number): string | undefined {
+    const { rev, deletedIn, deletedEarlier, prune } = this.#flags;
+    const { sizes, firstChange, isWhole, lastDeletions, recreated } = this.#history;
+    if (deletedEarlier)
+      return earlierCount === 0 && missingCount > 0
+        ? "no key went missing before the history begins"
+        : undefined;
+    // Where no key is missing, the user may only want the keys pruned.
+    if (prune && missingCount === 0) return undefined;
+    if (!isWhole || earlierCount > 0) return "the history does not go back to that source";
+    if (deletedIn !== undefined) {
+      this.revisions = deletedIn;
+      return sizes.keys().some((revision) => isAmong(revision, deletedIn))
+        ? undefined
+        : `no key with this prefix was deleted in revision ${revisionsText(deletedIn)}`;
+    }
+    const [[revision, size] = [0, 0]] = sizes;
+    if (size === 0) return "no key with this prefix was deleted after that source";
+    // A single key may be the first of many that a script deleted, so --rev does not name it alone.
+    const isNamed = revision - 1 === rev && size > 1;
+    if (isNamed || (sizes.size === 1 && revision === firstChange)) {
+      this.revisions = { first: revision, last: revision };
+      return undefined;
+    }
+    if (recreated.size === lastDeletions.size) return undefined;
+    return sizes.size === 1
+      ? "keys were written between that source and the deletion"
+      : `${sizes.size} requests have deleted keys since, and the history does not say which was the mistake`;
   }
-
-  /** Warns if the history has a newer state of the lost keys than the source. */
-  #describeNewerKeys(undone: readonly number[]): readonly string[] {
-    const { newerSizes } = this.#history;
-    const revisions = undone.filter((revision) => newerSizes.has(revision));
-    const [first] = revisions;
-    if (first === undefined) return [];
-    const count = revisions.reduce((sum, revision) => sum + (newerSizes.get(revision) ?? 0), 0);
-    return [
-      `The source is older than the loss: ${counted(count, "key")} had been changed or created ` +
-        `in between. To get the last values, restore with --rev ${first - 1} instead.`,
-    ];
-  }
-}
-
-/**
- * @param lost - For each key that comes back, the revision that deleted it.
- * @param revisions - The known ones among those, in order.
- */
-function describeLoss(lost: readonly number[], revisions: readonly number[]): readonly string[] {
-  const known = lost.filter((revision) => revision !== unknownRevision).length;
-  const lines: string[] = [];
-  if (known < lost.length)
-    lines.push(
-      `Cannot tell why ${counted(lost.length - known, "key")} of the source went missing: ` +
-        "the store's history does not go back to the source. " +
-        "Any that the application has deleted on purpose come back too.",
-    );
-  if (revisions.length === 0) return lines;
-  const named =
-    revisions.length > maxRevisionsNamed
-      ? `${revisions.length} revisions from ${revisions[0]} to ${revisions.at(-1)}`
-      : `${revisions.length > 1 ? "revisions" : "revision"} ${revisions.join(", ")}`;
-  return [...lines, `Taken for the loss: ${counted(known, "key")} deleted in ${named}.`];
 }

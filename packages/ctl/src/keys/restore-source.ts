@@ -8,6 +8,8 @@ import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { type Export, idOf, type Pair } from "./export-file.ts";
 import { readExport } from "./import.ts";
+import { KeyHistory } from "./key-history.ts";
+import type { Revisions } from "./revisions.ts";
 
 /** The flags that name a source. */
 export interface SourceFlags {
@@ -29,11 +31,48 @@ export async function readSource(
   return { prefix, ...(await readFiles(context, prefix, flags)) };
 }
 
+/**
+ * Reads the keys with a prefix as they would be if these revisions had deleted nothing, and the
+ * history from there to the present.
+ *
+ * @throws {@link Failure} if the store does not have these revisions.
+ */
+export async function readUndeleted(
+  context: Context,
+  prefix: Buffer,
+  { first, last }: Revisions,
+): Promise<{ readonly source: Export; readonly history: KeyHistory }> {
+  const revision = first - 1;
+  const pairs = await readRevision(context, prefix, revision);
+  const source = { prefix, revision, pairs };
+  const history = new KeyHistory(context, source);
+  const present = await context.output.withProgress(
+    () => "Reading the history",
+    () =>
+      history.catchUp(({ kv: { key, value, lease, modRevision } }) => {
+        if (modRevision < last) pairs.set(idOf(key), { key, value, lease });
+      }),
+  );
+  if (last > present) throw notReached(last);
+  if (!history.isWhole) throw compacted(revision);
+  return { source, history };
+}
+
+function notReached(revision: number, cause?: unknown): Failure {
+  const message = `Cannot read revision ${revision}: the store has not reached it`;
+  return new Failure("error", message, cause);
+}
+
+function compacted(revision: number, cause?: unknown): Failure {
+  const message = `Cannot read revision ${revision}: it is compacted. Give restore a backup from before the mistake with --backup FILE.`;
+  return new Failure("error", message, cause);
+}
+
 async function readRevision(
   { client, output, signal }: Context,
   prefix: Uint8Array,
   revision: number,
-): Promise<Export["pairs"]> {
+): Promise<Map<string, Pair>> {
   const pairs = new Map<string, Pair>();
   const read = async (): Promise<void> => {
     for await (const { kvs } of (await client()).pages({ prefix }, { revision, signal }))
@@ -42,15 +81,8 @@ async function readRevision(
   await output
     .withProgress(() => `${counted(pairs.size, "key")} read`, read)
     .catch((error: unknown) => {
-      if (codeOf(error) === "future-revision")
-        throw new Failure(
-          "error",
-          `Cannot read revision ${revision}: the store has not reached it`,
-          error,
-        );
-      if (codeOf(error) !== "compacted") throw error;
-      const message = `Cannot read revision ${revision}: it is compacted. Give a backup from before the mistake with --backup FILE.`;
-      throw new Failure("error", message, error);
+      if (codeOf(error) === "future-revision") throw notReached(revision, error);
+      throw codeOf(error) === "compacted" ? compacted(revision, error) : error;
     });
   return pairs;
 }

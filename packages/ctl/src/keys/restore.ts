@@ -20,18 +20,17 @@ import { type Export, idOf } from "./export-file.ts";
 import { quote } from "./go-string.ts";
 import type { Difference, Verdict } from "./import-plan.ts";
 import { type WriteFlags, writeKeys } from "./import.ts";
+import { KeyHistory } from "./key-history.ts";
 import { bytesOf } from "./key-range.ts";
 import { judgeLiveRow } from "./live-rows.ts";
-import { Loss } from "./loss.ts";
-import { readSource, type SourceFlags } from "./restore-source.ts";
+import { askForChoice } from "./loss-choices.ts";
+import { Loss, type LossFlags } from "./loss.ts";
+import { readSource, readUndeleted } from "./restore-source.ts";
+import { isAmong } from "./revisions.ts";
 
 /** Flags of `quoratectl restore`. */
-export interface RestoreKeysFlags extends SourceFlags {
-  readonly datacenter: string | undefined;
+export interface RestoreKeysFlags extends LossFlags {
   readonly overwrite: boolean;
-  readonly prune: boolean;
-  readonly leases: "skip" | "attach" | "drop";
-  readonly dryRun: boolean;
   readonly yes: boolean;
 }
 
@@ -48,51 +47,48 @@ export async function restoreKeys(
   flags: RestoreKeysFlags,
   [text = ""]: readonly string[],
 ): Promise<void> {
-  if ([flags.rev, flags.backup, flags.oldData].filter(Boolean).length !== 1)
-    throw new CommandLineError([
-      "expected exactly one of --backup, --old-data and --rev with a revision above 0",
-    ]);
+  const hasSource = checkFlags(flags);
   const client = await context.client();
   await client.auth.userList({}).catch((error: unknown) => {
     if (codeOf(error) !== "permission-denied") throw error;
     throw new Failure("error", "Cannot restore keys: expected a user with the role root", error);
   });
   const prefix = Buffer.from(bytesOf(text));
-  const source = await readSource(context, prefix, flags);
+  if (!hasSource) return await listDeletions(context, prefix, flags);
+  const { source, history } = flags.deletedIn
+    ? await readUndeleted(context, prefix, flags.deletedIn)
+    : { source: await readSource(context, prefix, flags), history: undefined };
   if (source.pairs.size === 0)
     throw new Failure(
       "error",
-      `Cannot restore ${quote(prefix)}: that source has no key with this prefix`,
+      `Cannot restore ${quote(prefix)}: that source has no key with this prefix. Without a source, restore lists the deletions.`,
     );
-  const own = flags.rev ? [{ revision: flags.rev + 1, range: { prefix: text } }] : [];
-  const loss = new Loss(context, source, Boolean(flags.rev));
+  const loss = new Loss(context, source, flags, history);
   await writeSource(context, source, loss, flags).catch(async (error: unknown) => {
     if (codeOf(error) !== "no-space") throw error;
+    const { revisions } = loss;
+    const own = revisions && { revision: revisions.first, last: revisions.last };
     const others = (await readDeletions(context)).filter(
       ({ revision, isInHistory, range }) =>
-        isInHistory && range?.isBack !== true && revision - 1 !== flags.rev,
+        isInHistory && range?.isBack !== true && !(revisions && isAmong(revision, revisions)),
     );
     const { header } = await client.maintenance.status({});
+    const saving =
+      flags.rev && !own
+        ? ` A compaction discards revision ${flags.rev}, so first save it with export --rev, and afterwards give that file to --backup.`
+        : "";
     throw fullStoreFailure(
-      "Cannot restore keys: the database has reached its quota.",
-      [...own, ...others],
+      `Cannot restore keys: the database has reached its quota.${saving}`,
+      [...(own ? [{ ...own, range: { prefix: text } }] : []), ...others],
       header?.revision ?? 0,
     );
   });
   if (flags.dryRun) return;
-  if (loss.missedRevision !== undefined) {
-    const byRevision = loss.isMissedDivided ? "" : `use --rev ${loss.missedRevision - 1}, or `;
-    throw new Failure(
-      "error",
-      `Cannot restore the keys that were deleted from revision ${loss.missedRevision} on: that may ` +
-        `have been meant. If it was a mistake, ${byRevision}add --overwrite.`,
-    );
-  }
   // Otherwise the doctor would miss the keys that were left out, and those that their application
   // deletes later.
   const undone = (await readDeletions(context, source.pairs)).filter(
-    ({ revision, keys, range }) =>
-      !loss.upheld.has(revision) &&
+    ({ revision, keys, range, isInHistory }) =>
+      (flags.overwrite || loss.includes(isInHistory ? revision : undefined)) &&
       (range?.isBack ?? (revision - 1 === source.revision && source.pairs.size >= keys)),
   );
   if (undone.length > 0)
@@ -100,6 +96,38 @@ export async function restoreKeys(
       client,
       undone.map(({ revision }) => revision),
     );
+}
+
+/** @returns Whether the flags name a source. @throws {@link CommandLineError} */
+function checkFlags(flags: RestoreKeysFlags): boolean {
+  const { deletedIn, rev, backup, oldData, deletedEarlier, overwrite, prune } = flags;
+  const sources = [deletedIn, rev, backup, oldData].filter(Boolean).length;
+  if (sources > 1)
+    throw new CommandLineError([
+      "expected only one of --deleted-in, --rev, --backup and --old-data",
+    ]);
+  if ((deletedEarlier || overwrite || prune) && !(rev || backup || oldData))
+    throw new CommandLineError([
+      "--deleted-earlier, --overwrite and --prune need one of --rev, --backup and --old-data",
+    ]);
+  if (deletedEarlier && overwrite)
+    throw new CommandLineError(["expected only one of --deleted-earlier and --overwrite"]);
+  return sources === 1;
+}
+
+/** Fails with all deletions that the history has. */
+async function listDeletions(
+  context: Context,
+  prefix: Buffer,
+  flags: RestoreKeysFlags,
+): Promise<never> {
+  const history = new KeyHistory(context, { prefix, revision: 0, pairs: new Map() });
+  await context.output.withProgress(
+    () => "Reading the history",
+    () => history.catchUp(),
+  );
+  const doubt = "expected one of --deleted-in, --rev, --backup and --old-data";
+  return await askForChoice(context, doubt, { prefix, history, earlier: [] }, flags);
 }
 
 async function writeSource(

@@ -7,12 +7,24 @@ import { tlsOf } from "../program/tls.ts";
 
 /** The mass deletions that nobody has settled. */
 export async function readDeletions(
-  { client, globals, signal }: Context,
+  context: Context,
   restored?: Pick<ReadonlySet<string>, "has">,
 ): Promise<readonly DeletionFacts[]> {
+  const { client, cluster, options } = await readCluster(context);
+  return await readDeletionFacts(client, cluster, Infinity, options, restored);
+}
+
+/** The Unix milliseconds of the mass deletions that members remember, by revision. */
+export async function readDeletionTimes(context: Context): Promise<ReadonlyMap<number, number>> {
+  const { cluster } = await readCluster(context);
+  const deletions = cluster.members.flatMap(({ metrics }) => metrics?.massDeletions ?? []);
+  return new Map(deletions.map(({ revision, atMillis }) => [revision, atMillis]));
+}
+
+async function readCluster({ client: connect, globals, signal }: Context) {
   const options = { tls: await tlsOf(globals), timeoutMillis: globals["command-timeout"], signal };
-  const cluster = await readMemberFacts(await client(), options);
-  return await readDeletionFacts(await client(), cluster, Infinity, options, restored);
+  const client = await connect();
+  return { client, options, cluster: await readMemberFacts(client, options) };
 }
 
 /** A problem, followed by the doctor's way to make room and keep the deleted keys. */

@@ -86,16 +86,14 @@ test("doctor names what is wrong with the data, and its commands repair that", a
   );
 
   await t.test(
-    "a restore from an earlier revision ends it too, and brings back what was settled",
+    "a restore that leaves keys out ends it too, and brings back what was settled",
     async () => {
       await client.put("config/held", "", { lease: (await client.lease.grant(600)).id });
-      const { revision } = await client.put("config/1-0", "old");
-      await client.put("config/1-0", "new");
-      await client
+      const { revision } = await client
         .txn()
         .then(op.delete({ prefix: "config/" }), op.delete("/quorate/settled-deletions"))
         .commit();
-      await type(cluster, "restore", "", `--rev=${revision}`, "--yes");
+      await type(cluster, "restore", "", `--deleted-in=${revision}`, "--yes");
       assert.deepEqual((await doctor(cluster)).codes, []);
     },
   );

@@ -1,4 +1,4 @@
-/** `restore` tells a loss from the application's deletions, on real etcd. */
+/** `restore` undoes only the deletion that is meant, on real etcd. */
 import { after, test } from "node:test";
 import { connect } from "@quorate/client";
 import { etcdMissing, startEtcdCluster } from "../../../../test/support/etcd-process.ts";

@@ -67,32 +67,39 @@ function checkCorruption(members: readonly MemberFacts[]): readonly Finding[] {
   });
 }
 
+interface KeptDeletion {
+  readonly revision: number;
+  /** The last revision of a deletion that took several requests. @default revision */
+  readonly last?: number;
+  readonly range?: { readonly prefix: string };
+}
+
 /**
  * The way to make room in a store at revision `present` without losing the keys of these deletions.
  */
-export function keepingSteps(
-  deletions: readonly { readonly revision: number; readonly range?: { readonly prefix: string } }[],
-  present: number,
-): readonly Step[] {
+export function keepingSteps(deletions: readonly KeptDeletion[], present: number): readonly Step[] {
   const free = (text: string, words: string): Step =>
     step(text, `quoratectl compact ${words}`, defragment, disarm);
   if (deletions.length === 0) return [free(makeRoom, "--physical --yes")];
-  const all = deletions.map(({ revision, range }) => ({
+  const all = deletions.map(({ revision, last = revision, range }) => ({
     prefix: prefixWord(range),
-    before: revision - 1,
+    revisions: last === revision ? revision : `${revision}-${last}`,
     file: `deleted-${revision}.jsonl`,
   }));
   return [
     step(
       "First save the keys of each deletion that was a mistake:",
       ...all.map(
-        ({ prefix, before, file }) => `quoratectl export ${prefix} --rev ${before} -f ${file}`,
+        ({ prefix, revisions, file }) =>
+          `quoratectl export ${prefix} --deleted-in ${revisions} -f ${file}`,
       ),
     ),
     free("Give up the history and free its space:", `${present} --physical`),
     step(
       "Put back the keys that you have saved:",
-      ...all.map(({ prefix, file }) => `quoratectl restore ${prefix} --backup ${file}`),
+      ...all.map(
+        ({ prefix, file }) => `quoratectl restore ${prefix} --deleted-earlier --backup ${file}`,
+      ),
     ),
   ];
 }
@@ -228,7 +235,7 @@ function undelete({ revision, isInHistory, range }: DeletionFacts): readonly Ste
           `${restore} --rev ${revision - 1}`,
         )
       : step(
-          "If that was a mistake, put them back from an earlier backup, since the history is compacted:",
+          "If that was a mistake, take an earlier backup, since the history is compacted. This lists its missing keys, and the command that puts them back:",
           `${restore} --backup FILE`,
         ),
     step("If it was meant, or is dealt with:", `quoratectl doctor --meant ${revision}`),
