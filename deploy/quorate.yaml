@@ -13,5 +13,6 @@ initial-cluster-state: new
 quota-backend-bytes: 2147483648
 auto-compaction-mode: periodic
 auto-compaction-retention: "1"
+enable-lease-checkpoint: true
 backup-dir: /var/lib/quorate-backups
 log-level: info

@@ -37,9 +37,9 @@ security:
   existingSecret: ""
   # With false, you provide the certificates and the other secrets.
   createSecrets: true
-  # cert-manager issues and renews the certificates. Choose this for Argo CD.
+  # cert-manager issues and renews the certificates. Choose this for Argo CD. Those of Helm need no renewal.
   certManager: false
-  # cert-manager, or else an upgrade, renews the certificates that are past half of their lifetime.
+  # The lifetime of cert-manager's certificates. It renews them after half of that.
   certificateDays: 365
 
 networkPolicy:

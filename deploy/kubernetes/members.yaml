@@ -1,4 +1,4 @@
-# The output of deploy/helm (c14211cfddb4); test/README.md says how to renew it.
+# The output of deploy/helm (7b72a5c0361b); test/README.md says how to renew it.
 ---
 # Source: quorate/templates/members.yaml
 apiVersion: policy/v1
@@ -88,6 +88,7 @@ spec:
             - "--cert-file=/etc/quorate/tls/tls.crt"
             - "--client-cert-auth=true"
             - "--data-dir=/var/lib/quorate/data"
+            - "--enable-lease-checkpoint=true"
             - "--initial-advertise-peer-urls=https://$(POD_NAME).quorate-members.quorate.svc:2380"
             - "--join=https://quorate-0.quorate-members.quorate.svc:2380,https://quorate-1.quorate-members.quorate.svc:2380,https://quorate-2.quorate-members.quorate.svc:2380"
             - "--key-file=/etc/quorate/tls/tls.key"

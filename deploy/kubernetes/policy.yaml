@@ -1,4 +1,4 @@
-# The output of deploy/helm (c14211cfddb4); test/README.md says how to renew it.
+# The output of deploy/helm (7b72a5c0361b); test/README.md says how to renew it.
 ---
 # Source: quorate/templates/policy.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -13,7 +13,7 @@ spec:
       - { apiGroups: [apps], apiVersions: [v1], resources: [statefulsets], resourceNames: [quorate], operations: [UPDATE] }
   validations:
     - expression: 2 * object.spec.replicas > oldObject.spec.replicas || object.spec.replicas == oldObject.spec.replicas
-      message: "member.replicas: the remaining members are no majority. First remove the others with quoratectl member remove, and their pods with kubectl scale"
+      message: "member.replicas: the remaining members are no majority. First remove the others with quoratectl member remove. Then run this, which stops no pod, and apply again: kubectl -n quorate delete statefulset quorate --cascade=orphan"
     - expression: >-
         object.spec.template.spec.containers.exists(c, has(c.args) && c.args.exists(a, a.startsWith('--listen-peer-urls=https:'))) ==
         oldObject.spec.template.spec.containers.exists(c, has(c.args) && c.args.exists(a, a.startsWith('--listen-peer-urls=https:')))

@@ -2,7 +2,7 @@
  * Helm and a real API server, with a member as its etcd, judge deploy/helm and deploy/kubernetes.
  */
 import assert from "node:assert/strict";
-import { randomUUID } from "node:crypto";
+import { randomUUID, X509Certificate } from "node:crypto";
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -247,6 +247,7 @@ describe("the chart", { skip }, () => {
       ["fullnameOverride=Shop_Store", /becomes the name of services/],
       ["security.enabled=false,security.rootPassword=a", /no passwords without/],
       ["security.clientAuth=password,clients.shop.read={a}", /they get certificates/],
+      ["security.certificateDays=90", /only cert-manager renews/],
       ["member.backupSidecar.image=a", /command/],
       ["security.createSecrets=true", /would replace them each time/],
       ["member.podAnnotations.scrape=true", /podAnnotations/],
@@ -315,7 +316,7 @@ describe("an API server", { skip }, () => {
 
   test("accepts the plain manifests, strictly and at the restricted level", checkPlainManifests);
   test(
-    "accepts the chart, keeps its secrets over upgrades and a new installation, and renews what is due",
+    "accepts the chart, keeps its secrets over upgrades and a new installation, and makes no certificate that ends",
     checkSecrets,
   );
 
@@ -337,6 +338,16 @@ describe("an API server", { skip }, () => {
     }
   });
 
+  test("shrinks to one member by its own advice, and grows again", async () => {
+    const resize = (count: number) => [...upgrade, `--set=member.replicas=${count}`];
+    const { stderr } = await run("helm", ...resize(1));
+    await followAdvice(stderr);
+    for (const count of [1, 3]) {
+      await output("helm", ...resize(count));
+      assert.equal(await field("statefulset/quorate", ".spec.replicas"), String(count));
+    }
+  });
+
   test("keeps the names of a dependency of 0.4.0, and takes over no other chart's pods", async () => {
     const embed = (verb: string, release: string, more: string) =>
       run("helm", verb, release, parentChart(), `--set=etcd.agent.enabled=false,${more}`);
@@ -351,6 +362,10 @@ describe("an API server", { skip }, () => {
     // That release named everything as this override does.
     assert.equal((await embed("install", "shop", "etcd.fullnameOverride=shop")).code, 0);
     const before = await names();
+    assert.equal((await embed("upgrade", "shop", "etcd.enabled=true")).code, 0);
+    assert.equal(await names(), before);
+    // The manual's way to grow a volume, or to shrink, deletes the set for a moment.
+    await output("kubectl", "delete", "statefulset/shop");
     assert.equal((await embed("upgrade", "shop", "etcd.enabled=true")).code, 0);
     assert.equal(await names(), before);
     const patch =
@@ -402,6 +417,19 @@ describe("an API server", { skip }, () => {
   );
 });
 
+/** Runs the command with which a refusal ends. */
+async function followAdvice(refusal: string): Promise<void> {
+  const [, advice = ""] = /: kubectl (.+)/.exec(refusal) ?? assert.fail(refusal);
+  await output("kubectl", ...advice.split(" "), "--wait=false");
+  // No garbage collector runs, which would release the pods and then do this.
+  await output(
+    "kubectl",
+    "patch",
+    "statefulset/quorate",
+    '--patch={"metadata":{"finalizers":null}}',
+  );
+}
+
 async function checkPlainManifests(): Promise<void> {
   const apply = (folder: string) =>
     ["kubectl", "apply", "-k", folder, "--validate=strict", "--warnings-as-errors"] as const;
@@ -448,6 +476,8 @@ async function checkPods(): Promise<void> {
   await pods.apply(resources);
   await serve([checks.admin]);
   await checks.succeeds(pods, "user get shop --detail", /shop\//);
+  await checkNewAuthorities(pods);
+  // The other programs keep running, and so have to connect with their new certificates.
   await checkLossOfAllVolumes(pods);
 
   await output("helm", ...upgrade, "--set=member.replicas=5");
@@ -461,6 +491,17 @@ async function checkPods(): Promise<void> {
     findings.filter(({ code, severity }) => severity !== "notice" && code !== "disk-slow"),
     [],
   );
+}
+
+/** The manual's steps replace all certificates, and the members use them without a restart. */
+async function checkNewAuthorities(pods: Pods): Promise<void> {
+  const former = pods.secret("quorate-root", "ca.crt");
+  await output("kubectl", "delete", "secrets", "quorate-ca", "quorate-peer-ca");
+  await output("helm", ...upgrade);
+  await pods.apply(await stored(workloads));
+  assert.notEqual(pods.secret("quorate-root", "ca.crt"), former);
+  pods.updateFiles();
+  await checks.succeeds(pods, "status --exit-code", /3 of 3 voters/);
 }
 
 /** Members that have lost everything found no cluster, and the admin pod restores a backup. */
@@ -600,9 +641,11 @@ async function checkSecrets(): Promise<void> {
   const install = ["install", "quorate", chart, values];
   await output("helm", ...install);
   assert.deepEqual(await secretsChangedBy("helm", ...upgrade), []);
-  const due = ["annotate", "--overwrite", "secret/quorate-agent", "quorate/renew-after=1"];
-  await output("kubectl", ...due, "--field-manager=helm");
-  assert.deepEqual(await secretsChangedBy("helm", ...upgrade, "--force-conflicts"), ["agent"]);
+  for (const { metadata, data } of await stored("secrets")) {
+    if (data?.["tls.crt"] === undefined) continue;
+    const { validToDate } = new X509Certificate(atob(data["tls.crt"]));
+    assert.ok(validToDate.getFullYear() - new Date().getFullYear() >= 99, metadata.name);
+  }
   const named = ["agent", "aggregator", "member", "peer", "router"];
   assert.deepEqual(await secretsChangedBy("helm", ...upgrade, "--set=clusterDomain=other"), named);
   await output("helm", "uninstall", "quorate");

@@ -24,6 +24,8 @@ interface Pod {
   readonly address: string;
   readonly container: Container;
   readonly program: ChildProgram;
+  /** Writes the files of its secrets and config maps. */
+  readonly fill: () => void;
   /** Starts another program in the pod. */
   readonly run: (command: readonly string[]) => ChildProgram;
 }
@@ -78,6 +80,11 @@ export class Pods implements AsyncDisposable {
           this.#ports.set(String(containerPort), (await freePorts(1))[0] ?? 0);
   }
 
+  /** Gives the pods that were started their present secrets, as the kubelet does after a while. */
+  updateFiles(): void {
+    for (const { fill } of this.#pods.values()) fill();
+  }
+
   /** Leads the host and port of a URL to a port of 127.0.0.1. */
   redirect(url: string, port: number): void {
     this.#ports.set(new URL(url).port, port);
@@ -111,10 +118,13 @@ export class Pods implements AsyncDisposable {
       const isKept = spec.volumeClaimTemplates?.some(({ metadata }) => metadata.name === volume);
       const path = isKept === true ? this.claim(name, volume) : join(root, mountPath);
       mkdirSync(path, { recursive: true });
-      if (isKept !== true)
-        this.#fill(path, volumes.find((each) => each.name === volume) ?? assert.fail(volume));
-      return { mountPath, path };
+      return { volume, isKept, mountPath, path };
     });
+    const fill = (): void => {
+      for (const { volume, path } of mounts.filter(({ isKept }) => isKept !== true))
+        this.#fill(path, volumes.find((each) => each.name === volume) ?? assert.fail(volume));
+    };
+    fill();
     const variables = variablesOf(
       name,
       container,
@@ -146,7 +156,7 @@ export class Pods implements AsyncDisposable {
     const program = isIdle
       ? this.#node(["--version"], {})
       : run([...container.command, ...(container.args ?? []), ...flags]);
-    this.#pods.set(name, { address, container, program, run });
+    this.#pods.set(name, { address, container, program, fill, run });
   }
 
   /** Runs the pod of the job for users, and waits for its end. */

@@ -1,6 +1,7 @@
 {{/*
 The name of the members' Service, with which all other names begin. A dependency adds its name or alias to the release's,
 unless that contains it. Releases up to 0.4.0 added nothing, so members that already have the release's name keep it.
+Their Service shows that, also while the stateful set is deleted in order to be made again.
 */}}
 {{- define "quorate.fullname" -}}
 {{- /* The context keeps the name, so that the API server is asked only once. */}}
@@ -8,13 +9,20 @@ unless that contains it. Releases up to 0.4.0 added nothing, so members that alr
 {{- $own := .Values.nameOverride | default .Chart.Name }}
 {{- $name := ternary .Release.Name (printf "%s-%s" .Release.Name $own) (contains $own .Release.Name) }}
 {{- if not .Values.nameOverride }}
-{{- if or .Chart.IsRoot (include "quorate.hasMembers" (lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name)) }}
+{{- if or .Chart.IsRoot (include "quorate.hasPeerPort" (lookup "v1" "Service" .Release.Namespace (printf "%s-members" .Release.Name))) }}
 {{- $name = .Release.Name }}
 {{- end }}
 {{- end }}
 {{- $_ := set . "quorateName" (.Values.fullnameOverride | default $name) }}
 {{- end }}
 {{- .quorateName }}
+{{- end }}
+
+{{/* Not empty if a Service leads to the peer port of members. */}}
+{{- define "quorate.hasPeerPort" -}}
+{{- range dig "spec" "ports" list . }}
+{{- if eq (int .port) 2380 }}true{{ end }}
+{{- end }}
 {{- end }}
 
 {{/* Not empty if a stateful set is this chart's, for members. */}}

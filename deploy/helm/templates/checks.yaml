@@ -41,6 +41,9 @@
 {{- if and (not .Values.security.enabled) (or .Values.security.rootPassword .Values.security.existingSecret (include "quorate.takesPasswords" .)) }}
 {{- fail "security: there are no passwords without security.enabled; remove clientAuth, rootPassword and existingSecret" }}
 {{- end }}
+{{- if and (ne (int (.Values.security.certificateDays | default 365)) 365) (not .Values.security.certManager) }}
+{{- fail "security.certificateDays: only cert-manager renews certificates, so Helm makes none that would end. Set security.certManager=true, or leave it at 365" }}
+{{- end }}
 {{- if and .Values.clients (include "quorate.takesPasswords" .) }}
 {{- fail "clients: they get certificates, which security.clientAuth=password does not take; add users with quoratectl user add" }}
 {{- end }}
@@ -101,7 +104,8 @@
 {{- if ne $isSecured $.Values.security.enabled }}
 {{- fail (printf "security.enabled: the members could no longer reach each other at their stored URLs. Keep it %t, or install another release and copy the data" $isSecured) }}
 {{- end }}
+{{- /* kubectl scale would take the field from Helm 4, which could then never change it again. */}}
 {{- if le (mul 2 $.Values.member.replicas) (int64 .replicas) }}
-{{- fail (printf "member.replicas: %v of %v members are no majority. First remove the others with quoratectl member remove, and their pods with kubectl scale" $.Values.member.replicas .replicas) }}
+{{- fail (printf "member.replicas: %v of %v members are no majority. First remove the others with quoratectl member remove. Then run this, which stops no pod, and upgrade again: kubectl -n %s delete statefulset %s --cascade=orphan" $.Values.member.replicas .replicas $.Release.Namespace $store) }}
 {{- end }}
 {{- end }}

@@ -7,6 +7,7 @@ backup-dir: /var/backups/quorate
 backup-command: {{ include "quorate.askSidecar" . | quote }}
 {{- end }}
 auto-compaction-retention: 1h
+enable-lease-checkpoint: true
 {{- /* The chart's own pods always use certificates, so the store is never open, even before it has users. */}}
 listen-client-urls: {{ $scheme }}://{{ .Values.listenAddress }}:2379{{ if include "quorate.takesPasswords" . }},http://{{ .Values.listenAddress }}:2378{{ end }}
 advertise-client-urls: {{ $scheme }}://$(POD_NAME).{{ include "quorate.fullname" . }}-members.{{ .Release.Namespace }}.svc:2379

@@ -15,7 +15,7 @@ spec:
       - { apiGroups: [apps], apiVersions: [v1], resources: [statefulsets], resourceNames: [{{ $store }}], operations: [UPDATE] }
   validations:
     - expression: 2 * object.spec.replicas > oldObject.spec.replicas || object.spec.replicas == oldObject.spec.replicas
-      message: "member.replicas: the remaining members are no majority. First remove the others with quoratectl member remove, and their pods with kubectl scale"
+      message: "member.replicas: the remaining members are no majority. First remove the others with quoratectl member remove. Then run this, which stops no pod, and apply again: kubectl -n {{ .Release.Namespace }} delete statefulset {{ $store }} --cascade=orphan"
     - expression: >-
         object.spec.template.spec.containers.exists(c, has(c.args) && c.args.exists(a, a.startsWith('--listen-peer-urls=https:'))) ==
         oldObject.spec.template.spec.containers.exists(c, has(c.args) && c.args.exists(a, a.startsWith('--listen-peer-urls=https:')))

@@ -1,6 +1,9 @@
 {{- /*
 Secrets are made once, and read back from the cluster by each upgrade. The authorities and the
 passwords also outlast an uninstallation, as the volumes do.
+
+Certificates last a century. Helm runs only when a person runs it, and no job could renew the copies
+that clients keep in other namespaces.
 */ -}}
 
 {{- /* Takes a list of a secret's name, its annotations, and a certificate and that of its authority. */ -}}
@@ -49,6 +52,7 @@ data:
   {{- end }}
 
 {{- if .Values.security.enabled }}
+{{- $days := 36500 }}
 {{- $authorities := dict }}
 {{- range list "ca" "peer-ca" }}
 {{- $secret := printf "%s-%s" $name . }}
@@ -56,29 +60,25 @@ data:
 {{- with (lookup "v1" "Secret" $namespace $secret).data }}
 {{- $authority = buildCustomCert (get . "tls.crt") (get . "tls.key") }}
 {{- else }}
-{{- $authority = genCAWithKey $secret 7300 (genPrivateKey "ecdsa") }}
+{{- $authority = genCAWithKey $secret $days (genPrivateKey "ecdsa") }}
 {{- end }}
 {{- $_ := set $authorities . $authority }}
 {{- include "quorate.certificateSecret" (list $secret $keep $authority $authority) }}
 {{- end }}
 
-{{- $days := int .Values.security.certificateDays }}
 {{- range $suffix, $subject := include "quorate.certificates" . | fromYaml }}
 {{- $secret := printf "%s-%s" $name $suffix }}
 {{- $authority := get $authorities (ternary "peer-ca" "ca" (eq $suffix "peer")) }}
-{{- /* Helm cannot read a certificate, so annotations say what it was made from and when it is due. */}}
+{{- /* Helm cannot read a certificate, so an annotation says what it was made from. */}}
 {{- $digest := list $subject.commonName $subject.dnsNames $days $authority.Cert | toJson | sha256sum }}
 {{- $stored := lookup "v1" "Secret" $namespace $secret }}
-{{- $due := dig "metadata" "annotations" "quorate/renew-after" "0" $stored | int64 }}
 {{- $certificate := "" }}
-{{- if and (eq $digest (dig "metadata" "annotations" "quorate/digest" "" $stored)) (lt (now | unixEpoch | int64) $due) }}
+{{- if eq $digest (dig "metadata" "annotations" "quorate/digest" "" $stored) }}
 {{- $certificate = buildCustomCert (get $stored.data "tls.crt") (get $stored.data "tls.key") }}
 {{- else }}
 {{- $certificate = genSignedCertWithKey $subject.commonName $subject.ipAddresses $subject.dnsNames $days $authority (genPrivateKey "ecdsa") }}
-{{- $due = add (now | unixEpoch) (mul $days 43200) }}
 {{- end }}
-{{- $annotations := dict "quorate/digest" $digest "quorate/renew-after" (toString $due) }}
-{{- include "quorate.certificateSecret" (list $secret $annotations $certificate $authority) }}
+{{- include "quorate.certificateSecret" (list $secret (dict "quorate/digest" $digest) $certificate $authority) }}
 {{- end }}
 {{- end }}
 {{- end }}
