@@ -1,5 +1,5 @@
 /**
- * The chart's life on a real kubelet, from 0.5.0 on, once by Helm and once only rendered. See
+ * The chart's life on a real kubelet, from 0.6.0 on, once by Helm and once only rendered. See
  * test/README.md.
  */
 import assert from "node:assert/strict";
@@ -145,7 +145,7 @@ async function live(t: TestContext, way: Way): Promise<void> {
       }),
     );
   let started: Awaited<ReturnType<typeof startWitnesses>> | undefined;
-  await plainStep("0.5.0 is installed", async () => {
+  await plainStep("0.6.0 is installed", async () => {
     await operator.install(EARLIER_CHART, valuesOf(receiverUrl));
     started = await startWitnesses(operator, receiver);
     // The admin pod has them, which shows that the search can find them.

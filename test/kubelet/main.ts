@@ -26,7 +26,7 @@ if (lacks.length > 0) {
   process.exit(2);
 }
 
-const earlier = join(await buildRelease("bdfbae34"), "../..");
+const earlier = join(await buildRelease("d54901d7"), "../..");
 const environment = {
   PATH: `${binaries}:/usr/sbin:/usr/bin:/sbin:/bin`,
   EARLIER_CHART: join(earlier, "deploy/helm"),
