@@ -36,7 +36,7 @@ RUN apt-get update \
  && rm -rf /var/lib/apt/lists/*
 # The links keep commands such as "node /opt/quorate/packages/agent/bin/quorate-agent.js" working.
 RUN useradd --uid 1000 --user-group --create-home node \
- && install -d -m 0700 -o node -g node /var/lib/quorate \
+ && install -d -m 0700 -o node -g node /var/lib/quorate /var/backups/quorate \
  && mkdir /opt/quorate \
  && ln -s /usr/local/lib/quorate/packages /opt/quorate/packages \
  && ln -s /usr/local/share/quorate /opt/quorate/deploy \
@@ -50,7 +50,7 @@ EXPOSE 2379 2380 7206 8500 8600 8600/udp
 STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=10s --timeout=5s --start-period=30s --retries=3 \
   CMD ["node", "/opt/quorate/deploy/healthcheck.mjs"]
-ENTRYPOINT ["quorate"]
+ENTRYPOINT ["node", "/opt/quorate/deploy/entrypoint.mjs", "/usr/local/bin/quorate"]
 # Replaced as a whole by the arguments of docker run.
 CMD ["--data-dir=/var/lib/quorate", \
      "--listen-client-urls=http://0.0.0.0:2379", \

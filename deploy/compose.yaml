@@ -2,13 +2,20 @@
 # docker compose -f deploy/compose.yaml up --build
 name: quorate
 
+x-service:
+  &service # With on-failure, a container would stay down after a reboot, since it ends cleanly with the host.
+  restart: unless-stopped
+  # Docker's default keeps every line for ever.
+  logging:
+    driver: json-file
+    options: { max-size: 20m, max-file: "5" }
+
 x-member: &member
+  <<: *service
   image: quorate
   # Built once, by the first member.
   pull_policy: never
   init: true
-  # One that was removed from its cluster ends with 0, and stays ended.
-  restart: on-failure
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
@@ -26,7 +33,7 @@ services:
     pull_policy: build
     hostname: one
     ports: ["127.0.0.1:2379:2379"]
-    volumes: ["one:/var/lib/quorate"]
+    volumes: ["one:/var/lib/quorate", "one-backups:/var/backups/quorate"]
     command:
       - --name=one
       - --data-dir=/var/lib/quorate
@@ -37,11 +44,12 @@ services:
       - --initial-cluster=one=http://one:2380,two=http://two:2380,three=http://three:2380
       - --initial-cluster-token=compose
       - --initial-cluster-state=new
+      - --backup-dir=/var/backups/quorate
   two:
     <<: *member
     hostname: two
     ports: ["127.0.0.1:22379:2379"]
-    volumes: ["two:/var/lib/quorate"]
+    volumes: ["two:/var/lib/quorate", "two-backups:/var/backups/quorate"]
     command:
       - --name=two
       - --data-dir=/var/lib/quorate
@@ -52,11 +60,12 @@ services:
       - --initial-cluster=one=http://one:2380,two=http://two:2380,three=http://three:2380
       - --initial-cluster-token=compose
       - --initial-cluster-state=new
+      - --backup-dir=/var/backups/quorate
   three:
     <<: *member
     hostname: three
     ports: ["127.0.0.1:32379:2379"]
-    volumes: ["three:/var/lib/quorate"]
+    volumes: ["three:/var/lib/quorate", "three-backups:/var/backups/quorate"]
     command:
       - --name=three
       - --data-dir=/var/lib/quorate
@@ -67,6 +76,7 @@ services:
       - --initial-cluster=one=http://one:2380,two=http://two:2380,three=http://three:2380
       - --initial-cluster-token=compose
       - --initial-cluster-state=new
+      - --backup-dir=/var/backups/quorate
   agent:
     <<: *member
     hostname: agent
@@ -121,8 +131,8 @@ services:
       test: [CMD, node, /opt/quorate/deploy/healthcheck.mjs, "http://127.0.0.1:7206/ready"]
   # Scrapes, writes to both aggregators, and runs the alerts about Quorate itself.
   prometheus:
+    <<: *service
     image: prom/prometheus:v2.53.2
-    restart: always
     depends_on: [one, two, three, agent, exporter]
     ports: ["127.0.0.1:9090:9090"]
     command:
@@ -134,8 +144,8 @@ services:
       - prometheus:/prometheus
   # Receives from the aggregators. Your dashboards and alerts read this one.
   storage:
+    <<: *service
     image: prom/prometheus:v2.53.2
-    restart: always
     ports: ["127.0.0.1:9091:9090"]
     command:
       - --config.file=/etc/prometheus/prometheus.yml
@@ -149,6 +159,9 @@ volumes:
   one:
   two:
   three:
+  one-backups:
+  two-backups:
+  three-backups:
   a1:
   a2:
   prometheus:

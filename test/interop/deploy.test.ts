@@ -209,9 +209,40 @@ test("the Dockerfile copies what exists, and runs programs with flags they accep
   };
   assert.equal(last.get("USER"), "node");
   assert.equal(last.get("STOPSIGNAL"), "SIGTERM");
-  assertProgram(listOf("ENTRYPOINT")[0] ?? "");
+  const [node, script = "", program = ""] = listOf("ENTRYPOINT");
+  assert.deepEqual([node, script], ["node", "/opt/quorate/deploy/entrypoint.mjs"]);
+  assertProgram(program.replace("/usr/local/bin/", ""));
   assert.ok(existsSync(listOf("HEALTHCHECK")[1]?.replace("/opt/quorate/", root) ?? ""));
   await assertFlags(listOf("CMD"));
+});
+
+test("the image compacts after an hour, unless the user has a setting of their own", async () => {
+  const hours = (count: number) => ({ mode: "periodic", retentionMillis: count * 3_600_000 });
+  const file = join(root, "deploy/quorate.yaml");
+  const cases: [flags: string[], variables: Record<string, string>, expected: object][] = [
+    [["--name=auto-compaction-mode"], {}, hours(1)],
+    [[], { ETCD_AUTO_COMPACTION_RETENTION: "", QUORATE_CONFIG_FILE: "" }, hours(1)],
+    [["--auto-compaction-retention=2h"], {}, hours(2)],
+    [["-auto-compaction-retention", "0"], {}, { mode: "off" }],
+    [[], { ETCD_AUTO_COMPACTION_RETENTION: "3" }, hours(3)],
+    [[], { QUORATE_AUTO_COMPACTION_RETENTION: "4h" }, hours(4)],
+    [["--auto-compaction-mode=revision"], {}, { mode: "off" }],
+    [["--config-file", file], {}, hours(1)],
+    [[], { ETCD_CONFIG_FILE: file }, hours(1)],
+  ];
+  // In place of a member, a program prints what it was started with.
+  const print = "JSON.stringify([process.argv.slice(1), process.env])";
+  const command = [join(root, "deploy/entrypoint.mjs"), process.execPath, "--print", print, "--"];
+  for (const [flags, environment, expected] of cases) {
+    const end = await ChildProgram.run(process.execPath, [...command, ...flags], { environment });
+    const loaded = await loadOptions(...(JSON.parse(end.stdout) as Parameters<typeof loadOptions>));
+    assert.ok(loaded.kind === "run", JSON.stringify(loaded));
+    assert.deepEqual(
+      [loaded.options.member.autoCompaction, loaded.warnings, end.stderr],
+      [expected, [], ""],
+      JSON.stringify([flags, environment]),
+    );
+  }
 });
 
 test("healthcheck.mjs ends with 0 when the member is healthy, else with 1 and why", async () => {
@@ -237,19 +268,23 @@ interface ComposeService {
   readonly build?: unknown;
   readonly image?: string;
   readonly restart?: string;
+  readonly logging?: { readonly options?: Readonly<Record<string, string>> };
   readonly hostname?: string;
   readonly command?: readonly string[];
   readonly entrypoint?: readonly string[];
   readonly volumes?: readonly string[];
 }
 
-test("compose.yaml builds its image once, and restarts what failed, not what was removed", () => {
+test("compose.yaml builds its image once, returns after a reboot, and limits its logs", () => {
   const { services } = parse(read("deploy/compose.yaml"), { merge: true }) as {
     readonly services: Readonly<Record<string, ComposeService>>;
   };
   const ours = Object.values(services).filter(({ image }) => image === "quorate");
   assert.equal(ours.filter(({ build }) => build !== undefined).length, 1);
-  assert.deepEqual(new Set(ours.map(({ restart }) => restart)), new Set(["on-failure"]));
+  for (const [name, { restart, logging }] of Object.entries(services)) {
+    assert.equal(restart, "unless-stopped", name);
+    assert.ok(logging?.options?.["max-size"], name);
+  }
 });
 
 test("compose.yaml gives all programs flags that fit together", async () => {
@@ -259,15 +294,17 @@ test("compose.yaml gives all programs flags that fit together", async () => {
   };
   const names = ["one", "two", "three"];
   for (const name of names) {
-    const { hostname, command = [] } = compose.services[name] ?? {};
+    const { hostname, command = [], entrypoint, volumes = [] } = compose.services[name] ?? {};
     await assertFlags(command);
-    assert.equal(hostname, name);
+    // The image's entry point turns compaction on.
+    assert.deepEqual([hostname, entrypoint], [name, undefined]);
     for (const flag of [`--name=${name}`, `--advertise-client-urls=http://${name}:2379`]) {
       assert.ok(command.includes(flag), flag);
     }
     const valueOf = (flag: string) => {
       return command.find((each) => each.startsWith(flag))?.slice(flag.length) ?? "";
     };
+    assert.ok(volumes.includes(`${name}-backups:${valueOf("--backup-dir=")}`), name);
     const members = valueOf("--initial-cluster=").split(",");
     assert.equal(members.length, names.length);
     assert.ok(members.includes(`${name}=${valueOf("--initial-advertise-peer-urls=")}`));

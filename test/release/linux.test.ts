@@ -105,6 +105,8 @@ test(
     assert.equal(await inside(...(await mainJobCommand())), "1\n");
     const agent = "/opt/quorate/packages/agent/bin/quorate-agent.js";
     assert.match(await inside("node", agent, "--version"), /commit/);
+    const entry = ["node", "/opt/quorate/deploy/entrypoint.mjs", "/usr/local/bin/quorate"];
+    assert.match(await inside(...entry, "validate"), /valid/);
     await inside("node", "--check", "/opt/quorate/deploy/healthcheck.mjs");
   },
 );
