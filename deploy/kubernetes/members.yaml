@@ -1,4 +1,4 @@
-# The output of deploy/helm (7b72a5c0361b); test/README.md says how to renew it.
+# The output of deploy/helm (2465080b40a9); test/README.md says how to renew it.
 ---
 # Source: quorate/templates/members.yaml
 apiVersion: policy/v1

@@ -1,4 +1,4 @@
-# The output of deploy/helm (7b72a5c0361b); test/README.md says how to renew it.
+# The output of deploy/helm (2465080b40a9); test/README.md says how to renew it.
 ---
 # Source: quorate/templates/setup.yaml
 apiVersion: v1
@@ -83,7 +83,7 @@ subjects:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: quorate-setup-69515fa5
+  name: quorate-setup-52b2228a
 spec:
   # Each attempt waits two minutes for the members.
   backoffLimit: 30

@@ -1,4 +1,4 @@
-# The output of deploy/helm (7b72a5c0361b); test/README.md says how to renew it.
+# The output of deploy/helm (2465080b40a9); test/README.md says how to renew it.
 ---
 # Source: quorate/templates/users.yaml
 apiVersion: v1
@@ -75,7 +75,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: quorate-users-a0448d80
+  name: quorate-users-8f52cc44
 spec:
   # Each attempt waits two minutes for the members.
   backoffLimit: 30
