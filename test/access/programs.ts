@@ -153,7 +153,9 @@ export class Programs implements AsyncDisposable {
       ...[`--listen-client-urls=${grpc}`, `--advertise-client-urls=${grpc}`],
       ...[`--listen-peer-urls=${peer}`, `--listen-metrics-urls=${metrics}`],
       "--host-whitelist=127.0.0.1",
-      ...(this.setup.hasCertificates ? [...secure, `--listen-client-http-urls=${http}`] : []),
+      ...(this.setup.hasCertificates
+        ? [...secure, "--peer-cert-allowed-cn=localhost", `--listen-client-http-urls=${http}`]
+        : []),
     ]).errorOutput(/ready to serve client requests/);
   }
 
