@@ -117,9 +117,9 @@ export class ConsulApi {
     return this.#context.tokens.access;
   }
 
-  /** What a caller without a token may do. */
+  /** What DNS queries, which carry no token, may find. */
   get anonymous(): Caller {
-    return this.#context.tokens.anonymous;
+    return this.#context.tokens.dns;
   }
 
   /** Why every caller is refused; undefined if all is well. */

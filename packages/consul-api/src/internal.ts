@@ -13,7 +13,14 @@ export { planNewToken, planPolicy, planTokenUpdate } from "./acl/acl-plans.ts";
 export { AclRows } from "./acl/acl-rows.ts";
 export { AclWriter, type Change as AclChange } from "./acl/acl-writer.ts";
 export { parseHcl } from "./acl/hcl.ts";
-export { anonymousId, builtinPolicies, hashOfSecret, managementId } from "./acl/records.ts";
+export {
+  anonymousId,
+  builtinPolicies,
+  dnsId,
+  hashOfSecret,
+  initIdPrefix,
+  managementId,
+} from "./acl/records.ts";
 export {
   aclRowLabel,
   type AclVerdict,

@@ -24,6 +24,7 @@ import {
   anonymousId,
   anonymousSecret,
   builtinAnonymous,
+  dnsId,
   type Stored,
   type Token,
 } from "./acl/records.ts";
@@ -62,6 +63,10 @@ interface Known {
   readonly generation: number;
 }
 
+/** Stands for the secret of the token of DNS, so that no request can name that. */
+const dnsSecret = Symbol("dns");
+type Secret = string | typeof dnsSecret;
+
 const pollMillis = 2_000;
 /**
  * The interval between comparisons of the rows with the store. Every second one also checks for
@@ -83,7 +88,7 @@ export class Tokens {
   readonly #nobody: Caller;
   readonly #stores: CallerStores;
   readonly #users = new Map<string, Promise<Caller>>();
-  readonly #known = new Map<string, Known>();
+  readonly #known = new Map<Secret, Known>();
   readonly #warnings = new FailureLog((message) => this.#client.runtime.logger?.warn(message));
   #defaultToken = "";
   /** The caller of the default token, if that names a user. */
@@ -140,17 +145,28 @@ export class Tokens {
     };
   }
 
-  /** A caller without a token, as last known: DNS cannot wait for the store. */
+  /** A caller without a token, as last known. */
   get anonymous(): Caller {
     if (this.#isOpen) return this.#everybody;
-    if (!this.#hasStarted || this.#problem !== undefined) return this.#nobody;
     const secret = this.#defaultToken || anonymousSecret;
+    return this.#lastKnown(secret, this.#defaultUser) ?? this.#nobody;
+  }
+
+  /** The caller of DNS queries: the default token, else the token of DNS, else the anonymous one. */
+  get dns(): Caller {
+    if (this.#isOpen || this.#defaultToken !== "") return this.anonymous;
+    return this.#lastKnown(dnsSecret) ?? this.anonymous;
+  }
+
+  /** Never waits for the store, which DNS cannot do. */
+  #lastKnown(secret: Secret, fallback?: Caller): Caller | undefined {
+    if (!this.#hasStarted || this.#problem !== undefined) return undefined;
     try {
-      return this.#find(secret) ?? this.#defaultUser ?? this.#nobody;
+      return this.#find(secret) ?? fallback;
     } catch (error) {
       if (!(error instanceof NotHeld)) throw error;
       // The token has a new policy, which is still being fetched.
-      return this.#known.get(secret)?.caller ?? this.#defaultUser ?? this.#nobody;
+      return this.#known.get(secret)?.caller ?? fallback;
     }
   }
 
@@ -185,6 +201,7 @@ export class Tokens {
         if (!this.#hasStarted) return;
         this.#setOpen();
         this.#fetch(this.#defaultToken || anonymousSecret).catch(() => undefined);
+        this.#fetch(dnsSecret).catch(() => undefined);
       },
       () => (this.#dueMillis = 0),
     );
@@ -282,7 +299,7 @@ export class Tokens {
       }
       // Fetching also keeps these tokens' rows in memory, where they must be complete when an
       // outage starts.
-      const secrets = [defaultToken || anonymousSecret, ...this.#known.keys()];
+      const secrets: Secret[] = [defaultToken || anonymousSecret, dnsSecret, ...this.#known.keys()];
       await Promise.all(secrets.map((secret) => this.#fetch(secret)));
     } catch (error) {
       this.#dueMillis = 0;
@@ -339,7 +356,7 @@ export class Tokens {
       );
   }
 
-  #fetch(secret: string): Promise<Caller | undefined> {
+  #fetch(secret: Secret): Promise<Caller | undefined> {
     return this.rows.read(() => this.#find(secret));
   }
 
@@ -347,7 +364,7 @@ export class Tokens {
    * The caller of one of Consul's tokens. It stays the same object while its permissions do.
    * @throws NotHeld
    */
-  #find(secret: string): Caller | undefined {
+  #find(secret: Secret): Caller | undefined {
     const { rows, defaultPolicy } = this;
     if (!this.#isFollowing) return undefined;
     // Hot: both parts change rarely.
@@ -356,7 +373,7 @@ export class Tokens {
     if (known?.generation === generation)
       return rows.hasExpired(known.token) ? undefined : known.caller;
     this.#known.delete(secret);
-    const token = rows.tokenOf(secret);
+    const token = secret === dnsSecret ? rows.get("tokens", dnsId) : rows.tokenOf(secret);
     if (token === undefined) return undefined;
     if (known !== undefined) this.#known.set(secret, known);
     const { roles, policies } = rows.sourcesOf(token);
@@ -365,7 +382,10 @@ export class Tokens {
       this.hasUsers,
       ...[token, ...roles, ...policies].map((each) => `${each.id} ${each.modRevision}`),
     ].join();
-    const caller = known?.sources === sources ? known.caller : this.#callerOfToken(token, secret);
+    const caller =
+      known?.sources === sources
+        ? known.caller
+        : this.#callerOfToken(token, secret === dnsSecret ? "" : secret);
     this.#known.set(secret, { caller, token, sources, generation });
     const [oldest = ""] = this.#known.keys();
     if (this.#known.size > maxCallers) this.#known.delete(oldest);

@@ -99,6 +99,10 @@ export const managementId = "00000000-0000-0000-0000-000000000001";
 export const anonymousId = "00000000-0000-0000-0000-000000000002";
 /** The secret of that token. */
 export const anonymousSecret = "anonymous";
+/** The start of the ids of the tokens and policies that `quoratectl init` makes. */
+export const initIdPrefix = "8d1f6c0e-53a7-4b52-9c1e-";
+/** The accessor id of the token of DNS queries, if it is stored. Nobody knows its secret. */
+export const dnsId: string = `${initIdPrefix}000000008600`;
 
 const stamp = { createRevision: 1, modRevision: 1 };
 
