@@ -75,7 +75,7 @@ test("a later run changes only what the list changes, and replaces damaged or ex
   await init(one);
   assert.deepEqual(await init(one), []);
   const two = `${one}  h1: { address: 10.0.0.4, roles: [agent] }\n`;
-  assert.deepEqual(await init(two), ["prometheus", "hosts/h1"]);
+  assert.deepEqual(await init(two), ["tokens", "prometheus", "hosts/h1"]);
   writeFileSync(path("hosts/h1/agent/tls.key"), read("admin/tls.key"));
   assert.deepEqual(await init(two), ["hosts/h1"]);
   const moved = two.replace("10.0.0.1", "fd00::1");
@@ -84,7 +84,7 @@ test("a later run changes only what the list changes, and replaces damaged or ex
   assert.deepEqual(parse(read("hosts/h1/agent/settings.yaml")).endpoints, [
     "https://[fd00::1]:2379",
   ]);
-  const secrets = ["authority/ca.key", "admin/root-password", "prometheus/token"];
+  const secrets = ["authority/ca.key", "admin/root-password", "prometheus/token", "tokens/traefik"];
   const before = secrets.map(read);
   const all = ["admin", "prometheus", "hosts/one", "hosts/h1"];
   assert.deepEqual(await init(moved, ["--renew"]), all);

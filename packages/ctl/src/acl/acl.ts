@@ -8,6 +8,7 @@ import {
   AclRows,
   AclWriter,
   anonymousId,
+  dnsId,
   hiddenSecret,
   parseWith,
   planNewToken,
@@ -33,6 +34,12 @@ interface Flags {
 
 type TokenFlags = Flags &
   Readonly<Record<"service" | "node" | "policy" | "role", readonly string[]>>;
+
+/** The tokens that have a name in place of their id. */
+const namedTokens = new Map([
+  ["anonymous", anonymousId],
+  ["dns", dnsId],
+]);
 
 /** Creates a token. Standard output has the secret alone, for scripts. */
 export async function createToken(
@@ -180,7 +187,7 @@ function bodyOf(flags: TokenFlags, description = "") {
 }
 
 function findToken(rows: AclRows, id: string) {
-  const token = rows.get("tokens", id === "anonymous" ? anonymousId : id);
+  const token = rows.get("tokens", namedTokens.get(id) ?? id);
   if (token !== undefined) return token;
   // The operand may be a secret that was mistaken for an id, so the message does not repeat it.
   throw new HttpError(404, 'Cannot find the token: expected an id that "token list" shows');

@@ -65,7 +65,8 @@ export const aclCommands: ReadonlyArray<Group<Context>> = [
         summary: "replace all permissions of a token with those of the flags",
         operands: "ID",
         examples: [
-          ["token update anonymous --policy quorate-dns,shop", "for callers without a token"],
+          ["token update anonymous --policy shop", "for requests without a token"],
+          ["token update dns --policy shop", "for DNS queries, on a cluster that init has made"],
         ],
         flags: tokenFlags,
         load: async () => (await import("./acl.ts")).updateToken,

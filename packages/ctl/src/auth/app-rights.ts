@@ -2,6 +2,7 @@
 import { type Client, prefixEnd, toBytes } from "@quorate/client";
 import { keyText } from "@quorate/platform/internal";
 import type { Grants } from "../init/cluster-file.ts";
+import { listedRole } from "../init/given.ts";
 import { Failure } from "../program/failure.ts";
 
 /** What a user may do through all of its roles. */
@@ -14,9 +15,7 @@ export interface Rights extends Grants {
 /** etcd's permission types, by their numbers. */
 const verbs = ["read", "write", "read and write"];
 
-/**
- * The role is a separate one, because `init --users` resets the role that has a client's own name.
- */
+/** The role is a separate one, because the list decides about the role of a client's own name. */
 export function roleOf(user: string): string {
   return `app-${user}`;
 }
@@ -79,7 +78,7 @@ export async function grant(
 
 /** Reads a user's rights from the store. */
 export async function readRights({ auth }: Client, name: string): Promise<Rights> {
-  const { roles } = await auth.userGet({ name });
+  const roles = (await auth.userGet({ name })).roles.filter((role) => role !== listedRole);
   const read: string[] = [];
   const write: string[] = [];
   const sentences: string[] = [];

@@ -9,6 +9,7 @@ import { defaultCatalogRoot } from "@quorate/registry";
 import { stringify } from "yaml";
 import { type Grants, namePattern } from "../init/cluster-file.ts";
 import { createSecret, Folder } from "../init/folder.ts";
+import { markAsListed } from "../init/given.ts";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { checkName, grant, readRights, roleOf } from "./app-rights.ts";
@@ -47,6 +48,7 @@ export async function add(
     if (list === undefined) profile = await addWithPassword(context, client, name, out ?? name);
     else await auth.userAdd({ name, options: { noPassword: true } });
   }
+  if (list !== undefined) await markAsListed(client, name);
   await grant(client, name, grants);
   const { sentences, ...rights } = await readRights(client, name);
   const isEnforced = (await auth.authStatus({}).catch(() => ({ enabled: true }))).enabled;

@@ -11,6 +11,7 @@ import {
   anonymousId,
   builtinPolicies,
   hashOfSecret,
+  initIdPrefix,
   type LinksBody,
   parseHcl,
   parseRules,
@@ -86,7 +87,9 @@ export async function copyAcls(job: Job): Promise<void> {
   for (const kind of ["policies", "roles", "tokens"] as const) {
     const counts = job.countsOf(kind, items[kind].length);
     const ids = new Set(items[kind].map(({ id }) => id));
-    const gone = [...rows.all(kind).keys()].filter((id) => !ids.has(id) && !copied[kind].has(id));
+    const gone = [...rows.all(kind).keys()].filter(
+      (id) => !ids.has(id) && !copied[kind].has(id) && !id.startsWith(initIdPrefix),
+    );
     counts.extra += gone.length;
     const pruned = new Set(job.isPruning ? gone : []);
     for (const id of pruned) {

@@ -49,6 +49,8 @@ export interface Cluster {
   readonly hosts: readonly Host[];
   /** The applications that use the store directly, by the names of their users. */
   readonly clients: Readonly<Record<string, Grants>>;
+  /** The programs that find services through the agents' API. None if there are no agents. */
+  readonly tokens: readonly string[];
   readonly receiver: string | undefined;
   readonly authority: GivenAuthority | undefined;
   readonly lifetimeMillis: number;
@@ -78,11 +80,13 @@ function listOf<Item extends z.ZodType>(item: Item): z.ZodArray<Item> {
 /** Names become folders, users and common names, of which the last hold 64 characters. */
 export const namePattern: RegExp = /^[a-z\d][a-z\d._-]{0,52}$/;
 
+const expectedName = 'a name of at most 53 small letters, digits, ".", "_" and "-"';
+
 function named<Value extends z.ZodType>(value: Value): z.ZodRecord<z.ZodString, Value> {
   return z.record(z.string().regex(namePattern), value, {
     error: ({ code }) =>
       code === "invalid_key"
-        ? 'expected a name of at most 53 small letters, digits, ".", "_" and "-"'
+        ? `expected ${expectedName}`
         : "expected a map with an entry for each name",
   });
 }
@@ -144,6 +148,10 @@ const schema = map({
   clients: named(
     map({ read: listOf(prefix).default([]), write: listOf(prefix).default([]) }),
   ).default({}),
+  tokens: listOf(textLike((text) => namePattern.test(text), expectedName)).default([
+    "prometheus",
+    "traefik",
+  ]),
   authority: map({ cert: word, key: word.optional(), "sign-command": word.optional() }).optional(),
   "certificate-lifetime": textLike(
     (text) => (parseDuration(text) ?? 0) >= 3_600_000,
@@ -208,6 +216,7 @@ function clusterOf(given: z.infer<typeof schema>, directory: string): Cluster {
   return {
     hosts,
     clients: given.clients,
+    tokens: hosts.some((host) => host.roles.includes("agent")) ? [...new Set(given.tokens)] : [],
     receiver: given.receiver,
     authority: cert === undefined ? undefined : { certFile: resolve(directory, cert), signer },
     lifetimeMillis: parseDuration(given["certificate-lifetime"]) ?? 0,

@@ -15,6 +15,7 @@ export const initCommand: Command<Context> = command({
 
 Each host gets a folder with a script that installs and starts its programs. After you have
 changed FILE, run the command again: it keeps the certificates and secrets that exist.
+--users takes back the rights of whatever has left FILE, but none that you gave by hand.
 
 --replace-authority is for an authority that is lost, has leaked or expires. Each run takes one
 of three steps, and says what to install before the next.`,
@@ -41,8 +42,11 @@ of three steps, and says what to install before the next.`,
     anew: toggle({
       help: "with --users: the members were emptied on purpose, so take the new cluster",
     }),
+    keepAnonymous: toggle({
+      help: "with --users, in an upgrade from 0.6.0: callers without a token still find services",
+    }),
     users: toggle({
-      help: "bring the store's users and roles in line with FILE, and enable authentication",
+      help: "bring the store's users, roles and tokens in line with FILE, and enable authentication",
     }),
   },
   load: async () => (await import("./init.ts")).init,

@@ -42,6 +42,11 @@ export class Folder {
     if (text !== undefined) this.#changes.set(to, text).set(from, undefined);
   }
 
+  /** Deletes a saved file. */
+  remove(name: string): void {
+    this.#changes.set(name, undefined);
+  }
+
   /** The one line of a file, which `create` supplies if the file is missing or empty. */
   async keep(name: string, create: () => string): Promise<string> {
     const present = (await this.read(name))?.trim();

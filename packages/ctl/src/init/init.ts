@@ -11,6 +11,7 @@ import { Failure } from "../program/failure.ts";
 import { readGlobals } from "../program/global-flags.ts";
 import { storeRecord, whyOtherStore } from "../program/init-folder.ts";
 import { readText } from "../program/text-file.ts";
+import { applyTokens, readSecrets } from "./agent-tokens.ts";
 import { type Cluster, hostsWith, parseCluster } from "./cluster-file.ts";
 import { createSecret, Folder } from "./folder.ts";
 import {
@@ -33,6 +34,7 @@ export interface InitFlags {
   readonly force: boolean;
   readonly users: boolean;
   readonly anew: boolean;
+  readonly keepAnonymous: boolean;
 }
 
 /** Writes the folder of a cluster, or creates its users. */
@@ -47,11 +49,13 @@ export async function init(
   if (!flags.replaceAuthority && (flags.force || flags.formerCa !== undefined))
     throw new CommandLineError(["--former-ca and --force: expected --replace-authority as well"]);
   if (flags.anew && !flags.users) throw new CommandLineError(["--anew: expected --users as well"]);
+  if (flags.keepAnonymous && !flags.users)
+    throw new CommandLineError(["--keep-anonymous: expected --users as well"]);
   const { name, text } = await readText(file, context.input);
   const cluster = parseCluster(name, text);
   const folder = new Folder(path);
   const command = `quoratectl init ${file}${flags.out === undefined ? "" : ` --out ${path}`}`;
-  if (flags.users) await createUsers(context, folder, cluster, command, flags.anew);
+  if (flags.users) await createUsers(context, folder, cluster, command, flags);
   else await writeFiles(context, folder, cluster, flags, command);
 }
 
@@ -155,8 +159,13 @@ function adviceOn(folder: Folder, changed: readonly string[], command?: string):
   }
   if (changed.includes("prometheus"))
     lines.push("", `Copy "${join(folder.path, "prometheus")}" to the Prometheus that scrapes.`);
+  if (changed.includes("tokens"))
+    lines.push(
+      "",
+      `Give the other programs that ask agents for services their files in "${join(folder.path, "tokens")}".`,
+    );
   if (changed.length > 0 && command !== undefined) {
-    const then = "Then, if hosts, roles or clients are new or changed, create their users:";
+    const then = "Then, if hosts, roles, clients or tokens have changed, bring the store in line:";
     lines.push("", then, `  ${command} --users`);
   }
   return lines;
@@ -179,6 +188,8 @@ function adviceOnStep(
       ...install,
       "The cluster serves throughout. Once the members are installed, this folder is root's:",
       `  export QUORATECTL_PROFILE=${resolve(folder.path, "admin/profile.yaml")}`,
+      "Then add the new tokens for agents beside the old ones:",
+      `  ${command} --users`,
       "The old authority works, and the hosts keep its certificates, until you go on:",
       `  ${command} --replace-authority`,
     ],
@@ -186,6 +197,7 @@ function adviceOnStep(
       "",
       "Step 2 of 3: everybody changes to the new authority.",
       `First: ${handOut} Other senders need "${join(folder.path, "prometheus")}/ca.crt" and "token".`,
+      `Programs that ask agents for services need their new files in "${join(folder.path, "tokens")}".`,
       ...install,
       "Then:",
       `  ${command} --replace-authority`,
@@ -195,7 +207,7 @@ function adviceOnStep(
       "Step 3 of 3: the old authority and the old token stop working. Each program restarts.",
       ...install,
       handOut,
-      "Then, when the old authority can no longer change it, give root a new password:",
+      "Then, when the old authority can no longer change it, give root a new password and revoke the old tokens:",
       `  ${command} --users`,
     ],
   }[step];
@@ -205,15 +217,15 @@ function adviceOnStep(
  * What an operator has to do about the folder of a client, a host or a role that has left the list.
  */
 function retirementOf(folder: string): string {
-  const [kind, name, role] = folder.split("/");
-  if (kind === "clients") return `run "quoratectl user delete ${name}"`;
+  const [kind, , role] = folder.split("/");
+  if (kind === "clients") return "run --users, which revokes its rights";
   return role === undefined
-    ? "disable the host's units"
-    : "install the host, which stops that role";
+    ? "disable the host's units, run --users"
+    : "install the host, which stops that role, run --users";
 }
 
 /** Matches the start of a file's name that is the folder which the operator copies somewhere. */
-const copiedFolder = /^(admin|prometheus|(hosts|clients)\/[^/]+)/;
+const copiedFolder = /^(admin|prometheus|tokens|(hosts|clients)\/[^/]+)/;
 
 async function unlistedFolders(folder: Folder, cluster: Cluster): Promise<readonly string[]> {
   const listed = new Map<string, readonly string[]>([
@@ -236,7 +248,7 @@ async function createUsers(
   folder: Folder,
   cluster: Cluster,
   command: string,
-  isAnew: boolean,
+  { anew: isAnew, keepAnonymous }: InitFlags,
 ): Promise<void> {
   const { output } = context;
   const profile = join(folder.path, "admin/profile.yaml");
@@ -246,6 +258,7 @@ async function createUsers(
   let password = decodeSecret(await readBytes(passwordFile));
   if (password === "")
     throw new Failure("invalidInput", `Cannot use "${passwordFile}": it is empty`);
+  const secrets = await readSecrets(folder, cluster, command);
   await using client = await connectAsRoot(context, folder);
   const present = await awaitUsers(context, client);
   const recorded = (await folder.read(storeRecord))?.trim();
@@ -253,7 +266,7 @@ async function createUsers(
   const storeId = (header?.clusterId ?? 0n).toString(16);
   const other = isAnew ? undefined : await whyOtherStore(folder.path, client, header);
   if (other !== undefined) throw new Failure("error", `Cannot create the users: ${other}`);
-  const { added, unlisted } = await applyUsers(client, cluster, present, password);
+  const users = await applyUsers(client, cluster, folder, present, password);
   const history = await readHistory(client);
   // Programs that knew an earlier cluster refuse this one until it is accepted.
   if (history !== undefined && (isAnew || history.vouchedMillis === 0))
@@ -262,6 +275,13 @@ async function createUsers(
   const isRecordable = (await folder.read(records.id)) !== undefined;
   if (isRecordable) await folder.write(storeRecord, `${storeId}\n`);
   const replacement = await readReplacement(folder);
+  await folder.save();
+  const tokens = await applyTokens(client, {
+    secrets,
+    hasAgents: hostsWith(cluster, "agent").length > 0,
+    keepsFormer: replacement.step === "trust" || replacement.step === "switch",
+    keepsAnonymous: keepAnonymous,
+  });
   if (replacement.step === "distrust") {
     // Write the file first, so that the store never has a password that nobody knows.
     password = createSecret();
@@ -272,10 +292,18 @@ async function createUsers(
   }
   await folder.save();
   const isPasswordRight = await isRootPassword(client, password);
-  await output.print({ added, unlisted, isPasswordRight }, () => {
+  const { added, unlisted } = users;
+  const revoked = [...users.revoked, ...tokens.revoked];
+  const left = [...users.left, ...tokens.left];
+  await output.print({ added, revoked, left, unlisted, isPasswordRight }, () => {
     const lines = [
       `Authentication is enabled. ${added.length === 0 ? "All users exist." : `New users: ${added.join(", ")}.`}`,
-      ...unlisted.map((user) => `No longer in the list: quoratectl user delete ${user}`),
+      ...revoked.map((what) => `Took back ${what}.`),
+      ...left,
+      ...unlisted.map(
+        (user) =>
+          `Not in the list, and perhaps made by hand. If not: quoratectl user delete ${user}`,
+      ),
       ...(replacement.step === "distrust"
         ? ["The authority is replaced, and root has a new password."]
         : []),
@@ -291,4 +319,11 @@ async function createUsers(
     ];
     return `${lines.join("\n")}\n`;
   });
+  if (tokens.oldAgents.length > 0) {
+    throw new Failure(
+      "error",
+      `Callers without a token still read the catalog, because DNS needs their right on the agents of an earlier release: ${tokens.oldAgents.join(", ")}. ` +
+        "Upgrade these agents, and run the command again.",
+    );
+  }
 }

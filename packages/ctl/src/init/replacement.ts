@@ -8,6 +8,9 @@
  * | `switch`   | old and new | new           | new in use, and old |
  * | `distrust` | new         | new           | new                 |
  *
+ * The tokens for agents are new from the first step on, and `--users` revokes the old ones after
+ * the last.
+ *
  * Root's new password comes last, since the old authority can issue a root certificate until then.
  * A folder that replaces a lost one lacks the old credentials, so `install` reads them from the
  * files on the host.
@@ -92,6 +95,7 @@ export async function advance(
   if (last.step === "done" || given.some((each) => !last.replaced.includes(each.fingerprint256))) {
     for (const name of ["ca.crt", "ca.key", "peer-ca.crt", "peer-ca.key"])
       await folder.move(`authority/${name}`, `authority/replaced/${now()}/${name}`);
+    for (const name of await folder.list("tokens")) await folder.write(`tokens/${name}`, "");
     await folder.write("authority/ca-trusted.crt", former.map(([, each]) => each).join(""));
     if (formerFile !== undefined) await folder.keep(storeRecord, () => "unknown");
     const fingerprints = former.map(([fingerprint]) => fingerprint);

@@ -83,6 +83,8 @@ function defaultsOf(cluster: Cluster, host: Host, role: Role): ProgramSettings {
       "peer-trusted-ca-file": file("peer-ca.crt"),
       "peer-client-cert-auth": true,
       "auto-compaction-retention": "1h",
+      // Otherwise each new leader gives all leases their whole time again.
+      "enable-lease-checkpoint": true,
       "backup-dir": stateDirectories.backups,
     };
   }
@@ -149,6 +151,9 @@ export function prometheusSettingsOf(cluster: Cluster): ProgramSettings {
       hostPortOf(host.address, port),
     );
   });
+  const token = cluster.tokens.includes("prometheus") && {
+    authorization: { credentials_file: "agent-token" },
+  };
   return {
     remote_write: receivers.map((url) => ({
       url: `${url}/api/v1/write`,
@@ -162,11 +167,12 @@ export function prometheusSettingsOf(cluster: Cluster): ProgramSettings {
         tls_config,
         static_configs: [{ targets: urlsOf(role).map((url) => new URL(url).host) }],
       })),
-      { job_name: "quorate-agent", static_configs: [{ targets: agents }] },
+      { job_name: "quorate-agent", ...token, static_configs: [{ targets: agents }] },
       {
         job_name: "quorate-instances",
         metrics_path: "/metrics/instances",
         honor_labels: true,
+        ...token,
         // Every agent serves all instances, so a second one is only a reserve.
         static_configs: [{ targets: agents.slice(0, 2) }],
         relabel_configs: [{ source_labels: ["__address__"], target_label: "agent" }],

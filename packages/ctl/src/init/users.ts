@@ -3,28 +3,30 @@
  * names.
  */
 import { setTimeout as delay } from "node:timers/promises";
-import { type Client, prefixEnd, toBytes } from "@quorate/client";
-import { AclRows, AclWriter, anonymousId } from "@quorate/consul-api/internal";
+import type { Client } from "@quorate/client";
 import { codeOf, messageOf } from "@quorate/platform";
+import { roleOf } from "../auth/app-rights.ts";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
-import { type Cluster, type Grants, type Host, hostsWith, type Role } from "./cluster-file.ts";
+import {
+  type Cluster,
+  type Grants,
+  type Host,
+  hostsWith,
+  namePattern,
+  type Role,
+} from "./cluster-file.ts";
+import type { Folder } from "./folder.ts";
+import { adoptRole, alignRole, givenRoles, listedRole, retireRole } from "./given.ts";
 
 /** The time that members get to start and found their cluster. */
 const startMillis = 120_000;
 
 const agentGrants: Grants = {
   read: ["/quorate/acl/"],
-  write: ["catalog", "registry", "history", "consul/sessions"].map((name) => `/quorate/${name}/`),
-};
-
-/** The policy that lets DNS, which carries no token, find services and nodes. */
-const dnsPolicy = {
-  id: "8d1f6c0e-53a7-4b52-9c1e-000000000053",
-  name: "quorate-dns",
-  description: "Lets DNS and callers without a token find services and nodes",
-  rules: 'service_prefix "" { policy = "read" }\nnode_prefix "" { policy = "read" }\n',
-  datacenters: [],
+  write: ["catalog", "registry", "history", "check-keys", "consul/sessions"].map(
+    (name) => `/quorate/${name}/`,
+  ),
 };
 
 /** The common name of a program's certificate. Members have one, too, but no user of that name. */
@@ -32,58 +34,153 @@ export function userOf(role: Role, { name }: Host): string {
   return `${role}@${name}`;
 }
 
+/** What {@link applyUsers} has done. */
+export interface AppliedUsers {
+  readonly added: readonly string[];
+  /** What it has taken back, in words. */
+  readonly revoked: readonly string[];
+  /** Sentences about what outlasts its line, because it was given by hand. */
+  readonly left: readonly string[];
+  /** Users that look like those of the list, but of which nothing shows that it has made them. */
+  readonly unlisted: readonly string[];
+}
+
+/** The roles of each user. */
+type Holders = Map<string, readonly string[]>;
+
+const programUser = /^(agent|aggregator|router)@(.+)$/;
+
 /**
- * Creates the users that are missing, gives their roles exactly the permissions of the list, and
- * enables authentication. It can be repeated at any point.
+ * Gives the users and permissions of the list, takes back those that have left it, and enables
+ * authentication. It can be repeated at any point.
  *
  * @param present - The users that the store has.
- * @returns The users that it has added, and those of programs which the list no longer has.
  */
 export async function applyUsers(
   client: Client,
   cluster: Cluster,
+  folder: Folder,
   present: readonly string[],
   rootPassword: string,
-): Promise<{ readonly added: readonly string[]; readonly unlisted: readonly string[] }> {
+): Promise<AppliedUsers> {
   const { auth } = client;
-  const presentRoles = (await auth.roleList({})).roles;
+  const holders: Holders = new Map();
+  for (const name of present.filter((each) => !each.startsWith("token:")))
+    holders.set(name, (await auth.userGet({ name })).roles);
   const roles = rolesOf(cluster);
+  const listed = roles.flatMap(({ users }) => users);
+  const presentRoles = (await auth.roleList({})).roles;
+  const isFirst = !presentRoles.includes(listedRole);
+  if (isFirst) await adopt(client, folder, holders, listed);
+  const revoked: string[] = [];
   for (const { name, users, grants } of roles) {
-    const isTaken = await isOfApplication(client, name, present);
+    const isTaken = isOfApplication(holders, name);
     if (isTaken && grants !== undefined && grants.read.length + grants.write.length > 0) {
       const why = `its role would be that of the application "${name.slice(4)}"`;
       throw new Failure("invalidInput", `Cannot add the client "${name}": ${why}. Rename it.`);
     }
     if (!presentRoles.includes(name)) await auth.roleAdd({ name });
-    if (grants !== undefined && !isTaken) await alignRole(client, name, grants);
+    if (grants !== undefined && !isTaken) revoked.push(...(await alignRole(client, name, grants)));
     for (const user of users) {
       // The console and agents know root only by its password.
       const login =
         user === "root" ? { password: rootPassword } : { options: { noPassword: true } };
       if (!present.includes(user)) await auth.userAdd({ name: user, ...login });
-      if (!isTaken && !(await auth.userGet({ name: user })).roles.includes(name))
-        await auth.userGrantRole({ user, role: name });
+      for (const role of [...(user === "root" ? [] : [listedRole]), ...(isTaken ? [] : [name])])
+        if (holders.get(user)?.includes(role) !== true) await auth.userGrantRole({ user, role });
     }
   }
   if (!(await auth.authStatus({})).enabled) await auth.authEnable({});
-  if (hostsWith(cluster, "agent").length > 0) await openDns(client);
-  const listed = roles.flatMap(({ users }) => users);
+  const strangers = [...holders].filter(([user]) => !listed.includes(user));
+  const left: string[] = [];
+  for (const [user] of strangers.filter(([, own]) => own.includes(listedRole))) {
+    const rest = await retire(client, holders, user);
+    revoked.push(rest.length === 0 ? `the user "${user}"` : `the role of the user "${user}"`);
+    if (rest.length > 0)
+      left.push(
+        `"${user}" has left the list, but keeps the roles that it got by hand: ${rest.join(", ")}.`,
+      );
+  }
+  const held = new Set([...holders.values()].flat());
+  for (const name of await givenRoles(client)) {
+    if (roles.some((role) => role.name === name)) continue;
+    if (!held.has(name)) await retireRole(client, name);
+    else left.push(`The role "${name}" has left the list, but stays for those who got it by hand.`);
+  }
   return {
     added: listed.filter((user) => !present.includes(user)),
-    unlisted: present.filter((user) => {
-      return /^(agent|aggregator|router)@/.test(user) && !listed.includes(user);
+    revoked,
+    left,
+    unlisted: strangers.flatMap(([user, own]) => {
+      const isAlike = own.includes(ownRoleOf(user)) && (isFirst || programUser.test(user));
+      return isAlike && !own.includes(listedRole) ? user : [];
     }),
   };
 }
 
-/** Whether a role is one that `app add` has made, as `app-web` for the application `web`. */
-async function isOfApplication(
+/** The role that the list gives to a user. */
+function ownRoleOf(user: string): string {
+  const program = programUser.exec(user)?.[1];
+  return program === undefined ? user : `quorate-${program}`;
+}
+
+/**
+ * Starts the record. 0.6.0 kept none, so a user that has left the list since counts as the list's
+ * only if the folder still has its certificate. It reset its roles at each run, so all of their
+ * permissions do.
+ */
+async function adopt(
+  client: Client,
+  folder: Folder,
+  holders: Holders,
+  listed: readonly string[],
+): Promise<void> {
+  const users: string[] = [];
+  for (const [user, own] of holders) {
+    const [, program, host] = programUser.exec(user) ?? [];
+    const at = program === undefined ? `clients/${user}` : `hosts/${host}/${program}`;
+    const isNamed = namePattern.test(host ?? user);
+    if (user === "root" || !isNamed) continue;
+    if (!listed.includes(user) && (await folder.read(`${at}/tls.crt`)) === undefined) continue;
+    const role = ownRoleOf(user);
+    if (own.includes(role) && !isOfApplication(holders, role)) await adoptRole(client, role);
+    users.push(user);
+  }
+  await client.auth.roleAdd({ name: listedRole });
+  for (const user of users) {
+    await client.auth.userGrantRole({ user, role: listedRole });
+    holders.set(user, [...(holders.get(user) ?? []), listedRole]);
+  }
+}
+
+/**
+ * Takes from a user what came with its line, which for an application includes the role of
+ * `app add`. Deletes the user if that was all.
+ *
+ * @returns The roles that it keeps.
+ */
+async function retire(
   { auth }: Client,
-  role: string,
-  users: readonly string[],
-): Promise<boolean> {
-  const name = users.find((user) => role === `app-${user}`);
-  return name !== undefined && (await auth.userGet({ name })).roles.includes(role);
+  holders: Holders,
+  name: string,
+): Promise<readonly string[]> {
+  const given = [ownRoleOf(name), roleOf(name), listedRole];
+  const own = holders.get(name) ?? [];
+  const rest = own.filter((role) => !given.includes(role));
+  holders.set(name, rest);
+  const isShared = [...holders.values()].flat().includes(roleOf(name));
+  // The mark goes last, so that the next run finishes one that was interrupted.
+  for (const role of given.filter((each) => own.includes(each))) {
+    if (role === roleOf(name) && !isShared) await auth.roleDelete({ role });
+    else if (rest.length > 0) await auth.userRevokeRole({ name, role });
+  }
+  if (rest.length === 0) await auth.userDelete({ name });
+  return rest;
+}
+
+/** Whether a role is one that `app add` has made, as `app-web` for the application `web`. */
+function isOfApplication(holders: Holders, role: string): boolean {
+  return role.startsWith("app-") && holders.get(role.slice(4))?.includes(role) === true;
 }
 
 /** Whether the store accepts a password for root. */
@@ -152,40 +249,4 @@ export function awaitUsers(
       }
     },
   );
-}
-
-async function alignRole({ auth }: Client, name: string, { read, write }: Grants): Promise<void> {
-  const rangeOf = (perm: { key: Uint8Array; rangeEnd: Uint8Array }): string =>
-    [perm.key, perm.rangeEnd].map((bytes) => Buffer.from(bytes).toString("hex")).join();
-  // etcd's types: 0 reads, 2 reads and writes.
-  const wanted = [...new Set([...read, ...write])].map((prefix) => {
-    const key = toBytes(prefix);
-    return { permType: write.includes(prefix) ? 2 : 0, key, rangeEnd: prefixEnd(key) };
-  });
-  const { perm: present } = await auth.roleGet({ role: name });
-  for (const perm of wanted) {
-    if (present.find((each) => rangeOf(each) === rangeOf(perm))?.permType !== perm.permType)
-      await auth.roleGrantPermission({ name, perm });
-  }
-  for (const { key, rangeEnd } of present) {
-    if (!wanted.some((each) => rangeOf(each) === rangeOf({ key, rangeEnd })))
-      await auth.roleRevokePermission({ role: name, key, rangeEnd });
-  }
-}
-
-/** Gives the anonymous token the policy for DNS, unless somebody has changed that token before. */
-async function openDns(store: Client): Promise<void> {
-  const rows = new AclRows(store, "/quorate/acl/", "");
-  using _following = rows.mirror;
-  rows.start();
-  await rows.sync();
-  const anonymous = rows.get("tokens", anonymousId);
-  // Only a token that has been stored has a salt.
-  if (anonymous?.salt !== "") return;
-  const writer = new AclWriter(rows, "/quorate/consul/");
-  const actor = { store, user: "" };
-  const { id } = dnsPolicy;
-  await writer.change(actor, () => ({ kind: "policies", id, record: dnsPolicy }));
-  const record = { ...anonymous, policies: [id] };
-  await writer.change(actor, () => ({ kind: "tokens", id: anonymousId, record }));
 }

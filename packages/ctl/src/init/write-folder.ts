@@ -1,5 +1,5 @@
 /** Fills the folder of a cluster, and keeps the certificates and secrets that it already has. */
-import { randomBytes, X509Certificate } from "node:crypto";
+import { randomBytes, randomUUID, X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
 import { stringify } from "yaml";
 import type { Context } from "../program/context.ts";
@@ -74,6 +74,13 @@ export async function writeFolder(
   for (const name of Object.keys(cluster.clients)) await addProfile(`clients/${name}`, name);
   await certify("prometheus", { commonName: "prometheus@monitoring", hosts: [] });
   await folder.write("prometheus/token", `${tokens.split("\n")[0]}\n`);
+  // A name that comes back to the list must not bring its revoked secret along.
+  for (const name of await folder.list("tokens"))
+    if (!cluster.tokens.includes(name)) folder.remove(`tokens/${name}`);
+  for (const name of cluster.tokens) {
+    const secret = await folder.keep(`tokens/${name}`, randomUUID);
+    if (name === "prometheus") await folder.write("prometheus/agent-token", `${secret}\n`);
+  }
   await folder.write("prometheus/prometheus.yaml", yamlOf(prometheusSettingsOf(cluster)));
   for (const host of cluster.hosts) {
     for (const role of host.roles) {

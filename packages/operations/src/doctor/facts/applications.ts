@@ -22,7 +22,8 @@ export async function readApplications(
     // init names a role after each client. That of "app-web" is also the role of the application
     // "web".
     const isShared = names.some((other) => `app-${other}` === name);
-    const otherRoles = own.filter((role) => role !== `app-${name}` && (role !== name || isShared));
+    const usual = [`app-${name}`, "quorate-init", ...(isShared ? [] : [name])];
+    const otherRoles = own.filter((role) => !usual.includes(role));
     return own.includes(`app-${name}`) ? [{ name, otherRoles }] : [];
   });
   return (await Promise.all(found)).flat();
