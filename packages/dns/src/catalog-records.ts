@@ -66,6 +66,8 @@ interface ServiceRecords {
 /** Metadata beyond this would not fit into a message, with its question and its length bytes. */
 const textMaxBytes = 64_000;
 const stringMaxBytes = 255;
+/** The start of the keys of a node's metadata that are meant for DNS. */
+const textKeyPrefix = "rfc1035-";
 /** The tagged addresses that DNS serves, with their record types. */
 export const addressTags = { lan_ipv4: "A", lan_ipv6: "AAAA" } as const;
 
@@ -79,6 +81,7 @@ export class CatalogRecords {
   readonly #services = new WeakMap<Service, ServiceRecords>();
   readonly #instances = new WeakMap<Instance, InstanceRecords>();
   readonly #nodes = new WeakMap<Node, Owner>();
+  readonly #nodesWithoutMetadata = new WeakMap<Node, Owner>();
 
   constructor(options: {
     domain: string;
@@ -126,13 +129,16 @@ export class CatalogRecords {
     return this.#ofService(service).ports;
   }
 
-  ofNode(node: Node): Owner {
-    return cached(this.#nodes, node, () => {
+  /** @param showsMetadata - If false, TXT has only the entries that were written for DNS. */
+  ofNode(node: Node, showsMetadata: boolean): Owner {
+    return cached(showsMetadata ? this.#nodes : this.#nodesWithoutMetadata, node, () => {
       const { address, taggedAddresses, meta } = node.definition;
       const hosts = this.#hostsOf(address, (tag) => taggedAddresses[tag]);
       return new Owner((type) => {
-        if (type === "TXT") return Object.entries(meta).flatMap((entry) => this.#text(...entry));
-        return recordsOfType(hosts, type);
+        if (type !== "TXT") return recordsOfType(hosts, type);
+        return Object.entries(meta)
+          .filter(([key]) => showsMetadata || key.startsWith(textKeyPrefix))
+          .flatMap((entry) => this.#text(...entry));
       });
     });
   }
@@ -235,7 +241,7 @@ export class CatalogRecords {
 
   /** `key=value`; as in Consul, a key that begins with `rfc1035-` gives its value alone. */
   #text(key: string, value: string): readonly WireRecord[] {
-    const text = Buffer.from(key.startsWith("rfc1035-") ? value : `${key}=${value}`);
+    const text = Buffer.from(key.startsWith(textKeyPrefix) ? value : `${key}=${value}`);
     if (text.length > textMaxBytes) return [];
     const data = Array.from({ length: Math.ceil(text.length / stringMaxBytes) || 1 }, (_, index) =>
       text.subarray(index * stringMaxBytes, (index + 1) * stringMaxBytes),

@@ -46,6 +46,11 @@ export interface ZoneOptions {
   readonly problem?: (() => string | undefined) | undefined;
   /** Whether clients may read the key of a service or a node; REFUSED if not. @default always */
   readonly mayRead?: ((key: string) => boolean) | undefined;
+  /**
+   * Whether TXT records have all metadata of a node, and not only its `rfc1035-` entries.
+   * @default always
+   */
+  readonly showsMetadata?: ((node: string) => boolean) | undefined;
   /** The nodes whose instances clients find just now. @default all */
   readonly nodeFilter?: (() => NodeFilter) | undefined;
 }
@@ -230,7 +235,8 @@ export class Zone {
     yield catalogParts.node(name);
     const node = this.#index.node(name);
     if (!this.#mayRead("node", node?.name ?? name)) return "REFUSED";
-    if (node !== undefined) return this.#records.ofNode(node);
+    if (node !== undefined)
+      return this.#records.ofNode(node, this.#options.showsMetadata?.(node.name) ?? true);
     return yield* this.#parent("node", name);
   }
 

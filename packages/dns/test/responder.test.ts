@@ -184,6 +184,15 @@ test("permissions apply to the registered spelling, at once, and hide what exist
   assert.equal(ask("cased.service.consul"), "REFUSED");
 });
 
+test("a node whose metadata are not shown has only the TXT records that are meant for DNS", () => {
+  let isShown = true;
+  const ask = responder({ showsMetadata: () => isShown });
+  assert.equal(ask("host-1.node.consul", "TXT"), "NOERROR, TXT plain, TXT rack=r1");
+  isShown = false;
+  assert.equal(ask("host-1.node.consul", "TXT"), "NOERROR, TXT plain");
+  assert.equal(ask("host-1.node.consul"), "NOERROR, A 10.0.0.7");
+});
+
 test("a change of the catalog shows in the next response", () => {
   const changing = new FixedCatalog([]);
   const ask = responder({}, changing);
