@@ -29,6 +29,8 @@ scrape_configs:
     static_configs:
       - targets: []
 
+  # Where agents check tokens, as after quoratectl init, the next two jobs and the entry of
+  # http_sd_configs below each need: authorization: { credentials_file: agent-token }
   - job_name: quorate-agent
     static_configs:
       - targets: [agent:8500]

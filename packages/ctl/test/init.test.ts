@@ -125,6 +125,7 @@ hosts:
   const alerts = readFileSync(join(import.meta.dirname, "../../../deploy/alerts.yaml"), "utf8");
   for (const job of [...roles.map(unitOf), ...(alerts.match(/(?<=\bjob=")[\w-]+/g) ?? [])])
     assert.match(targetsOf(job).join(), /^10\.0\.0\.1:/, job);
+  assert.equal(read("prometheus/prometheus.yaml").match(/_file: agent-token/g)?.length, 2);
   const agents = ["10.0.0.1:8505", "named.example:8505", "[fd00::1]:9000"];
   assert.deepEqual(targetsOf("quorate-agent"), agents);
   assert.deepEqual(targetsOf("quorate-instances"), agents.slice(0, 2));

@@ -11,7 +11,6 @@ import {
   hashOfSecret,
   initIdPrefix,
 } from "@quorate/consul-api/internal";
-import { versionText } from "@quorate/program";
 import { readAgentReports } from "@quorate/registry/internal";
 import { Failure } from "../program/failure.ts";
 import type { Cluster } from "./cluster-file.ts";
@@ -164,8 +163,8 @@ class ListedTokens {
         );
         return;
       }
-      const old = (await readAgentReports(client, "/quorate/", {})).filter(
-        ({ version }) => version !== versionText && /^0\.[0-6]\./.test(version),
+      const old = (await readAgentReports(client, "/quorate/", {})).filter(({ version }) =>
+        /^0\.[0-6]\./.test(version),
       );
       this.applied.oldAgents.push(...old.map(({ node }) => node));
       if (old.length > 0) return;
