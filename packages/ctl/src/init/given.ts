@@ -107,7 +107,7 @@ async function record(client: Client, role: string, given: Permissions): Promise
     if (!given.has(range)) await client.auth.roleRevokePermission({ role: name, key, rangeEnd });
 }
 
-/** Undefined if the role does not exist. */
+/** The permissions of a role; undefined if it does not exist. */
 async function permissionsOf({ auth }: Client, role: string): Promise<Permissions | undefined> {
   try {
     return byRange((await auth.roleGet({ role })).perm);
