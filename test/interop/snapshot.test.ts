@@ -130,7 +130,7 @@ test("a snapshot of etcd is restored, or refused if it is damaged", async () => 
   }
   const { revision } = await client.getAll({ prefix: "leased" });
   await etcdctl(`--endpoints=${store.endpoints.join()}`, "snapshot", "save", file);
-  const { code, stdout } = await restore(file, "same");
+  const { code, stdout } = await restore(file, "same", "--bump-revision=0");
   assert.equal(code, 0);
   assert.match(stdout, /^Restored 100\d\d versions of keys and 1 lease to ".*\/same"\.\n/);
   const restored = await startStore("quorate", 1, {

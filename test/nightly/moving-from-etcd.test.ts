@@ -105,7 +105,7 @@ async function start(
 }
 
 async function restore(file: string, place: Place, cluster: readonly Place[]): Promise<void> {
-  const args = ["snapshot", "restore", file, ...identityOf(place, cluster)];
+  const args = ["snapshot", "restore", file, "--bump-revision=0", ...identityOf(place, cluster)];
   const options = { timeoutMillis: waitMillis };
   const { code, stderr } = await ChildProgram.run("node_modules/.bin/quoratectl", args, options);
   assert.equal(code, 0, stderr);

@@ -125,6 +125,25 @@ test("a snapshot is saved from a member that responds, and status finds damage",
   assert.equal((await run(`snapshot save ${join(file, "below")}`)).code, 6);
 });
 
+test("a restore moves the revision forward, by the file alone, and further for a later snapshot", async () => {
+  await using member = await startMemberInProcess();
+  const { ok } = atStore(() => member.endpoint);
+  const file = join(member.directory, "backup.db");
+  const restore = async (folder: string, flags = ""): Promise<number> => {
+    const command = `snapshot restore ${file} --data-dir ${join(member.directory, folder)}`;
+    return JSON.parse(await ok(`${command} -w json ${flags}`.trim())).revision;
+  };
+  await ok("put a 1");
+  await ok(`snapshot save ${file}`);
+  assert.equal(await restore("kept", "--bump-revision 0"), 2);
+  const first = await restore("one", "--name one");
+  assert.ok(first > 1e9, String(first));
+  assert.equal(await restore("two", "--name two"), first);
+  await ok("put a 2");
+  await ok(`snapshot save ${file}`);
+  assert.ok((await restore("later")) > first + 100);
+});
+
 test("a new password is typed twice, and auth disable asks first", async () => {
   await using member = await startMemberInProcess(["--bcrypt-cost=4"]);
   const { run, ok } = atStore(() => member.endpoint);

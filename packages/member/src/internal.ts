@@ -13,7 +13,12 @@ export {
   moveDataAside,
 } from "./joining/rebuild.ts";
 export { toCommitted } from "./apply/applier.ts";
-export { checkAgainstBackup, clockRevisionMin, haveDiverged } from "./recovery/backup-check.ts";
+export {
+  bumpMin,
+  checkAgainstBackup,
+  clockRevisionMin,
+  haveDiverged,
+} from "./recovery/backup-check.ts";
 export { readGeneration, writeGeneration } from "./recovery/generation-file.ts";
 export type { Plan, Wish } from "./recovery/plan.ts";
 export { urlPairsOf } from "./recovery/report.ts";

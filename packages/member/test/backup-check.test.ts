@@ -33,7 +33,9 @@ for (const [name, differences, generation, isLost] of cases) {
 
 for (const [name, term, compactRevision, revision, isRefused] of [
   ["a bump that stays below a recovered cluster", 1, 1e9, 3e13, true],
-  ["the same bump again, in a cluster that was never recovered", 1, 1e9, 1e9 + 5, false],
+  ["the same bump again, in a cluster that was never recovered", 1, 1e9, 1e9 + 5, true],
+  ["the same bump again, before a later backup", 1, 1e9, 1e9, true],
+  ["a bump that passes the backups", 1, 1e9, 500, false],
   ["a restore without a bump", 1, 0, 3e13, false],
   ["a restore that has served", 2, 1e9, 3e13, false],
 ] as const) {

@@ -24,9 +24,9 @@ import { authBuckets } from "./etcd-database.ts";
 /** How a database is copied. */
 export interface ImportOptions {
   /** How far the revision jumps ahead; 0: it goes on. @default 0 */
-  readonly revisionBump?: number;
-  /** Replaces a fixed bump: maps the snapshot's revision to a higher one. */
-  readonly raise?: (revision: number) => number;
+  readonly revisionBump?: number | undefined;
+  /** Replaces a fixed bump: maps the snapshot's revision and log index to a higher revision. */
+  readonly raise?: (revision: number, logIndex: number) => number;
   readonly signal?: AbortSignal;
   /** Called now and then with the number of versions that were copied. */
   readonly onProgress?: (versions: number) => void;
@@ -56,7 +56,7 @@ export async function importEtcdDatabase(
   timers: Timers,
   { revisionBump = 0, raise, signal, onProgress }: ImportOptions,
 ): Promise<Restored> {
-  const compacted = readMeta(source);
+  const { compacted, logIndex } = readMeta(source);
   copyAuth(source, backend);
   const leases = copyLeases(source, backend);
   const check = new VersionCheck(compacted, leases);
@@ -77,7 +77,7 @@ export async function importEtcdDatabase(
     signal?.throwIfAborted();
   }
   const saved = check.end();
-  const revision = raise?.(saved) ?? saved + revisionBump;
+  const revision = raise?.(saved, logIndex) ?? saved + revisionBump;
   if (revision >= Number.MAX_SAFE_INTEGER)
     throw new BoltError(`its revision would be ${revision}, expected less than 2^53`);
   const compactRevision = revision > saved ? revision : compacted;
@@ -136,17 +136,24 @@ class VersionCheck {
   }
 }
 
-/** Checks the storage version. @returns The revision of the last compaction; 0 for none. */
-function readMeta(source: BoltReader): number {
+/**
+ * Checks the storage version.
+ *
+ * @returns The revision of the last compaction, and the last entry that was applied; 0 for none.
+ */
+function readMeta(source: BoltReader): { readonly compacted: number; readonly logIndex: number } {
   let compacted = 0;
+  let logIndex = 0;
   for (const [key, value] of source.rows("meta")) {
     const name = key.toString("latin1");
     if (name === "storageVersion") checkStorageVersion(value.toString("latin1"));
+    if (name === "consistent_index" && value.length === 8)
+      logIndex = Number(value.readBigUInt64BE());
     if (name !== "scheduledCompactRev" && name !== "finishedCompactRev") continue;
     if (!isVersionKey(value.toString("latin1"))) throw damaged(`"${name}" is no revision`);
     compacted = Math.max(compacted, Number(value.readBigInt64BE()));
   }
-  return compacted;
+  return { compacted, logIndex };
 }
 
 function checkStorageVersion(version: string): void {

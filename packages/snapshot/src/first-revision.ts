@@ -3,7 +3,7 @@
  * reports, so a recovery takes the microseconds since 2026, which outrun any write rate. That works
  * only if no revision is ever ahead of them.
  */
-import { clockRevisionMin } from "@quorate/member/internal";
+import { bumpMin, clockRevisionMin } from "@quorate/member/internal";
 import { RestoreError } from "./restore-directory.ts";
 
 /**
@@ -12,6 +12,18 @@ import { RestoreError } from "./restore-directory.ts";
  */
 export function firstRevision(known: number, wallMillis: number): number {
   return clockAbove(known, wallMillis) ?? known + 1e9;
+}
+
+/**
+ * What a restore adds to the revision unless it is told a number. It depends only on the snapshot,
+ * so it is the same on all hosts.
+ *
+ * The fixed part passes the writes that the snapshot lacks. The other part puts a later snapshot of
+ * the same cluster ahead of what has been written since an earlier one was restored. It follows the
+ * log index, which a restore resets, since a multiple of the revision would grow with each restore.
+ */
+export function defaultBump(logIndex: number): number {
+  return bumpMin + 100 * logIndex;
 }
 
 /**

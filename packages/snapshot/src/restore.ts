@@ -3,10 +3,10 @@
  * of Quorate or of etcd 3.4 and later.
  *
  * Each member of the new cluster is made from the same file, with the same `--initial-cluster`. The
- * cluster begins with the keys, leases, users and revisions of the snapshot, and a compacted log.
+ * cluster begins with the keys, leases and users of the snapshot, and a compacted log.
  *
- * Clients that saw later revisions would take new changes for old ones. With a bump, the cluster
- * goes on at a revision that nobody has seen, and what lies before counts as compacted.
+ * Clients that saw later revisions would take new changes for old ones. So unless the bump is 0,
+ * the cluster goes on at a revision that nobody has seen, and what lies before counts as compacted.
  */
 import { lchown, readdir, realpath, stat } from "node:fs/promises";
 import { join } from "node:path";
@@ -21,7 +21,7 @@ import {
 import { writeGeneration } from "@quorate/member/internal";
 import { NodeClock, NodeFileSystem, NodeRandom, NodeTimers, noopLogger } from "@quorate/platform";
 import type { Restored } from "./etcd-import.ts";
-import { bumpedRevision } from "./first-revision.ts";
+import { bumpedRevision, defaultBump } from "./first-revision.ts";
 import {
   restoreDirectory,
   RestoreError,
@@ -31,6 +31,8 @@ import {
 
 /** What to restore, and where. */
 export interface RestoreOptions extends RestoreSource {
+  /** How far the revision jumps ahead; 0 keeps it, and the history. @default a billion or more */
+  readonly revisionBump?: number | undefined;
   /** The settings of the new member. */
   readonly server: FirstStart & { readonly member: NodeStorageOptions };
 }
@@ -50,8 +52,10 @@ export async function restoreSnapshot(options: RestoreOptions): Promise<Restored
   const timers = new NodeTimers();
   const fileSystem = new NodeFileSystem();
   const runtime = { clock: new NodeClock(), timers, random: new NodeRandom(), logger: noopLogger };
-  const raise = (saved: number): number =>
-    bumpedRevision(saved, options.revisionBump ?? 0, runtime.clock.wallMillis());
+  const raise = (saved: number, logIndex: number): number => {
+    const bump = options.revisionBump ?? defaultBump(logIndex);
+    return bumpedRevision(saved, bump, runtime.clock.wallMillis());
+  };
   try {
     return await restoreDirectory(
       { raise, ...options },

@@ -53,13 +53,13 @@ export const snapshotCommands: Group<Context> = {
       details:
         "Takes what snapshot save has written, of Quorate or of etcd 3.4 and later. For a\n" +
         "cluster, run it once for each member with the same file and the same --initial-cluster, then\n" +
-        "start the members with the same flags. Use --bump-revision if clients keep running: the\n" +
-        "revision goes back otherwise, and their watches and caches may miss new changes.",
+        "start the members with the same flags. The revision jumps ahead, equally on all members, so that\n" +
+        "fencing tokens keep growing, and running watches end instead of missing changes.",
       examples: [
         ["snapshot restore backup.db --data-dir /var/lib/quorate", "a single member"],
         [
-          "snapshot restore backup.db --data-dir data --bump-revision 1000000000",
-          "while clients keep running",
+          "snapshot restore backup.db --data-dir data --bump-revision 0",
+          "keep the revision and the history, if nothing was written after the snapshot",
         ],
       ],
       flags: {
@@ -68,11 +68,11 @@ export const snapshotCommands: Group<Context> = {
           help: "accept a file without a checksum, such as etcd's member/snap/db",
         }),
         "bump-revision": count({
-          placeholder: "NUMBER",
-          help: "add this to the revision, and mark all earlier revisions as compacted",
+          min: 0,
+          help: "add this to the revision, and drop the history; 0 keeps both (default: a billion or more)",
         }),
         "mark-compacted": toggle({
-          help: "for compatibility with etcdutl; implied by --bump-revision",
+          help: "for compatibility with etcdutl; implied unless --bump-revision is 0",
         }),
         "initial-memory-map-size": text({
           placeholder: "BYTES",

@@ -20,7 +20,7 @@ export async function restore(
   flags: RestoreFlags,
   [snapshotPath = ""]: readonly string[],
 ): Promise<void> {
-  const { "skip-hash-check": isChecksumSkipped, "bump-revision": revisionBump = 0 } = flags;
+  const { "skip-hash-check": isChecksumSkipped, "bump-revision": revisionBump } = flags;
   const { newMemberOf, RestoreError, restoreSnapshot } = await import("@quorate/snapshot");
   // The member's flags are validated now, so that a mistake does not show only when the member
   // starts.

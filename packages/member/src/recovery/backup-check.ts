@@ -10,6 +10,9 @@ import type { BackupReport, Generation, Report } from "./report.ts";
 /** Revisions above this stem from a recovery, which takes them from the clock. */
 export const clockRevisionMin = 1e12;
 
+/** The least that `snapshot restore` adds to the revision by default. */
+export const bumpMin = 1e9;
+
 /** A member's data are older than its backup, so writes have been lost. */
 class OutdatedDataError extends MismatchedDataError {}
 
@@ -29,14 +32,13 @@ export function checkAgainstBackup(
   if (backup === undefined || member.isRestoring) return;
   const { currentRevision: revision, compactRevision } = member.state.store;
   const isJustBumped = isUnstarted && member.term <= 1 && compactRevision === revision;
-  if (
-    isJustBumped &&
-    !backup.isOfOtherName &&
-    backup.revision > Math.max(revision, clockRevisionMin)
-  ) {
+  // A restored cluster saves a backup at once, so one at this very revision means that the same
+  // snapshot has served before.
+  if (isJustBumped && !backup.isOfOtherName && backup.revision >= Math.max(revision, bumpMin)) {
     throw new OutdatedDataError(
-      `Cannot use the restored data: fencing tokens would fall to ${revision} from ${backup.revision}, the revision of this member's ` +
-        `backup ${backup.file}; run "quoratectl recover --backup FILE", or restore with a --bump-revision that passes it. To let them fall, move the backups away`,
+      `Cannot use the restored data: fencing tokens would fall to ${revision}, which this member had reached before its backup ${backup.file}; ` +
+        `run "quoratectl recover --backup FILE", or restore all members again with the same --bump-revision, such as ${backup.revision + bumpMin}. ` +
+        "To let them fall, move the backups away",
     );
   }
   // A recovery or restore after the backup chose these data on purpose. A new member has no data
