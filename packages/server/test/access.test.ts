@@ -224,7 +224,50 @@ test("a change of one user fails no write of another and keeps their order; a ne
     assert.deepEqual(status, wireErrors["auth-revision-old"]);
 });
 
-test("a signed token from before a restart and a change of users is invalid, as a simple one is", async () => {
+test("a member's signed token outlasts restarts and other users' changes, and ends with its password", async () => {
+  const setting = await startWithUsers();
+  const { cluster, member } = setting;
+  const key = { method: "HS256", privateKey: keyOf("HS256"), publicKey: undefined };
+  const jwt = new JwtTokens({ ...key, ttlMillis: 60_000 });
+  const access = { jwt, tokenTtlMillis: 1_000, bcryptCost: 4, hasCertificateUsers: false };
+  const restart = () => new ServiceSetting(cluster, member, { access });
+  const signIn = (): string => {
+    const { users, revision } = member.state.auth;
+    const identity = { user: "bob", authRevision: revision };
+    return restart().context.access.createToken(identity, users.get("bob") ?? assert.fail()).token;
+  };
+  const statusAfterRestart = async (token: string) => {
+    const call = restart().call(kv.put, kv.put.encodeRequest({ key: Buffer.from("a") }), { token });
+    await cluster.advance(200);
+    return call.status;
+  };
+  const bob = { name: "bob", password: "" };
+  const create = (hashedPassword: string): readonly AuthChange[] => [
+    { method: "userAdd", request: { ...bob, hashedPassword, options: undefined } },
+    { method: "userGrantRole", request: { user: "bob", role: "root" } },
+  ];
+  await change(setting, ...create("first"));
+  const first = signIn();
+  await change(
+    setting,
+    { method: "userAdd", request: { name: "eve", ...noPassword } },
+    { method: "userDelete", request: { name: "ann" } },
+  );
+  assert.equal(await statusAfterRestart(first), "ok");
+
+  const request = { ...bob, hashedPassword: "second" };
+  await change(setting, { method: "userChangePassword", request });
+  assert.deepEqual(await statusAfterRestart(first), wireErrors["invalid-auth-token"]);
+  const second = signIn();
+  assert.equal(await statusAfterRestart(second), "ok");
+
+  await change(setting, { method: "userDelete", request: bob });
+  assert.deepEqual(await statusAfterRestart(second), wireErrors["invalid-auth-token"]);
+  await change(setting, ...create("third"));
+  assert.deepEqual(await statusAfterRestart(second), wireErrors["invalid-auth-token"]);
+});
+
+test("another program's signed token from before a restart and a change of users is invalid", async () => {
   const { cluster, member } = await startWithUsers();
   const key = { method: "HS256", privateKey: keyOf("HS256"), publicKey: undefined };
   const jwt = new JwtTokens({ ...key, ttlMillis: 60_000 });

@@ -7,7 +7,7 @@
  *            └─ write ──► proposeAs ──► log ──► permission when it is applied
  * ```
  */
-import type { AuthenticateRequest, TxnRequest } from "@quorate/api";
+import type { AuthenticateRequest, TxnRequest, User } from "@quorate/api";
 import { releasedWords } from "@quorate/api/internal";
 import { type RpcCall, StatusCode } from "@quorate/grpc";
 import type { Member } from "@quorate/member";
@@ -25,7 +25,7 @@ import {
 import type { JwtTokens } from "./jwt.ts";
 import { Passwords } from "./passwords.ts";
 import { ServiceError } from "../status.ts";
-import { hashOfToken, SimpleTokens, type Identity } from "./tokens.ts";
+import { hashOfToken, passwordMarkOf, SimpleTokens, type Identity } from "./tokens.ts";
 import { anyAuthRevision, type UserLine } from "./user-proposal.ts";
 
 /** If more than this many users have invalidated tokens, all users must sign in again. */
@@ -174,30 +174,46 @@ export class Access implements AuthListener {
     // Hot: few tokens come with a scheme.
     const token = given?.[6] === " " ? given.replace(/^Bearer /i, "") : given;
     if (token) {
-      const user = this.#options.jwt === undefined ? this.#tokens.userOf(token) : undefined;
-      const identity =
-        user === undefined
-          ? this.#options.jwt?.identify(token, this.#clock.wallMillis(), this.#cluster)
-          : { user, authRevision: revision };
-      if (identity === undefined) throw new ServiceError("invalid-auth-token");
-      const current = this.renew(identity);
-      if (current !== undefined) return current;
-      // A token that this member only cannot vouch for, as after a restart, is refused like a
-      // simple one. Some clients sign in again after no other error.
-      const isUnknown = identity.authRevision < this.#allValidFrom;
-      throw new ServiceError(isUnknown ? "invalid-auth-token" : "auth-revision-old");
+      const { jwt } = this.#options;
+      if (jwt !== undefined) return this.#identifySigned(jwt, token);
+      const user = this.#tokens.userOf(token);
+      if (user === undefined) throw new ServiceError("invalid-auth-token");
+      return { user, authRevision: revision };
     }
     const name = this.#options.hasCertificateUsers ? call.peerCommonName : undefined;
     if (!name) throw new ServiceError("user-empty");
     return { user: name, authRevision: anyAuthRevision };
   }
 
+  #identifySigned(jwt: JwtTokens, token: string): Identity {
+    const identity = jwt.identify(token, this.#clock.wallMillis(), this.#cluster);
+    if (identity === undefined) throw new ServiceError("invalid-auth-token");
+    const { user, passwordMark } = identity;
+    if (passwordMark !== undefined) {
+      const { users, revision } = this.#member.state.auth;
+      const stored = users.get(user);
+      if (stored !== undefined && passwordMarkOf(stored) === passwordMark)
+        return { user, authRevision: revision };
+      throw new ServiceError("invalid-auth-token");
+    }
+    const current = this.renew(identity);
+    if (current !== undefined) return current;
+    // A token that this member only cannot vouch for, as after a restart, is refused like a
+    // simple one. Some clients sign in again after no other error.
+    const isUnknown = identity.authRevision < this.#allValidFrom;
+    throw new ServiceError(isUnknown ? "invalid-auth-token" : "auth-revision-old");
+  }
+
   /**
    * A token for a user who has given the right password.
    *
+   * @param stored - The user whose password was compared, which may have changed since.
    * @returns Also what the other members must know of it; undefined if nothing.
    */
-  createToken(identity: Identity): {
+  createToken(
+    identity: Identity,
+    stored: User,
+  ): {
     readonly token: string;
     readonly announcement: AuthenticateRequest | undefined;
   } {
@@ -206,7 +222,8 @@ export class Access implements AuthListener {
       const token = `${this.#tokens.create()}~${Buffer.from(identity.user).toString("base64url")}`;
       return { token, announcement: { name: identity.user, password: hashOfToken(token) } };
     }
-    const token = this.#options.jwt.issue(identity, this.#clock.wallMillis(), this.#cluster);
+    const marked = { ...identity, passwordMark: passwordMarkOf(stored) };
+    const token = this.#options.jwt.issue(marked, this.#clock.wallMillis(), this.#cluster);
     if (token === undefined) throw new ServiceError("token-key-verify-only");
     return { token, announcement: undefined };
   }

@@ -150,10 +150,10 @@ async function signIn(
   const user = users.get(request.name);
   if (user?.options?.noPassword === true) throw new ServiceError("no-password-user");
   const hash = Buffer.from(user?.password ?? []).toString("utf8");
-  if (!(await access.passwords.isRight(request.password, hash)))
+  if (!(await access.passwords.isRight(request.password, hash)) || user === undefined)
     throw new ServiceError("authentication-failed");
   const identity = { user: request.name, authRevision: revision };
-  const { token, announcement } = access.createToken(identity);
+  const { token, announcement } = access.createToken(identity, user);
   if (announcement === undefined) {
     reply.ok({ header: headerOf(context), token });
     return;

@@ -5,8 +5,8 @@
  * The header of a token names an algorithm; only the one that is configured is accepted. A token
  * must have `exp`, and is not valid before its `nbf` (RFC 7519, section 4.1).
  *
- * A member's tokens also name their cluster. A recovery makes another cluster, whose auth revision
- * may be lower than a token's, so that a new password would not end that token.
+ * A member's tokens also name their cluster, and carry a mark of their user's password. With it,
+ * any member can tell from its stored users alone whether the password has changed since.
  */
 import {
   constants,
@@ -41,8 +41,14 @@ export interface JwtSettings {
   readonly ttlMillis: number;
 }
 
+/** Whose a signed token is. */
+export interface SignedIdentity extends Identity {
+  /** The mark of the user's password. The tokens of other programs and before 0.7.0 have none. */
+  readonly passwordMark?: string;
+}
+
 interface Claims {
-  readonly identity: Identity;
+  readonly identity: SignedIdentity;
   readonly fromMillis: number;
   readonly untilMillis: number;
   /** The cluster's id. The tokens of other programs and of releases before 0.6.0 have none. */
@@ -87,18 +93,25 @@ export class JwtTokens {
   }
 
   /** @returns Undefined if this member has no key to sign with. */
-  issue({ user, authRevision }: Identity, nowMillis: number, cluster?: string): string | undefined {
+  issue(identity: SignedIdentity, nowMillis: number, cluster?: string): string | undefined {
+    const { user, authRevision, passwordMark } = identity;
     const exp = Math.floor((nowMillis + this.#ttlMillis) / 1_000);
     const parts = [
       { alg: this.#method, typ: "JWT" },
-      { username: user, revision: authRevision, exp, quorate_cluster: cluster },
+      {
+        username: user,
+        revision: authRevision,
+        exp,
+        quorate_cluster: cluster,
+        quorate_password: passwordMark,
+      },
     ].map((part) => Buffer.from(JSON.stringify(part)).toString("base64url"));
     const signature = this.#sign(Buffer.from(parts.join(".")));
     return signature && [...parts, signature.toString("base64url")].join(".");
   }
 
   /** Whose token this is; undefined if it is not valid. */
-  identify(token: string, nowMillis: number, cluster?: string): Identity | undefined {
+  identify(token: string, nowMillis: number, cluster?: string): SignedIdentity | undefined {
     const claims = this.#claims.get(token, (unknown) => this.#claimsOf(unknown));
     if (claims === undefined) return undefined;
     if (claims.cluster !== undefined && claims.cluster !== cluster) return undefined;
@@ -120,8 +133,9 @@ export class JwtTokens {
     const { username: user, revision: authRevision, exp, nbf = -Infinity } = fields;
     if (typeof user !== "string" || typeof authRevision !== "number") return undefined;
     if (typeof exp !== "number" || typeof nbf !== "number") return undefined;
+    const passwordMark = fields["quorate_password"];
     return {
-      identity: { user, authRevision },
+      identity: { user, authRevision, ...(typeof passwordMark === "string" && { passwordMark }) },
       fromMillis: nbf * 1_000,
       untilMillis: exp * 1_000,
       cluster: fields["quorate_cluster"],

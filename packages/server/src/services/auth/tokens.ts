@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 
+import type { User } from "@quorate/api";
 import type { Clock, Random } from "@quorate/platform";
 
 /** Who makes a call. */
@@ -14,6 +15,18 @@ export interface Identity {
 /** The name under which members know a token: it cannot be used to sign in. */
 export function hashOfToken(token: string): string {
   return createHash("sha256").update(token).digest("base64");
+}
+
+const passwordMarks = new WeakMap<User, string>();
+
+/**
+ * A text that changes with a user's password, even if the same one is set again. It does not help
+ * to guess the password, because the salt of the stored hash stays secret.
+ */
+export function passwordMarkOf(user: User): string {
+  return passwordMarks.getOrInsertComputed(user, ({ password }) =>
+    createHash("sha256").update(password).digest().toString("base64url", 0, 16),
+  );
 }
 
 /** Beyond this many tokens, a {@link TokenCache} starts anew. */
