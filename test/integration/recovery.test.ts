@@ -264,7 +264,7 @@ test("quoratectl recover changes nothing while a member is cut off from a majori
     ...[`--${prefix}trusted-ca-file=${caFile}`, `--${prefix}client-cert-auth`],
   ];
   const life = (peer: typeof root) => ({
-    flags: [...flagsOf("", sound), ...flagsOf("peer-", peer)],
+    flags: [...flagsOf("", sound), ...flagsOf("peer-", peer), "--peer-cert-allowed-cn=member,bad"],
   });
   const asRoot = (members: readonly MemberProcess[]): string[] => [
     ...[`--cacert=${root.caFile}`, `--cert=${root.certFile}`, `--key=${root.keyFile}`],

@@ -7,14 +7,13 @@ import {
   type RpcMethod,
 } from "@quorate/grpc";
 import type { GrpcJsServer } from "@quorate/grpc/grpc-js";
-import type { GuardOptions } from "@quorate/http";
-import { pageGuardOf } from "@quorate/http/internal";
 import { plainSettings } from "@quorate/platform/internal";
 import { RefusalLog } from "@quorate/platform/tls";
 import type { ServerOptions } from "./config/options.ts";
 import { ConsoleProcess } from "./console-process.ts";
 import { noteHandshakeDelay } from "./handshake-delay.ts";
 import { HeldConnections } from "./held-connections.ts";
+import { apiGuardsOf, consoleGuardOf } from "./host-guard.ts";
 import { createHttpServer } from "./http.ts";
 import { openPorts } from "./listen-address.ts";
 import { LastHour, readingOf } from "./node/last-hour.ts";
@@ -60,7 +59,7 @@ export async function openClientListeners(
   const rpc = await createRpcServer(methods, options, { ...runtime, onDelay });
   const held = new HeldConnections(rpc, runtime.timers);
   const { hasConsole, clientTls: tls, dataDirectory } = options.member;
-  const guard = consoleGuardOf(options);
+  const guard = consoleGuardOf(options.member);
   const pages = new ConsoleProcess({ ...runtime, rpc: held, guard, tls, dataDirectory });
   const { instruments, registry } = runtime.metrics;
   const lastHour = new LastHour(
@@ -70,6 +69,7 @@ export async function openClientListeners(
   );
   const http = createHttpServer(context, runtime.metrics, {
     ...options.member,
+    guards: apiGuardsOf(options.member),
     maxRequestBytes: maxRequestBytesOf(options),
     settings: plainSettings({ ...options.cluster, ...options.member }),
     client: new EmbeddedClient(methods, context.logger),
@@ -123,15 +123,6 @@ export async function openClientListeners(
       await Promise.all(ports.map((port) => port.close()));
     },
   };
-}
-
-/** A member's own names are its `--name` and the hosts of all its URLs. */
-function consoleGuardOf({ member }: ServerOptions): GuardOptions {
-  const { advertiseClientUrls, advertisePeerUrls, listenClientUrls } = member;
-  const { listenClientHttpUrls = [], consoleHosts = member.hostAllowList } = member;
-  const urls = [advertiseClientUrls, advertisePeerUrls, listenClientUrls, listenClientHttpUrls];
-  const settings = { hostAllowList: consoleHosts, corsOrigins: member.corsOrigins };
-  return pageGuardOf(settings, [member.name, ...urls.flat()]);
 }
 
 /** Counts refused connections. Logs TLS problems and reaching the limit, at a bounded rate. */

@@ -14,6 +14,7 @@ import {
 import type { RouteTable } from "@quorate/http";
 import type { Member } from "@quorate/member";
 import type { PlainSettings } from "@quorate/platform/internal";
+import type { ApiGuards } from "./host-guard.ts";
 import { debugVariables } from "./node/debug-variables.ts";
 import type { LastHour } from "./node/last-hour.ts";
 import type { NodeMetrics } from "./node/node-metrics.ts";
@@ -24,9 +25,9 @@ import { protocolVersion } from "./version.ts";
 
 /** Settings of the HTTP server, and the client that its JSON gateway calls. */
 export interface HttpOptions {
-  readonly hostAllowList: readonly string[] | undefined;
-  readonly corsOrigins?: readonly string[];
+  readonly guards: ApiGuards;
   readonly hasJsonGateway?: boolean;
+  readonly hasV2Api?: boolean;
   readonly maxRequestBytes: number;
   readonly client: EmbeddedClient;
   /** Shown in `/debug/vars`, for `quoratectl doctor --bundle`. @default none */
@@ -51,9 +52,9 @@ export function createHttpServer(
   { member, logger, options }: ServiceContext,
   metrics: NodeMetrics,
   {
-    hostAllowList = ["*"],
-    corsOrigins = [],
+    guards,
     hasJsonGateway = false,
+    hasV2Api = true,
     maxRequestBytes,
     client,
     lastHour,
@@ -63,10 +64,10 @@ export function createHttpServer(
   }: HttpOptions,
 ): HttpServer {
   const { registry, instruments } = metrics;
-  const access = { allowedHosts: hostAllowList, corsOrigins };
   const calls = { client, maxRequestBytes, maxTxnOps: options.transactionOperationsMax, logger };
   const jsonGateway = createJsonGateway(calls);
-  const settings = { ...access, healthTimeoutMillis: 5_000 + 2 * options.electionTimeoutMillis };
+  const healthTimeoutMillis = 5_000 + 2 * options.electionTimeoutMillis;
+  const settings = { ...guards.clients, healthTimeoutMillis };
   const monitoring = {
     health: healthOf(member),
     metrics: createMetricsHandler(registry, {
@@ -91,16 +92,18 @@ export function createHttpServer(
     mounts: hasJsonGateway
       ? [
           ...jsonPrefixes.map((prefix) => ({ prefix, handle: jsonGateway })),
-          { prefix: "/v2/", handle: createDirectoryGateway(calls) },
+          ...(hasV2Api ? [{ prefix: "/v2/", handle: createDirectoryGateway(calls) }] : []),
         ]
       : [],
   });
   // The body of a watch may stay open for as long as its client likes.
   const server = createServer({ headersTimeout: 10_000, requestTimeout: 0 }, gateway);
-  const sockets = hasJsonGateway ? new JsonSockets(server, { ...access, ...calls }) : undefined;
+  const sockets = hasJsonGateway
+    ? new JsonSockets(server, { ...guards.clients, ...calls })
+    : undefined;
   const metricsServer = createServer(
     { headersTimeout: 10_000 },
-    createGateway(settings, monitoring),
+    createGateway({ ...guards.metrics, healthTimeoutMillis }, monitoring),
   );
   return { server, metricsServer, sockets };
 }

@@ -114,6 +114,7 @@ export async function startServer(
     storage = await openOwnStorage(options, runtime, events);
     checkNotRemoved(storage, options.member.dataDirectory);
     checkNotCopied(storage, options.member);
+    checkUsersProtect(storage, options.member.access?.usersProblem);
     return await startOn(
       await forceOnce(storage, options.member, runtime),
       options,
@@ -397,6 +398,12 @@ function timingOf({ cluster, member }: ServerOptions): MemberTiming {
 function checkNotRemoved(storage: OpenedStorage, dataDirectory: string): void {
   if (!storage.state.members.isRemoved(storage.memberId)) return;
   throw new RemovedMemberError(dataDirectory, knownClusterOf(storage));
+}
+
+function checkUsersProtect(storage: OpenedStorage, problem: string | undefined): void {
+  if (problem === undefined || !storage.state.auth.isEnabled) return;
+  const error = new Error(`Cannot serve a store with users: ${problem}`);
+  throw Object.assign(error, { code: "shared-authority" });
 }
 
 function allMethodNames(): readonly RpcMethodName[] {

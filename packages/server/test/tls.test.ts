@@ -180,9 +180,10 @@ test("a member sends the name of the peer that it dials, and checks the allowed 
 
 test("a certificate that cannot be used is named before anything starts", async () => {
   const files = [`--cert-file=${file("server.pem")}`, `--key-file=${file("client-key.pem")}`];
-  await assert.rejects(start([`--data-dir=${scratch}/none`, ...files]), /belong together/);
+  const place = [`--data-dir=${scratch}/none`, "--listen-client-urls=https://127.0.0.1:1"];
+  await assert.rejects(start([...place, ...files]), /belong together/);
   const missing = [`--cert-file=${file("server.pem")}`, "--key-file=/none"];
-  await assert.rejects(start([`--data-dir=${scratch}/none`, ...missing]), /Cannot read "\/none"/);
+  await assert.rejects(start([...place, ...missing]), /Cannot read "\/none"/);
 });
 
 test("Go's names of cipher suites are translated", () => {

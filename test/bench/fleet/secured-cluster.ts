@@ -42,6 +42,7 @@ export class SecuredCluster implements AsyncDisposable {
       flags: ["--", "--peer-"].flatMap((side) => [
         ...[`${side}cert-file=${certFile}`, `${side}key-file=${keyFile}`],
         ...[`${side}trusted-ca-file=${this.#caFile}`, `${side}client-cert-auth`],
+        ...(side === "--peer-" ? ["--peer-cert-allowed-cn=member"] : []),
       ]),
     });
     this.#metricsUrls = (await freePorts(3)).map((port) => `http://127.0.0.1:${port}`);

@@ -249,7 +249,7 @@ test("a member serves its console only for its own host names, and etcd's APIs f
     for (const host of refused) {
       const paths = ["/console/", "/console/api/keys", "/version"];
       const statuses = await Promise.all(paths.map((path) => statusOf(endpoint, path, host)));
-      assert.deepEqual(statuses, [421, 421, 200]);
+      assert.deepEqual(statuses, [421, 421, list === undefined ? 421 : 200]);
     }
   }
 });

@@ -25,7 +25,7 @@ export function readAccess(reader: TextReader): AccessOptions {
     );
   return {
     jwt: provider === "jwt" ? readJwt(options, reader) : undefined,
-    tokenTtlMillis: reader.integer("auth-token-ttl", 1) * 1_000,
+    tokenTtlMillis: (reader.integer("auth-token-ttl", 0) || 300) * 1_000,
     bcryptCost,
     hasCertificateUsers,
     requiresUsers,

@@ -59,7 +59,7 @@ const groups: Readonly<Record<string, readonly Flag[]>> = {
       "config-file",
       "path",
       "",
-      "YAML or JSON file; all other flags and variables are then ignored.",
+      "YAML or JSON file; other flags and variables are then ignored, or refused if they protect.",
     ),
     flag("listen-client-urls", "url-list", "http://localhost:2379", "URLs to serve clients on."),
     flag(
@@ -165,6 +165,7 @@ const groups: Readonly<Record<string, readonly Flag[]>> = {
   Security: [
     ...tlsFlags("", "clients"),
     flag("client-crl-file", "path", "", "Certificates of clients that were revoked."),
+    flag("client-cert-allowed-cn", "list", "", "Common names that clients may have."),
     flag("client-cert-allowed-hostname", "list", "", "Hosts that clients may be."),
     ...tlsFlags("peer-", "other members"),
     flag("peer-crl-file", "path", "", "Certificates of members that were revoked."),
@@ -324,8 +325,8 @@ const groups: Readonly<Record<string, readonly Flag[]>> = {
     flag(
       "host-whitelist",
       "list",
-      "*",
-      "Host names accepted over plain HTTP; the console needs them named.",
+      "",
+      "Host names accepted over plain HTTP besides this member's own; * allows all.",
     ),
     flag("cors", "list", "", "Origins whose pages may use HTTP; * allows all."),
     flag("enable-grpc-gateway", "boolean", "true", "Serve RPCs as JSON below /v3/."),
@@ -390,6 +391,15 @@ export const flags: readonly Flag[] = Object.values(groups).flat();
 export const flagsByName: ReadonlyMap<string, Flag> = new Map(
   flags.map((each) => [each.name, each]),
 );
+
+/** The flags that keep callers out or data safe, so that a member must not start without them. */
+export const protectingFlags: ReadonlySet<string> = new Set([
+  ...flags
+    .map(({ name }) => name)
+    .filter((name) => /(cert|key|ca|crl)-file$|cert-auth$|cert-allowed|auto-tls$/.test(name)),
+  ...["require-users", "join-token-file", "tls-min-version", "cipher-suites", "host-whitelist"],
+  ...["enable-grpc-gateway", "enable-console", "audit-log", "backup-dir", "backup-command"],
+]);
 
 /**
  * The flags that could stand in place of the last word. None for a value, so that shells offer

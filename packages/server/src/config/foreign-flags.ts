@@ -59,6 +59,8 @@ export const foreignFlags: ReadonlyMap<string, ForeignFlag> = new Map<string, Fo
     ...["peer-election-timeout", "retry-interval", "snapshot", "v", "vv"],
   ]),
   ...all({ kind: "text", handling: "silent" }, ["backend-bbolt-freelist-type"]),
+  // The v2 API is served unless this says false.
+  ...all({ kind: "boolean", handling: "silent" }, ["enable-v2"]),
   ...all({ kind: "boolean", handling: "warned" }, [
     ...["socket-reuse-port", "socket-reuse-address", "enable-pprof"],
     ...["enable-log-rotation", "unsafe-no-fsync", "memory-mlock"],
@@ -66,7 +68,8 @@ export const foreignFlags: ReadonlyMap<string, ForeignFlag> = new Map<string, Fo
     ...["discovery-insecure-skip-tls-verify"],
     // From etcd 3.4 to 3.6: features that have a gate today, and flags that were removed.
     ...["enable-lease-checkpoint-persist", "txn-mode-write-with-shared-buffer"],
-    ...["stop-grpc-service-on-defrag", "set-member-localaddr", "enable-v2", "debug"],
+    ...["stop-grpc-service-on-defrag", "set-member-localaddr", "debug"],
+    ...["next-cluster-version-compatible"],
   ]),
   ...all({ kind: "integer", handling: "warned" }, [
     ...["proxy-failure-wait", "proxy-refresh-interval"],

@@ -1,8 +1,10 @@
-import { originProblem } from "@quorate/program";
-import { flagsByName } from "./flags.ts";
+import { originProblem, variableOf } from "@quorate/program";
+import { checkDropped } from "./dropped-settings.ts";
+import { flagsByName, protectingFlags } from "./flags.ts";
 import { disobeyedGates } from "./feature-gates.ts";
 import { foreignFlags } from "./foreign-flags.ts";
 import { completeSettings, readOptions, type ServerOptions } from "./options.ts";
+import type { Problems } from "./problems.ts";
 import type { Setting } from "./setting.ts";
 import { readArguments, readEnvironment } from "./sources.ts";
 import { TextReader } from "./text-reader.ts";
@@ -52,7 +54,7 @@ export async function loadOptions(
   }
   const isReadable = source.problems.sentences.length === 0;
   readEnvironment(environment, source);
-  const warnings = source.warnings;
+  const { warnings, misspelt, settings: typed } = source;
   const configFile = source.settings.get("config-file")?.text ?? "";
   // With a file nothing else counts, so settings given twice elsewhere do no harm.
   if (configFile !== "" && isReadable) {
@@ -66,9 +68,13 @@ export async function loadOptions(
   }
   const { problems } = source;
   const settings = completeSettings(source.settings);
+  if (typed !== source.settings) checkDropped(typed, settings, problems);
   const reader = new TextReader(new Map([...source.settings, ...settings]), problems);
+  checkMisspelt(misspelt, reader, problems);
   checkForeignFlags(source.settings, reader, warnings);
   const options = readOptions(settings, reader, problems);
+  const { usersProblem } = options.member.access ?? {};
+  if (usersProblem !== undefined) warnings.push(`this member cannot have users: ${usersProblem}`);
   // Only a warning, because etcd starts with such origins.
   const cors = originProblem(reader.list("cors"));
   if (cors !== undefined) warnings.push(`--cors has an entry that never matches: ${cors}`);
@@ -82,6 +88,21 @@ export async function loadOptions(
     return { kind: "invalid", problems: problems.sentences, exitCode: problems.exitCode };
   }
   return { kind: "run", options, settings, warnings };
+}
+
+/** Refuses a variable that is nearly a protecting setting, unless that setting is there too. */
+function checkMisspelt(
+  misspelt: ReadonlyMap<string, string>,
+  reader: TextReader,
+  problems: Problems,
+): void {
+  for (const [variable, name] of misspelt) {
+    if (!protectingFlags.has(name) || reader.isGiven(name)) continue;
+    // These resemble variables of other programs and of etcd 3.3, such as ETCD_PEER_CA_FILE.
+    if (/(cert|key|crl)-file$/.test(name)) continue;
+    const meant = variableOf(name, variable.slice(0, variable.indexOf("_") + 1));
+    problems.add(`Unknown environment variable ${variable}: write ${meant}, or unset it`);
+  }
 }
 
 /**

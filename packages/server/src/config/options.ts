@@ -9,6 +9,7 @@ import {
 import { parseDuration, type LogLevel } from "@quorate/platform";
 import { parseList } from "@quorate/program";
 import type { BackupOptions } from "@quorate/snapshot";
+import { checkSharedAuthority } from "../tls/shared-authority.ts";
 import { readTls, type TlsSettings } from "../tls/tls-settings.ts";
 import type { AccessOptions } from "../services/auth/access.ts";
 import { readAccess } from "./access.ts";
@@ -73,7 +74,7 @@ export interface MemberOptions {
   readonly keepaliveTimeoutMillis: number;
   /** Which HTTP/2 implementation serves gRPC. */
   readonly grpcTransport: "native" | "grpc-js";
-  /** The hosts that are allowed; undefined allows all. */
+  /** Names of the APIs besides the member's own; `*` allows all. Undefined if none are listed. */
   readonly hostAllowList: readonly string[] | undefined;
   /** Names of the console besides the member's own; `*` allows all. @default `hostAllowList` */
   readonly consoleHosts?: readonly string[];
@@ -81,6 +82,8 @@ export interface MemberOptions {
   readonly corsOrigins?: readonly string[];
   /** @default false */
   readonly hasJsonGateway?: boolean;
+  /** Whether the gateway also serves etcd's v2 API. @default true */
+  readonly hasV2Api?: boolean;
   /** Whether the client ports serve the web console. @default false */
   readonly hasConsole?: boolean;
   /** @default no certificates, so no URL with https */
@@ -185,6 +188,12 @@ function readMember(reader: TextReader): MemberOptions {
   const listenPeerUrls = reader.urls("listen-peer-urls", true);
   const listenMetricsUrls = reader.urls("listen-metrics-urls", true);
   const listenClientHttpUrls = reader.urls("listen-client-http-urls", true);
+  const clientTls = readTls(reader, "", {
+    "listen-client-urls": listenClientUrls,
+    "listen-metrics-urls": listenMetricsUrls,
+    "listen-client-http-urls": listenClientHttpUrls,
+  });
+  const peerTls = readTls(reader, "peer-", { "listen-peer-urls": listenPeerUrls });
   return {
     name,
     dataDirectory: reader.text("data-dir"),
@@ -214,18 +223,18 @@ function readMember(reader: TextReader): MemberOptions {
     grpcTransport: reader.choice("grpc-transport", ["native", "grpc-js"]),
     ...readHosts(reader),
     corsOrigins: reader.list("cors"),
-    clientTls: readTls(reader, "", {
-      "listen-client-urls": listenClientUrls,
-      "listen-metrics-urls": listenMetricsUrls,
-      "listen-client-http-urls": listenClientHttpUrls,
-    }),
-    peerTls: readTls(reader, "peer-", { "listen-peer-urls": listenPeerUrls }),
-    access: readAccess(reader),
+    clientTls,
+    peerTls,
+    access: {
+      ...readAccess(reader),
+      usersProblem: checkSharedAuthority(reader, clientTls, peerTls),
+    },
     corruptionCheck: readCorruptionCheck(reader),
     leaseCheckpointMillis: readLeaseCheckpointMillis(reader),
     backups: readBackups(reader),
     tracing: readTracing(reader),
     hasJsonGateway: reader.boolean("enable-grpc-gateway"),
+    hasV2Api: reader.text("enable-v2") === "" || reader.boolean("enable-v2"),
     // Who has switched off access to the keys by HTTP does not get another one.
     hasConsole: reader.boolean("enable-console") && reader.boolean("enable-grpc-gateway"),
     logLevel: readLogLevel(reader),
@@ -247,8 +256,8 @@ function readHosts(reader: TextReader): Pick<MemberOptions, "hostAllowList" | "c
   const hosts = reader.list("host-whitelist");
   const names = hosts.filter((host) => host !== "*");
   return {
-    hostAllowList: hosts.includes("*") ? undefined : hosts,
-    consoleHosts: names.length === 0 && reader.isGiven("host-whitelist") ? hosts : names,
+    hostAllowList: hosts.length === 0 ? undefined : hosts,
+    consoleHosts: names.length === 0 ? hosts : names,
   };
 }
 

@@ -6,3 +6,8 @@ export interface Setting {
   /** `command line`, `environment`, `default` or the path of a configuration file. */
   readonly origin: string;
 }
+
+/** A setting's text for logs and messages. A backup command may hold passwords. */
+export function shownText(name: string, text: string): string {
+  return name === "backup-command" ? "xxxxx" : text;
+}

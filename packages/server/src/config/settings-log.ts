@@ -1,7 +1,7 @@
 import type { LogField } from "@quorate/platform";
 import { parseBoolean, parseList } from "@quorate/program";
 import { flagsByName, type FlagKind } from "./flags.ts";
-import type { Setting } from "./setting.ts";
+import { type Setting, shownText } from "./setting.ts";
 
 /**
  * The settings in force as fields for the log: one line for each origin, defaults last.
@@ -18,7 +18,7 @@ export function settingsByOrigin(
     const kind = flagsByName.get(name)?.kind;
     const isCommand = name === "help" || name === "version";
     if (line === undefined || kind === undefined || text === "" || isCommand) continue;
-    line[name] = toField(text, kind);
+    line[name] = toField(shownText(name, text), kind);
   }
   return [...lines.values()];
 }

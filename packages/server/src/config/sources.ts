@@ -16,6 +16,8 @@ export class SettingsSource {
   readonly problems: Problems = new Problems();
   /** Worth a line in the log, not a reason to stop. */
   readonly warnings: string[] = [];
+  /** Unknown variables that have a value, and the flags whose names are similar. */
+  readonly misspelt: Map<string, string> = new Map();
 
   /**
    * Adds a setting under the current name of its flag.
@@ -63,8 +65,12 @@ export function currentName(name: string): string | undefined {
 
 /** `; did you mean --data-dir?`, or an empty text if no name is similar. */
 export function suggest(name: string, prefix = ""): string {
-  const nearest = nearestName(name, [...flagsByName.keys(), ...foreignFlags.keys()]);
+  const nearest = nearestFlag(name);
   return nearest === undefined ? "" : `; did you mean ${prefix}${nearest}?`;
+}
+
+function nearestFlag(name: string): string | undefined {
+  return nearestName(name, [...flagsByName.keys(), ...foreignFlags.keys()]);
 }
 
 /** Reads `--flag value`, `--flag=value`, `-flag …`; booleans as `--flag` or `--flag=true|false`. */
@@ -117,10 +123,10 @@ export function readEnvironment(
     const name = rest.toLowerCase().replaceAll("_", "-");
     const current = currentName(name);
     if (current === undefined || current === "version" || current === "help") {
-      const nearest = suggest(name).replace(/[a-z][a-z-]*(?=\?)/, (each) =>
-        variableOf(each, prefix),
-      );
-      source.warnings.push(`unrecognized environment variable ${variable}${nearest}`);
+      const meant = nearestFlag(name);
+      const hint = meant === undefined ? "" : `; did you mean ${variableOf(meant, prefix)}?`;
+      source.warnings.push(`unrecognized environment variable ${variable}${hint}`);
+      if (meant !== undefined && text !== "") source.misspelt.set(variable, meant);
     } else if (text !== "" || source.settings.has(current)) {
       source.add(name, { text, label: variable, origin: "environment" });
     }

@@ -4,7 +4,7 @@ import { parseBoolean, parseList, parseSize } from "@quorate/program";
 import { flagsByName, type FlagKind } from "./flags.ts";
 import type { ForeignFlag } from "./foreign-flags.ts";
 import type { Problems } from "./problems.ts";
-import type { Setting } from "./setting.ts";
+import { type Setting, shownText } from "./setting.ts";
 
 /** Parses settings into typed values. Records each problem and continues with a harmless value. */
 export class TextReader {
@@ -114,7 +114,8 @@ export class TextReader {
   }
 
   #sentence(name: string, reason: string): string {
-    return `${this.#labelOf(name)} is "${this.#settings.get(name)?.text ?? ""}": ${reason}`;
+    const text = shownText(name, this.#settings.get(name)?.text ?? "");
+    return `${this.#labelOf(name)} is "${text}": ${reason}`;
   }
 
   #labelOf(name: string): string {

@@ -3,7 +3,7 @@ import { chmod } from "node:fs/promises";
 import { createServer } from "node:http";
 import { basename, join, resolve } from "node:path";
 import { PortServer } from "@quorate/grpc";
-import { anyone, createRouter, type RouteTable } from "@quorate/http";
+import { anyone, createRouter, type GuardOptions, type RouteTable } from "@quorate/http";
 import { openNodeStorage } from "@quorate/member";
 import { type Order, Recovery, recoverySocketName } from "@quorate/member/internal";
 import {
@@ -23,6 +23,7 @@ import {
 } from "@quorate/snapshot/internal";
 import type { JoinOptions } from "../config/join.ts";
 import type { ServerOptions } from "../config/options.ts";
+import { apiGuardsOf } from "../host-guard.ts";
 import { openPorts } from "../listen-address.ts";
 import { createAsk, createResponder } from "../peer/join-frames.ts";
 import { JoinListener } from "../peer/join-listener.ts";
@@ -135,7 +136,7 @@ export class RecoveryHost {
   /** Listens on the client and metrics URLs in place of a member. */
   async listen(): Promise<AsyncDisposable> {
     const { listenClientUrls, listenClientHttpUrls = [], clientTls } = this.#options;
-    const { hostAllowList = ["*"], corsOrigins = [] } = this.#options;
+    const guards = apiGuardsOf(this.#options);
     const { recovery } = this;
     const certificates = clientTls && openCertificates(clientTls, noopLogger);
     const ports: PortServer[] = [];
@@ -146,16 +147,16 @@ export class RecoveryHost {
     const listen = async (
       urls: readonly string[],
       tables: readonly RouteTable[],
+      guard: GuardOptions,
     ): Promise<void> => {
-      const guard = { allowedHosts: hostAllowList, corsOrigins };
       const http = this.#createServer([...tables, standbyRoutes(recovery)], guard);
       // gRPC clients treat a closed connection as a member that is down, and try the next one.
       const rpc = { accept: (socket: { destroy(): void }) => socket.destroy() };
       await openPorts(urls, { certificates }, { http, rpc }, ports);
     };
     try {
-      await listen([...listenClientUrls, ...listenClientHttpUrls], [this.routes]);
-      await listen(this.#options.listenMetricsUrls, []);
+      await listen([...listenClientUrls, ...listenClientHttpUrls], [this.routes], guards.clients);
+      await listen(this.#options.listenMetricsUrls, [], guards.metrics);
     } catch (error) {
       await close();
       throw error;

@@ -2,6 +2,7 @@ import { join } from "node:path";
 import type { TextReader } from "../config/text-reader.ts";
 import type { SelfSigned } from "./self-signed.ts";
 import { toOpenSslCiphers } from "./cipher-suites.ts";
+import { checkProtection, type Side, type UrlsByFlag } from "./unprotected-urls.ts";
 
 /** Certificates and rules for the connections of clients, or for those between members. */
 export interface TlsSettings {
@@ -36,11 +37,7 @@ export interface TlsSettings {
  * @param urls - By the names of their flags: those with `https` need a certificate.
  * @returns Undefined if there is no certificate.
  */
-export function readTls(
-  reader: TextReader,
-  side: "" | "peer-",
-  urls: Readonly<Record<string, readonly string[]>>,
-): TlsSettings | undefined {
+export function readTls(reader: TextReader, side: Side, urls: UrlsByFlag): TlsSettings | undefined {
   const selfSigned = readSelfSigned(reader, side, urls);
   const certFile = selfSigned?.certFile ?? reader.text(`${side}cert-file`);
   const keyFile = selfSigned?.keyFile ?? reader.text(`${side}key-file`);
@@ -55,7 +52,8 @@ export function readTls(
       reader.refuse(name, `https needs --${side}cert-file and --${side}key-file`);
     }
   }
-  const hostsFlag = side === "" ? "client-cert-allowed-hostname" : "peer-cert-allowed-hostname";
+  checkProtection(reader, side, urls);
+  const whose = side || "client-";
   const versions = ["tls1.2", "tls1.3"] as const;
   const minVersion = reader.choice("tls-min-version", versions);
   const maxVersion = reader.choice("tls-max-version", ["", ...versions]) || "tls1.3";
@@ -75,11 +73,11 @@ export function readTls(
     clientCertFile: reader.text(`${side}client-cert-file`) || certFile,
     clientKeyFile: reader.text(`${side}client-key-file`) || keyFile,
     trustedCaFile: trustedCaFile || undefined,
-    crlFile: reader.text(side === "" ? "client-crl-file" : "peer-crl-file") || undefined,
+    crlFile: reader.text(`${whose}crl-file`) || undefined,
     // As in etcd: who names an authority for clients wants their certificates.
     isCertificateRequired: isCertificateRequired || trustedCaFile !== "",
-    allowedCommonNames: side === "" ? [] : reader.list("peer-cert-allowed-cn"),
-    allowedHosts: reader.list(hostsFlag),
+    allowedCommonNames: reader.list(`${whose}cert-allowed-cn`),
+    allowedHosts: reader.list(`${whose}cert-allowed-hostname`),
     ...(side === "peer-" && {
       isAddressChecked: !reader.boolean("peer-skip-client-san-verification"),
     }),
@@ -93,13 +91,9 @@ export function readTls(
  * Reads `--auto-tls`, which applies only if there are URLs with `https` and no certificate is
  * given.
  */
-function readSelfSigned(
-  reader: TextReader,
-  side: "" | "peer-",
-  urls: Readonly<Record<string, readonly string[]>>,
-): SelfSigned | undefined {
+function readSelfSigned(reader: TextReader, side: Side, urls: UrlsByFlag): SelfSigned | undefined {
   const isWanted = reader.boolean(`${side}auto-tls`) && reader.text(`${side}cert-file`) === "";
-  const years = reader.integer("self-signed-cert-validity", 1);
+  const years = reader.integer("self-signed-cert-validity", 0) || 1;
   const secure = Object.values(urls)
     .flat()
     .filter((url) => url.startsWith("https:") && URL.canParse(url));

@@ -44,6 +44,8 @@ export interface AccessOptions {
    * Whether only root's certificate is served while authentication is not enabled. @default false
    */
   readonly requiresUsers?: boolean;
+  /** Why this member's settings would let callers get around users. @default they would not */
+  readonly usersProblem?: string | undefined;
 }
 
 /** The refusal of a call that {@link Access.mustAwaitUsers}. */
@@ -160,6 +162,16 @@ export class Access implements AuthListener {
     return (
       !this.isEnabled && this.#options.requiresUsers === true && call.peerCommonName !== rootName
     );
+  }
+
+  /** @throws ServiceError if users would not protect the keys at this member. */
+  checkCanHaveUsers(): void {
+    const { usersProblem } = this.#options;
+    if (usersProblem === undefined) return;
+    throw new ServiceError("invalid-auth-management", {
+      code: StatusCode.FAILED_PRECONDITION,
+      message: `etcdserver: cannot enable authentication: this member's ${usersProblem}`,
+    });
   }
 
   /** Whether a call carries a token, valid or not. */

@@ -46,7 +46,10 @@ export function authMethods(context: ServiceContext): readonly RpcMethod[] {
       reply.ok({ header: headerOf(context), enabled, authRevision: revision });
     }),
     ...readingMethods(context),
-    changing(context, auth.authEnable, (request) => ({ method: "authEnable", request })),
+    changing(context, auth.authEnable, (request) => {
+      context.access.checkCanHaveUsers();
+      return { method: "authEnable", request };
+    }),
     changing(context, auth.authDisable, (request) => ({ method: "authDisable", request })),
     changing(context, auth.userAdd, async (request) => {
       const { options, name, password } = request;
