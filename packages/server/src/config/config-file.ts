@@ -18,41 +18,68 @@ export function readConfigFile(path: string, bytes?: Uint8Array): SettingsSource
       `Cannot read configuration file "${path}": it has no settings, expected some`,
     );
   }
-  for (const entry of entries ?? []) addEntry(path, entry, source);
+  for (const entry of merged(entries ?? [])) addEntry(path, entry, source);
   return source;
 }
 
-/** The maps for TLS in a file, and the flags that their keys stand for. */
-const transportSections: ReadonlyMap<string, TransportSection> = new Map([
-  [
-    "client-transport-security",
-    { prefix: "", names: new Map([["allowed-hostname", "client-cert-allowed-hostname"]]) },
-  ],
-  [
-    "peer-transport-security",
-    {
-      prefix: "peer-",
-      names: new Map([
-        ["allowed-cn", "peer-cert-allowed-cn"],
-        ["allowed-hostname", "peer-cert-allowed-hostname"],
-      ]),
-    },
-  ],
+/** A map in a file. The flag for one of its keys is in `names`, or has the prefix. */
+interface Section {
+  readonly prefix: string;
+  readonly names?: ReadonlyMap<string, string>;
+}
+
+/** The maps of etcd's file, by their own keys or by what those of the map around them stand for. */
+const sections: ReadonlyMap<string, Section> = new Map([
+  ["client-transport-security", { prefix: "", names: allowedNamesOf("client") }],
+  ["peer-transport-security", { prefix: "peer-", names: allowedNamesOf("peer") }],
+  ["socket-options", { prefix: "socket-" }],
+  ["discovery-config", { prefix: "discovery-" }],
+  ["discovery-client", { prefix: "discovery-" }],
+  ["discovery-secure", { prefix: "discovery-" }],
+  ["discovery-auth", { prefix: "discovery-auth-" }],
 ]);
 
-/** The flag for a key is in `names`, or has the prefix. */
-interface TransportSection {
-  readonly prefix: string;
-  readonly names: ReadonlyMap<string, string>;
+function allowedNamesOf(side: string): ReadonlyMap<string, string> {
+  return new Map(["allowed-cn", "allowed-hostname"].map((key) => [key, `${side}-cert-${key}`]));
+}
+
+/** Keys that have another name as a flag. */
+const renamedKeys: ReadonlyMap<string, string> = new Map([
+  ["experimental-snapshot-catch-up-entries", "snapshot-catchup-entries"],
+  ["log-output", "log-outputs"],
+  ["discovery-auth-username", "discovery-user"],
+  ["discovery-auth-password", "discovery-password"],
+]);
+
+/** Keys that have no flag, and do nothing in etcd, or only together with a flag that is refused. */
+const idleKeys: ReadonlySet<string> = new Set([
+  ...["grpc-additional-server-options", "skip-client-san-verification", "discovery-server-name"],
+  ...["discovery-max-request-bytes", "discovery-max-recv-bytes", "discovery-auth-token"],
+]);
+
+/** The entries of a map, with those of its merge keys (`<<: *other`) that it lacks. */
+function merged(entries: readonly FileEntry[]): readonly FileEntry[] {
+  const all = entries.filter(({ key }) => key !== "<<");
+  for (const merge of entries.filter(({ key }) => key === "<<")) {
+    const maps = merge.entries === undefined ? merge.maps : [merge.entries];
+    if (maps === undefined) all.push(merge);
+    for (const entry of maps?.flatMap(merged) ?? [])
+      if (!all.some(({ key }) => key === entry.key)) all.push(entry);
+  }
+  return all;
 }
 
 function addEntry(path: string, entry: FileEntry, source: SettingsSource): void {
-  const { key: name, place } = entry;
-  const section = transportSections.get(name);
-  if (section !== undefined && entry.entries !== undefined) {
-    for (const inner of entry.entries) {
-      const key = section.names.get(inner.key) ?? section.prefix + inner.key;
-      addEntry(path, { ...inner, key }, source);
+  const { key, place } = entry;
+  const name = renamedKeys.get(key) ?? key;
+  if (idleKeys.has(name)) return;
+  const section = sections.get(name);
+  if (section !== undefined) {
+    if (entry.entries === undefined && entry.items?.length !== 0)
+      source.problems.add(`${place}: ${name} has a value of the wrong type, expected a map`);
+    for (const inner of merged(entry.entries ?? [])) {
+      const flag = section.names?.get(inner.key) ?? section.prefix + inner.key;
+      addEntry(path, { ...inner, key: flag }, source);
     }
     return;
   }
