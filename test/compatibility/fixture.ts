@@ -77,6 +77,17 @@
  * checkpoint/          an aggregator in the same state, after it has stopped
  * received.json        what the receiver had accepted from each of the two before it failed
  * ```
+ *
+ * In `d54901d7.tgz`, all but `checkpoint/` is from killed processes:
+ *
+ * ```text
+ * member/, agent/      a key of Consul's, and an instance whose check has secrets in its URL and a header
+ * responses.json       what that agent returned
+ * rules.yaml           rules without `type`, one of them without `interval`
+ * journal/             an aggregator with that file and its own store. Its log has version 4, with
+ *                      the scrapes in d54901d7.test.ts; no receiver has accepted anything
+ * checkpoint/          an aggregator in the same state, after it has stopped
+ * ```
  */
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
