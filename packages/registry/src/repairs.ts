@@ -18,7 +18,6 @@ import { compare, op, type MirrorChange, type MirrorUpdate, type Operation } fro
 import type { Catalog } from "./catalog.ts";
 import { CatalogWriter, type Plan } from "./catalog-writer.ts";
 import type { CheckReports } from "./check-reports.ts";
-import type { NodeDefinition, ServiceDefinition } from "./definitions.ts";
 import type { Row, Writes } from "./rows.ts";
 
 const rowsPerTransaction = 100;
@@ -49,11 +48,6 @@ export class Repairs {
   /** Whether a row is about to be written again. */
   has(key: string): boolean {
     return this.#rows.has(key);
-  }
-
-  /** The definitions that are about to be put back. */
-  lost(): readonly (NodeDefinition | ServiceDefinition)[] {
-    return [...this.#rows.values()].flatMap((json) => (json === undefined ? [] : JSON.parse(json)));
   }
 
   /** @returns Undefined if nothing is to be repaired; else it resolves when all is. */

@@ -1,4 +1,3 @@
-import { codeOf } from "@quorate/platform";
 import type { Catalog } from "./catalog.ts";
 import type { CatalogWriter, LeasedState } from "./catalog-writer.ts";
 import type { CheckReports, CheckResult } from "./check-reports.ts";
@@ -8,14 +7,12 @@ import type {
   NodeDefinition,
   ServiceDefinition,
 } from "./definitions.ts";
-import { CatalogError, isNoSpace, isOutage } from "./errors.ts";
+import { CatalogError } from "./errors.ts";
 import type { OwnedCheck } from "./node-rows.ts";
-import { DesiredState } from "./owned/desired-state.ts";
-import { DesiredView, type Edit } from "./owned/desired-view.ts";
-import { isAway, Reconciler } from "./owned/reconciler.ts";
+import { isAway } from "./owned/reconciler.ts";
 import type { RegistrationOptions, Registrations } from "./registrations.ts";
 import type { Repairs } from "./repairs.ts";
-import { nodeItself, type OwnerId } from "./states.ts";
+import type { OwnerId } from "./states.ts";
 import type { Check, Instance, Node } from "./views.ts";
 
 /**
@@ -23,10 +20,10 @@ import type { Check, Instance, Node } from "./views.ts";
  * several agents can serve one node. The agents rewrite from memory whatever the store loses: see
  * `repairs.ts`.
  *
- * While the store is unavailable or too slow, changes are queued in memory. They are then written
- * in the same way as those of an agent with a data directory.
+ * A change is acknowledged only when the store has it, since memory does not outlast a restart.
  */
 export class StoredRegistrations implements Registrations {
+  readonly unsyncedCount = 0;
   readonly #name: string;
   readonly #definition: Omit<NodeDefinition, "checks">;
   readonly #catalog: Catalog;
@@ -35,8 +32,6 @@ export class StoredRegistrations implements Registrations {
   readonly #repairs: Repairs;
   readonly #listeners: ((checkIds: readonly string[]) => void)[] = [];
   #hasRegistered = false;
-  /** The node with its queued changes; undefined while there are none. */
-  #waiting: { readonly view: DesiredView; readonly reconciler: Reconciler } | undefined;
 
   constructor(
     { name, definition }: { name: string; definition: Omit<NodeDefinition, "checks"> },
@@ -59,117 +54,89 @@ export class StoredRegistrations implements Registrations {
       onRows: (update) => repairs.handleUpdate(update),
       onNode: (node) => {
         if (node.name !== name) return;
-        this.#follow(nodeItself, catalog.keys.node(name));
         this.#handleChange(catalog.keys.node(name), nodeChecks, node.checks);
         nodeChecks = node.checks;
       },
       onInstance: (previous, next) => {
-        const { key = "", node, definition } = previous ?? next ?? {};
-        if (node?.name !== name || definition === undefined) return;
-        this.#follow(definition.id, key);
+        const { key = "", node } = previous ?? next ?? {};
+        if (node?.name !== name) return;
         this.#handleChange(key, previous?.checks ?? [], next?.checks ?? []);
       },
     });
   }
 
-  get unsyncedCount(): number {
-    return this.#waiting?.reconciler.outOfSync.size ?? 0;
-  }
-
   node(): Node | undefined {
-    return this.#waiting?.view.node() ?? this.#catalog.node(this.#name);
+    return this.#catalog.node(this.#name);
   }
 
   instance(id: string): Instance | undefined {
-    if (this.#waiting !== undefined) return this.#waiting.view.instance(id);
     return this.#catalog.instancesOf(this.#name).get(id);
   }
 
   instances(): readonly Instance[] {
-    return this.#waiting?.view.instances() ?? [...this.#catalog.instancesOf(this.#name).values()];
+    return [...this.#catalog.instancesOf(this.#name).values()];
   }
 
   check(checkId: string): OwnedCheck | undefined {
-    if (this.#waiting !== undefined) return this.#waiting.view.check(checkId);
     return this.#catalog.check(this.#name, checkId);
   }
 
-  sync(): Promise<void> {
-    return this.#catalog.sync(5_000);
+  async sync(): Promise<void> {
+    await this.#catalog.sync(5_000);
+    // An instance that a restore has lost must not pass for unknown, since it is about to return.
+    await this.#repairs.write();
   }
 
   onChecks(listener: (checkIds: readonly string[]) => void): void {
     this.#listeners.push(listener);
   }
 
-  register(definition: ServiceDefinition, options: RegistrationOptions): Promise<void> {
-    return this.#change(
-      (view) => view.planRegistration(definition, options),
-      async () => {
-        const statesOf = () => this.#firstStates(definition.checks, options);
-        const { isReplacingChecks = false } = options;
-        await this.#writer.register(this.#name, definition, { statesOf, isReplacingChecks });
-        await this.#restartTtls(definition.checks, options.by);
-      },
-    );
+  async register(definition: ServiceDefinition, options: RegistrationOptions): Promise<void> {
+    const statesOf = () => this.#firstStates(definition.checks, options);
+    const { isReplacingChecks = false } = options;
+    await this.#writer.register(this.#name, definition, { statesOf, isReplacingChecks });
+    await this.#restartTtls(definition.checks, options.by);
   }
 
   deregister(id: string): Promise<void> {
-    return this.#change(
-      (view) => view.planDeregistration(id),
-      () => this.#writer.deregister(this.#name, id),
-    );
+    return this.#writer.deregister(this.#name, id);
   }
 
-  addCheck(id: OwnerId, check: CheckDefinition, options: RegistrationOptions): Promise<void> {
-    return this.#change(
-      (view) => view.planCheck(id, check, options),
-      async () => {
-        await this.#writer.addCheck(
-          this.#name,
-          id,
-          check,
-          await this.#firstStates([check], options),
-        );
-        await this.#restartTtls([check], options.by);
-      },
-    );
+  async addCheck(id: OwnerId, check: CheckDefinition, options: RegistrationOptions): Promise<void> {
+    await this.#writer.addCheck(this.#name, id, check, await this.#firstStates([check], options));
+    await this.#restartTtls([check], options.by);
   }
 
   removeCheck(checkId: string): Promise<void> {
-    return this.#change(
-      (view) => view.planCheckRemoval(checkId),
-      () => this.#writer.removeCheck(this.#name, checkId),
-    );
+    return this.#writer.removeCheck(this.#name, checkId);
   }
 
   setMaintenance(id: OwnerId, maintenance: Maintenance | undefined): Promise<void> {
-    return this.#change(
-      (view) => view.planMaintenance(id, maintenance),
-      () => this.#writer.setMaintenance(this.#name, id, maintenance),
-    );
+    return this.#writer.setMaintenance(this.#name, id, maintenance);
   }
 
+  /** A new status that the store lacks is not acknowledged, but is written as soon as possible. */
   report(checkId: string, result: CheckResult): Promise<void> | undefined {
-    const definition = this.check(checkId)?.check.definition;
-    if (definition === undefined)
+    const check = this.check(checkId)?.check;
+    if (check?.definition === undefined)
       throw new CatalogError("not-found", `Unknown check ID "${checkId}"`);
-    const stored = this.#catalog.check(this.#name, checkId)?.check;
-    if (stored !== undefined && this.#reports.confirm(stored, definition, result)) return undefined;
-    if (stored === undefined || isAway(this.#catalog))
-      return void this.#reports.keep(definition, result);
-    return this.#reports.report(stored, definition, result)?.catch(ignoreDelay);
+    if (this.#reports.confirm(check, check.definition, result)) return undefined;
+    if (!isAway(this.#catalog)) return this.#reports.report(check, check.definition, result);
+    this.#reports.keep(check.definition, result);
+    // Only a heartbeat has somebody who waits for the response.
+    if (check.definition.probe.kind !== "ttl") return undefined;
+    const problem = "No cluster leader: the new status is lost if this agent restarts now";
+    return Promise.reject(new CatalogError("outdated", problem));
   }
 
   confirm(checkId: string, result: CheckResult): boolean {
-    const check = this.#waiting === undefined ? this.check(checkId)?.check : undefined;
+    const check = this.check(checkId)?.check;
     if (check?.definition?.probe.kind !== "ttl") return false;
     return this.#reports.confirm(check, check.definition, result);
   }
 
   async repair(): Promise<void> {
     await this.#repairs.write();
-    if (!isAway(this.#catalog)) await this.#writeWaiting();
     if (this.#hasRegistered && this.node()?.definition.isExternal === false) return;
     const { address, isExternal } = this.node()?.definition ?? {};
     if (this.node()?.isAlive === true && !isExternal && address !== this.#definition.address)
@@ -179,77 +146,6 @@ export class StoredRegistrations implements Registrations {
       );
     await this.#writer.registerNode(this.#name, this.#definition);
     this.#hasRegistered = true;
-  }
-
-  /** Writes a change, or queues it if the store is unavailable or earlier changes are queued. */
-  async #change(plan: (view: DesiredView) => Edit, write: () => Promise<void>): Promise<void> {
-    const mayWait = this.#hasRegistered;
-    let hasFailed = false;
-    if (this.#waiting === undefined && !(mayWait && isAway(this.#catalog)))
-      try {
-        return await write();
-      } catch (error) {
-        if (!mayWait) throw error;
-        ignoreDelay(error);
-        hasFailed = true;
-      }
-    const waiting = this.#waiting ?? this.#beginToWait();
-    const edit = plan(waiting.view);
-    const ids = waiting.view.apply(edit);
-    waiting.reconciler.outOfSync.add(edit.id);
-    if (hasFailed) waiting.reconciler.noteFailure();
-    this.#waiting = waiting;
-    for (const listener of this.#listeners) listener(ids);
-    // The next repair retries, and logs the error.
-    if (!hasFailed && !isAway(this.#catalog)) await this.#writeWaiting().catch(() => undefined);
-  }
-
-  #beginToWait(): { readonly view: DesiredView; readonly reconciler: Reconciler } {
-    const name = this.#name;
-    const catalog = this.#catalog;
-    const desired = new DesiredState(
-      { name, definition: this.#definition },
-      undefined,
-      catalog.keys,
-    );
-    desired.setNode(catalog.node(name)?.definition ?? { checks: [] });
-    for (const { key, definition } of catalog.instancesOf(name).values())
-      if (!this.#repairs.has(key)) desired.setInstance(definition);
-    for (const definition of this.#repairs.lost())
-      if ("service" in definition) desired.setInstance(definition);
-      else desired.setNode(definition);
-    const parts = { catalog, writer: this.#writer, reports: this.#reports, desired };
-    return {
-      view: new DesiredView(name, parts),
-      reconciler: new Reconciler(name, { ...parts, repairs: this.#repairs }),
-    };
-  }
-
-  /**
-   * Rows without a queued change follow the store, which may confirm earlier changes after the
-   * queue has begun.
-   */
-  #follow(id: OwnerId, key: string): void {
-    const { view, reconciler } = this.#waiting ?? {};
-    if (reconciler === undefined || reconciler.outOfSync.has(id) || this.#repairs.has(key)) return;
-    try {
-      view?.apply({ id, row: reconciler.storedRow(id), results: [] });
-    } catch (error) {
-      // A queued change has taken the id of one of its checks.
-      if (!(error instanceof CatalogError)) throw error;
-    }
-  }
-
-  async #writeWaiting(): Promise<void> {
-    const waiting = this.#waiting;
-    await waiting?.reconciler.writeAll();
-    if (waiting !== this.#waiting || waiting?.reconciler.outOfSync.size !== 0) return;
-    // Another agent of the node may have changed any row meanwhile.
-    const checkIds = (): string[] =>
-      [this.node(), ...this.instances()].flatMap((each) => each?.checks.map(({ id }) => id) ?? []);
-    const before = checkIds();
-    this.#waiting = undefined;
-    for (const listener of this.#listeners) listener([...before, ...checkIds()]);
   }
 
   async #firstStates(
@@ -282,14 +178,4 @@ export class StoredRegistrations implements Registrations {
     const ids = [...before, ...after].map(({ id }) => id);
     for (const listener of this.#listeners) listener(ids);
   }
-}
-
-/**
- * @throws The error, unless the store was unavailable, or so slow that a new lease expired before
- *   the write.
- */
-function ignoreDelay(error: unknown): void {
-  const isBehind = error instanceof CatalogError && error.code === "outdated";
-  if (isNoSpace(error)) throw error;
-  if (!isOutage(error) && !isBehind && codeOf(error) !== "lease-not-found") throw error;
 }

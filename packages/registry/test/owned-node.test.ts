@@ -4,12 +4,12 @@ import { CallError, type ChannelFactory, services } from "@quorate/client/sim";
 import { SimFileSystem } from "@quorate/platform/sim";
 import {
   Catalog,
-  CatalogError,
   CatalogWriter,
   hostPortOf,
   LocalNode,
   openNodeDirectory,
   type ServiceDefinition,
+  type Status,
 } from "@quorate/registry";
 import { SimulatedStore } from "../../rule-store/test/simulated-store.ts";
 import { checkOf, serviceOf } from "./definitions.ts";
@@ -391,22 +391,38 @@ testSite("a check that fails or is removed leaves no lease behind", async (site)
     assert.equal((await site.client.lease.timeToLive(lease)).ttlSeconds, -1);
 });
 
-testSite(
-  "an agent that begins to queue changes still learns of those that it has stored",
-  async (site) => {
-    const node = await site.start({ files: undefined });
-    site.lagMillis = 500;
-    const stored = add(node, "x");
-    await site.wait(100);
-    node.writer.register = () => Promise.reject(new CatalogError("outdated", "too slow"));
-    await add(node, "y");
-    await stored;
-    assert.deepEqual(
-      node.own
-        .instances()
-        .map(({ definition }) => definition.id)
-        .sort(),
-      ["x", "y"],
-    );
-  },
-);
+testSite("an agent without a directory acknowledges only what the store has", async (site) => {
+  const node = await site.start({ files: undefined });
+  await Promise.all([add(node, "x"), add(node, "y")]);
+  const beat = async (id: string, status: Status) =>
+    await node.report(id, { status, output: "", by: "" });
+  site.world.store.stop();
+  // The first round begins before the agent has noticed the outage.
+  for (const round of ["early", "late"]) {
+    const changes = [
+      add(node, "z"),
+      node.deregister("x"),
+      node.addCheck("x", checkOf("more"), { by: "test" }),
+      node.removeCheck("x"),
+      node.setMaintenance("x", maintenance),
+      beat("y", "critical"),
+    ];
+    await beat("x", "passing");
+    const outcomes = await Promise.allSettled(changes);
+    assert.deepEqual(new Set(outcomes.map(({ status }) => status)), new Set(["rejected"]), round);
+  }
+  site.world.store.start();
+  await site.wait(10_000);
+  assert.equal(await site.found(), "a/x@a:80");
+});
+
+testSite("a short outage only delays a change at an agent without a directory", async (site) => {
+  const node = await site.start({ files: undefined });
+  site.world.store.stop();
+  await site.wait(1_000);
+  const added = add(node, "x");
+  await site.wait(2_000);
+  site.world.store.start();
+  await added;
+  assert.equal(await site.found(), "a/x@a:80");
+});

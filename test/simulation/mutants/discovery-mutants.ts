@@ -75,22 +75,6 @@ export const discoveryMutants: readonly Mutant[] = [
     replace: "  return false;",
   },
   {
-    name: "repair-undoes-removal",
-    row: "H5",
-    fault: "takes a queued removal for done while a restore has lost the row",
-    file: "packages/registry/src/owned/reconciler.ts",
-    find: " ?? this.#parts.repairs?.write()",
-    replace: "",
-  },
-  {
-    name: "lost-row-unknown",
-    row: "H5",
-    fault: "refuses to remove an instance that it is about to put back",
-    file: "packages/registry/src/stored-registrations.ts",
-    find: "this.#repairs.lost()",
-    replace: "[]",
-  },
-  {
     name: "search-for-every-probe",
     row: "H9",
     fault: "asks a second member at every probe while all are slow",

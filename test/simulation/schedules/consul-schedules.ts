@@ -110,6 +110,7 @@ export const consulSchedules: readonly Schedule[] = [
         [500, "PUT", "catalog/register", { Node: "far", Address: "10.0.0.9" }],
         [503, "GET", "kv/lock?consistent"],
         [503, "GET", `kv/semaphore/?recurse&consistent&index=${index}`],
+        [503, "PUT", "agent/service/register", { Name: "web" }],
       ];
       await Promise.all(
         requests.map(async ([status, method, path, body]) => {
@@ -117,8 +118,6 @@ export const consulSchedules: readonly Schedule[] = [
           stage.expect(isRefusal(reply, status), `K6: ${path} gets ${reply.status} ${reply.text}`);
         }),
       );
-      const { status } = await agent.call("PUT", "agent/service/register", { Name: "web" });
-      stage.expect(status === 200, `H3: a registration gets ${status}`);
     },
   },
   {

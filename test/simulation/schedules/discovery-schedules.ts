@@ -124,7 +124,7 @@ const schedulesOf = (isPartial: boolean): readonly Schedule[] => [
     rows: ["H6"],
     plan: { ...plan, members: 1 },
     script: async (stage) => {
-      const { node } = (await startFleet(stage, isPartial)).first;
+      const { node } = (await startFleet(stage, isPartial)).second;
       const member = await stage.leader();
       const end = stage.holdSyncs(member, 500);
       const registered = node.register(serviceOf("brief"), { by: "service" });
@@ -184,9 +184,9 @@ const schedulesOf = (isPartial: boolean): readonly Schedule[] => [
       const agent = await fleet.addHost("a", false);
       await fleet.expectTruth("H1");
       const leave = () => fleet.deregister(agent, fleet.livingOn(agent).slice(-1));
-      const wipe = async (meanwhile?: () => Promise<void>): Promise<void> => {
+      const wipe = async (downMillis = 0): Promise<void> => {
         world.replaceStore(undefined);
-        await meanwhile?.();
+        await stage.wait(downMillis);
         for (const machine of world.machines) machine.start();
         const { catalog } = agent.node;
         await stage.until(
@@ -197,12 +197,11 @@ const schedulesOf = (isPartial: boolean): readonly Schedule[] => [
       const leaveLater = () => stage.wait(5_000).then(leave);
       await wipe();
       const reconnect = fleet.cutOff(agent);
-      await leaveLater();
-      reconnect();
+      await Promise.all([leaveLater(), stage.wait(7_000).then(reconnect)]);
       await stage.wait(ttlMillis);
       await fleet.expectTruth("H5");
       await fleet.addServices(agent);
-      await wipe(leaveLater);
+      await Promise.all([leaveLater(), wipe(7_000)]);
       await leave();
       await stage.wait(ttlMillis);
       await fleet.expectTruth("H5");

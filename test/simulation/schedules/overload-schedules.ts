@@ -214,7 +214,7 @@ export const overloadSchedules: readonly Schedule[] = [
       const reconnects = agents.map((agent) => fleet.cutOff(agent));
       await stage.wait(6_000);
       const leaving = fleet.services.filter(({ kind }) => kind === "none");
-      for (const agent of agents) {
+      for (const agent of agents.filter(({ node }) => node.isOwner)) {
         const { name } = agent.node;
         await fleet.deregister(
           agent,

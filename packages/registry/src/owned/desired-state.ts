@@ -36,20 +36,9 @@ const savedResult = z.object({
 const maxRowBytes = 1024 * 1024;
 const stamp = { createRevision: 0, modRevision: 0 };
 
-type DesiredJournal = Pick<Journal, "damagedLines" | "set" | "flush">;
-
-const noJournal: DesiredJournal = {
-  damagedLines: 0,
-  set: () => undefined,
-  flush: () => Promise.resolve(),
-};
-
-/**
- * The definitions of a node, in memory and in its journal if it has one. Their views have no check
- * states.
- */
+/** The definitions of a node, in memory and in its journal. Their views have no check states. */
 export class DesiredState {
-  readonly journal: DesiredJournal;
+  readonly journal: Journal;
   readonly results: Map<string, SavedResult> = new Map();
   /**
    * Whether the directory has all of this host's registrations. A new or damaged one may lack some.
@@ -64,10 +53,9 @@ export class DesiredState {
 
   constructor(
     own: { readonly name: string; readonly definition: Omit<NodeDefinition, "checks"> },
-    directory: NodeDirectory | undefined,
+    { journal, values }: NodeDirectory,
     keys: CatalogKeys,
   ) {
-    const { journal = noJournal, values = new Map<string, unknown>() } = directory ?? {};
     this.journal = journal;
     this.#keys = keys;
     this.#base = own.definition;

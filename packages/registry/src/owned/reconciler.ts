@@ -11,7 +11,6 @@ import type { CatalogWriter, LeasedState } from "../catalog-writer.ts";
 import type { CheckReports } from "../check-reports.ts";
 import type { CheckDefinition, NodeDefinition, ServiceDefinition } from "../definitions.ts";
 import { isOutage } from "../errors.ts";
-import type { Repairs } from "../repairs.ts";
 import { nodeItself, type OwnerId } from "../states.ts";
 import type { DesiredState } from "./desired-state.ts";
 
@@ -28,8 +27,6 @@ export interface ReconcilerParts {
   readonly writer: CatalogWriter;
   readonly reports: CheckReports;
   readonly desired: DesiredState;
-  /** The repairs of an agent without a data directory. */
-  readonly repairs?: Repairs;
 }
 
 /** Writes the rows of one node that differ from what its agent wants. */
@@ -38,7 +35,11 @@ export class Reconciler {
   readonly #name: string;
   readonly #parts: ReconcilerParts;
   readonly #writing = new Map<OwnerId, Promise<void>>();
-  /** When a write last failed, on the monotonic clock. */
+  /**
+   * When a write last failed, on the monotonic clock. It may have taken effect all the same. So a
+   * row that only seems to be as desired stays out of sync, until the store has confirmed the
+   * catalog again.
+   */
   #failedMillis = -Infinity;
 
   constructor(name: string, parts: ReconcilerParts) {
@@ -66,26 +67,16 @@ export class Reconciler {
    * Resolves when the row is as desired. @throws Errors of the store; the row stays out of sync.
    */
   async write(id: OwnerId): Promise<void> {
-    // A row that a restore has lost would seem removed already, and the repair would bring it back.
-    const earlier = () => this.#writing.get(id) ?? this.#parts.repairs?.write();
-    for (let other = earlier(); other !== undefined; other = earlier()) await other;
+    while (this.#writing.has(id)) await this.#writing.get(id);
     if (!this.isEqual(id)) {
       const writing = this.#writeRow(id).finally(() => this.#writing.delete(id));
       this.#writing.set(id, writing);
       await writing.catch((error: unknown) => {
-        this.noteFailure();
+        this.#failedMillis = this.#now();
         throw error;
       });
     } else if (this.#parts.catalog.ageMillis > this.#now() - this.#failedMillis) return;
     if (this.isEqual(id)) this.outOfSync.delete(id);
-  }
-
-  /**
-   * A write that has failed may have taken effect all the same. So a row that only seems to be as
-   * desired stays out of sync, until the store has confirmed the catalog again.
-   */
-  noteFailure(): void {
-    this.#failedMillis = this.#now();
   }
 
   /**

@@ -141,7 +141,7 @@ function checkDataDirectories({ agents, catalog }: Facts): readonly Finding[] {
       code: "agent-without-data-dir",
       severity: "notice",
       summary:
-        "Agents keep their registrations only in the store. They forget them if they restart while it is away, and cannot tell a clone of their host.",
+        "Agents keep their registrations only in the store. They accept no changes while it is away, and cannot tell a clone of their host.",
       steps: [step("Unless they run in pods, start them with --data-dir.")],
     },
   );
