@@ -5,15 +5,13 @@ import type { Check, CheckDefinition, LocalNode, Status } from "@quorate/registr
 import { hasResult, maxCheckMillis } from "@quorate/registry/internal";
 import { type ProbeResult, Thresholds } from "@quorate/registry/probes";
 import { ProbeDeadline } from "./probe-deadline.ts";
-import { probeOf, type Prober } from "./prober.ts";
-
-type RunProbe = NonNullable<ReturnType<typeof probeOf>>;
+import { probeOf, type Prober, type RunProbe } from "./prober.ts";
 
 /** What a {@link CheckScheduler} works with. */
 export interface SchedulerParts {
   readonly prober: Pick<Prober, "trusted" | "probe">;
   /** Gets the result of each probe, as for a counter. */
-  readonly onProbe: (kind: RunProbe["kind"], result: ProbeResult) => void;
+  readonly onProbe: (kind: Exclude<RunProbe["kind"], "concealed">, result: ProbeResult) => void;
 }
 
 /** What is known of one check from its probes. */
@@ -90,7 +88,7 @@ export class CheckScheduler {
       try {
         const result = await this.#probe(run, definition.timeoutMillis);
         if (run.signal.aborted) return;
-        this.#parts.onProbe(run.probe.kind, result);
+        this.#parts.onProbe(run.probe.kind === "concealed" ? "http" : run.probe.kind, result);
         this.#local.setUntested(run.id, result.isOwnTrouble === true);
         if (result.isOwnTrouble === true) {
           intervalMillis = Math.min(intervalMillis, retryMillis);

@@ -3,6 +3,7 @@ import { HttpError } from "@quorate/http";
 import { messageOf, sleep } from "@quorate/platform";
 import { FailureLog } from "@quorate/platform/internal";
 import type { CheckDefinition, LocalNode, ServiceDefinition } from "@quorate/registry";
+import { concealedOf } from "@quorate/registry/internal";
 import type { Scripts } from "./prober.ts";
 import {
   type Declared,
@@ -153,8 +154,6 @@ export class FileRegistrations {
     const { services, checks } = declared;
     const local = this.#local;
     const { catalog, own, name: by } = local;
-    const isStored = (check: CheckDefinition): boolean =>
-      isSame(own.check(check.id)?.check.definition, check);
     await this.#removeOthers(declared);
     for (const { definition: given, statuses } of services) {
       const definition = {
@@ -168,12 +167,13 @@ export class FileRegistrations {
         checks: [],
         maintenance: undefined,
       }));
-      if (!isSame(stored, wanted) || !definition.checks.every(isStored))
+      const areStored = await Promise.all(definition.checks.map((each) => this.#isStored(each)));
+      if (!isSame(stored, wanted) || areStored.includes(false))
         await local.register(definition, { by, statuses });
     }
     for (const { definition, serviceId, status } of checks) {
       const check = { ...definition, isFromFile: true };
-      if (!isStored(check))
+      if (!(await this.#isStored(check)))
         await local.addCheck(serviceId, check, { by, statuses: new Map([[check.id, status]]) });
     }
     this.#pending = undefined;
@@ -182,6 +182,15 @@ export class FileRegistrations {
       services: services.length,
       checks: checks.length,
     });
+  }
+
+  async #isStored(check: CheckDefinition): Promise<boolean> {
+    const { own, writer, name } = this.#local;
+    const stored = own.check(check.id)?.check.definition;
+    const concealed = stored && concealedOf(stored.probe);
+    if (concealed === undefined) return isSame(stored, check);
+    const probe = await writer.checkKeys.open(name, check.id, concealed.sealed);
+    return isSame({ ...stored, probe }, check);
   }
 
   /**

@@ -7,7 +7,13 @@ import {
   type ProbeResult,
   runProbe,
 } from "@quorate/registry/probes";
-import { catalogParts, nodeItself, runScript } from "@quorate/registry/internal";
+import {
+  catalogParts,
+  type ConcealedProbe,
+  concealedOf,
+  nodeItself,
+  runScript,
+} from "@quorate/registry/internal";
 
 /** A script check as a service file declares it. Its command is never stored. */
 export interface Script {
@@ -32,9 +38,13 @@ export interface ProberOptions {
 
 const runningScriptsMax = 64;
 
-/** What the agent does for a check; undefined if its results come from elsewhere. */
-export function probeOf({ probe }: CheckDefinition): ActiveProbe | AgentProbe | undefined {
-  return probe.kind === "ttl" ? undefined : probe.kind === "external" ? probe.runs : probe;
+/** What the agent does for a check. */
+export type RunProbe = ActiveProbe | AgentProbe | ConcealedProbe;
+
+/** The probe of a check; undefined if its results come from elsewhere. */
+export function probeOf({ probe }: CheckDefinition): RunProbe | undefined {
+  if (probe.kind === "external") return probe.runs ?? concealedOf(probe);
+  return probe.kind === "ttl" ? undefined : probe;
 }
 
 /** Makes one probe of any kind of check. */
@@ -62,12 +72,9 @@ export class Prober {
   }
 
   /** Runs one probe of a check. It never rejects. */
-  async probe(
-    checkId: string,
-    probe: ActiveProbe | AgentProbe,
-    deadline: AbortSignal,
-  ): Promise<ProbeResult> {
+  async probe(checkId: string, probe: RunProbe, deadline: AbortSignal): Promise<ProbeResult> {
     if (probe.kind === "script") return this.#runScript(checkId, deadline);
+    if (probe.kind === "concealed") return this.#runConcealed(checkId, probe, deadline);
     if (probe.kind === "alias")
       try {
         const { catalog, name } = this.#local;
@@ -77,6 +84,22 @@ export class Prober {
         return { status: "critical", output: messageOf(error), isOwnTrouble: true };
       }
     return runProbe(probe, this.#targets, deadline);
+  }
+
+  async #runConcealed(
+    checkId: string,
+    { url, sealed }: ConcealedProbe,
+    deadline: AbortSignal,
+  ): Promise<ProbeResult> {
+    const { writer, name } = this.#local;
+    try {
+      const probe = await writer.checkKeys.open(name, checkId, sealed);
+      if (probe !== undefined) return await runProbe(probe, this.#targets, deadline);
+    } catch (error) {
+      return { status: "critical", output: messageOf(error), isOwnTrouble: true };
+    }
+    const output = `HTTP ${url}: this agent lacks the secrets of the check; register it again`;
+    return { status: "critical", output };
   }
 
   async #runScript(checkId: string, deadline: AbortSignal): Promise<ProbeResult> {

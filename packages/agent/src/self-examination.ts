@@ -77,7 +77,7 @@ export class SelfExamination {
     if (!isAmiss) this.#wellMillis = this.#now();
     // An agent starts without touching the sessions, so only a test shows that it has permission
     // for them.
-    const isInDoubt = isAmiss || this.#denied?.length !== 0;
+    const isInDoubt = isAmiss || this.#denied?.length !== 0 || local.writer.checkKeys.wasDenied;
     if (isInDoubt && this.#now() - this.#testedMillis >= permissionsMillis) {
       this.#denied = await this.#findDenied(signal);
       this.#testedMillis = this.#now();
@@ -128,11 +128,14 @@ export class SelfExamination {
    * The store checks the permissions for both branches of a transaction, so these change nothing.
    */
   async #findDenied(signal: AbortSignal): Promise<readonly string[]> {
-    const { client } = this.#parts.local.catalog;
+    const { catalog, writer } = this.#parts.local;
+    const { client } = catalog;
     const denied: string[] = [];
-    for (const part of ["acl/", ...writtenParts]) {
+    // Only checks with secrets need their keys, and not in a data directory.
+    const needed = writer.checkKeys.wasDenied ? ["check-keys/"] : [];
+    for (const part of ["acl/", ...writtenParts, ...needed]) {
       const prefix = this.#parts.prefix + part;
-      const isWritten = writtenParts.includes(part);
+      const isWritten = part !== "acl/";
       try {
         await client
           .txn()

@@ -58,20 +58,26 @@ test("an HTTP check passes for 2xx, warns for 429, and follows redirects", async
   );
 });
 
-test("an HTTP check sends what it was given, and shows no password and no endless body", async (context) => {
-  const host = await serve(context, ({ method, headers }, response) => {
-    response.write(
-      `${method} ${headers.host} ${headers.authorization} ${headers["content-length"]} ${"x".repeat(9_000)}`,
-    );
+test("an HTTP check sends what it was given, and its output repeats no secret", async (context) => {
+  let request = "";
+  const host = await serve(context, ({ method, url, headers }, response) => {
+    request = `${method} ${url} ${headers.host} ${headers.authorization} ${headers["content-length"]}`;
+    response.writeHead(401, request).end(request);
   });
   const { output } = await probe({
-    HTTP: `http://u:secret@${host}/`,
+    HTTP: `http://u:secret@${host}/?key=secret`,
     Method: "post",
     Header: { Host: ["web"] },
     Body: "{}",
   });
-  assert.match(output, /200 OK Output: POST web Basic dTpzZWNyZXQ= 2 x{4000,4096}$/);
-  assert.doesNotMatch(output, /secret/);
+  assert.equal(request, "POST /?key=secret web Basic dTpzZWNyZXQ= 2");
+  assert.equal(output, `HTTP POST http://${host}/?key=xxxxx: 401 Unauthorized`);
+});
+
+test("an HTTP check shows no endless body", async (context) => {
+  const host = await serve(context, (_, response) => void response.write("x".repeat(9_000)));
+  const { output } = await probe({ HTTP: `http://${host}/`, Header: { Host: ["web"] } });
+  assert.match(output, /200 OK Output: x{4000,4096}$/);
 });
 
 test("an HTTP check reads what Go's client reads, and only the status counts", async (context) => {
@@ -105,11 +111,15 @@ test("an HTTP check reads what Go's client reads, and only the status counts", a
 });
 
 test("an HTTP check sends a body with GET, and headers in UTF-8", async (context) => {
-  const host = await serve(context, ({ headers }, response) =>
-    response.end(`${headers["content-length"]} ${String(headers["x-name"])}`, "latin1"),
-  );
+  let request = "";
+  const host = await serve(context, ({ headers }, response) => {
+    const text = `${headers["content-length"]} ${String(headers["x-name"])}`;
+    request = Buffer.from(text, "latin1").toString();
+    response.end();
+  });
   const check = { HTTP: `http://${host}/`, Body: "ping", Header: { "X-Name": ["東"] } };
-  assert.match((await probe(check)).output, /Output: 4 東$/);
+  await probe(check);
+  assert.equal(request, "4 東");
   const split = await probe({ ...check, Header: { A: ["b\r\nC: d"] } });
   assert.match(split.output, /the header "A" is not valid/);
 });

@@ -9,7 +9,7 @@ import type {
   ServiceDefinition,
   Status,
 } from "@quorate/registry";
-import { maxCheckMillis } from "@quorate/registry/internal";
+import { maxCheckMillis, publicDetailsOf } from "@quorate/registry/internal";
 import { z } from "zod";
 import { duration, fields, flag, parseWith, text } from "./consul-json.ts";
 
@@ -209,9 +209,9 @@ export function parseCheck(
   };
 }
 
-/** `Definition` is kept for programs that run such checks, such as consul-esm. */
+/** `Definition` is kept, but without its secrets: all who find the service can read it. */
 function toExternalProbe(value: unknown): Probe {
-  const given = Object.entries(parseWith(externalDetails, value).definition);
+  const given = Object.entries(publicDetailsOf(parseWith(externalDetails, value).definition));
   const set = given.filter(([, each]) => each && each !== "0s");
   return { kind: "external", ...(set.length > 0 && { details: Object.fromEntries(set) }) };
 }

@@ -9,6 +9,7 @@ import {
   type Node,
   type ServiceDefinition,
 } from "@quorate/registry";
+import { concealedOf } from "@quorate/registry/internal";
 
 /** A value of a response. */
 export type Shape = Readonly<Record<string, unknown>>;
@@ -72,7 +73,8 @@ export class Shapes {
 
   /** @param instance - Undefined for a check of the node. */
   check(check: Check, node: Node, instance?: Instance): Shape {
-    const { probe } = check.definition ?? {};
+    const { probe: stored } = check.definition ?? {};
+    const probe = stored && concealedOf(stored) ? ({ kind: "http" } as const) : stored;
     const run = probe?.kind === "external" ? probe.runs : undefined;
     const kind = (run ?? probe)?.kind ?? (check.id === agentCheckId ? "" : "maintenance");
     return {

@@ -19,6 +19,7 @@ import type {
 import { CatalogError, isNoSpace } from "./errors.ts";
 import { RegistrationGroups, type Registration } from "./registration-groups.ts";
 import { findProblem, type Writes } from "./rows.ts";
+import { CheckKeys, isExposed } from "./secrets/check-keys.ts";
 import { nodeItself, type OwnerId, ownerIdOf } from "./states.ts";
 
 /** A check's state, with the lease that its row is attached to; 0n for none. */
@@ -81,6 +82,8 @@ const parallelRemovals = 32;
 
 /** Writes the catalog's rows. All methods throw {@link CatalogError} and errors of the store. */
 export class CatalogWriter {
+  /** Encrypts the secrets of the checks that are registered. @internal */
+  readonly checkKeys: CheckKeys;
   readonly #catalog: Catalog;
   readonly #prepare: (() => Promise<void> | undefined) | undefined;
   readonly #isRequesting: boolean;
@@ -95,6 +98,7 @@ export class CatalogWriter {
     this.#isRequesting = isRequesting;
     this.#prepare = prepare;
     this.#catalog = catalog;
+    this.checkKeys = new CheckKeys(catalog.client, catalog.keys);
     this.#registrations = new RegistrationGroups(
       catalog.client.runtime.timers,
       async (node, group) => {
@@ -113,7 +117,10 @@ export class CatalogWriter {
     given: ServiceDefinition,
     options: RegisterOptions = {},
   ): Promise<void> {
-    await this.#registrations.add({ node, given, options });
+    const checks = given.checks.some(isExposed)
+      ? await this.checkKeys.seal(node, given.checks)
+      : given.checks;
+    await this.#registrations.add({ node, given: { ...given, checks }, options });
   }
 
   /** Removes an instance and its checks. */
@@ -210,11 +217,23 @@ export class CatalogWriter {
     check: CheckDefinition,
     states?: RegisterOptions["states"],
   ): Promise<void> {
+    const sealed = await this.checkKeys.seal(node, [check]);
     await this.#edit(
       node,
       () => id,
-      ({ checks }) => ({ checks: mergeChecks(checks, [check]) }),
+      ({ checks }) => ({ checks: mergeChecks(checks, sealed) }),
       states,
+    );
+  }
+
+  /** Takes the secrets out of a stored row, unless its checks change meanwhile. @internal */
+  async sealRow(node: string, id: OwnerId): Promise<void> {
+    const { checks: exposed } = this.#find(node, id).definition;
+    const sealed = await this.checkKeys.seal(node, exposed);
+    await this.#edit(
+      node,
+      () => id,
+      ({ checks }) => (isDeepStrictEqual(checks, exposed) ? { checks: sealed } : {}),
     );
   }
 

@@ -24,6 +24,7 @@ import {
 } from "./definitions.ts";
 import { CatalogError, isNoSpace } from "./errors.ts";
 import type { LeaseRenewer } from "./lease-renewer.ts";
+import { concealedOf } from "./secrets/concealed-probe.ts";
 import { hasResult, noLease } from "./states.ts";
 import type { Check } from "./views.ts";
 
@@ -162,9 +163,11 @@ export class CheckReports {
     if (report?.writing !== undefined || !this.#isStored(check, definition, given)) return false;
     const { status, output } = this.#remember(report, definition, given).result;
     this.#renewOwnLease(check, definition);
-    if (status !== "passing" && output !== check.output) {
+    const isExposed = definition.probe.kind !== "ttl" && quotesResponse(check);
+    if ((status !== "passing" || isExposed) && output !== check.output) {
       const waiting = this.#newOutputs;
       if (waiting.ids.size === 0) waiting.dueMillis = this.#now() + outputDelayMillis;
+      if (isExposed) waiting.dueMillis = 0;
       waiting.ids.add(check.id);
     }
     return true;
@@ -467,9 +470,19 @@ export class CheckReports {
  * The TTL in seconds of the lease of a status that is not critical; 0 if the status needs no lease.
  */
 function ttlOf({ probe, intervalMillis }: CheckDefinition): number {
-  if (probe.kind === "external" && probe.runs === undefined) return 0;
+  if (probe.kind === "external" && (probe.runs ?? concealedOf(probe)) === undefined) return 0;
   const seconds = Math.ceil(Math.min(intervalMillis, maxCheckMillis) / 1_000);
   return seconds + (probe.kind === "ttl" ? 0 : graceSeconds);
+}
+
+/**
+ * Whether the stored output of a check with secrets has a response, which may repeat them. It is
+ * from 0.6.0, or from before the check had secrets.
+ */
+function quotesResponse({ definition, output }: Check): boolean {
+  return (
+    !!definition && concealedOf(definition.probe) !== undefined && output.includes(" Output: ")
+  );
 }
 
 function isSameResult(a: CheckResult, b: CheckResult): boolean {

@@ -22,6 +22,7 @@ export {
 export { isProgram } from "./programs.ts";
 export { updateRegistryCopies } from "./registry-copies.ts";
 export { findProblem, unescape } from "./rows.ts";
+export { type ConcealedProbe, concealedOf, publicDetailsOf } from "./secrets/concealed-probe.ts";
 export { zoneOf } from "./views.ts";
 export { runScript } from "./probes/script-probe.ts";
 export { hasResult, nodeItself, ownerIdOf } from "./states.ts";

@@ -18,6 +18,7 @@ import { Reaper } from "./reaper.ts";
 import type { RegistrationOptions, Registrations } from "./registrations.ts";
 import { RegistryCopies } from "./registry-copies.ts";
 import { Repairs } from "./repairs.ts";
+import { ExposedRows } from "./secrets/exposed-rows.ts";
 import { defaultNodeTtlSeconds, noLease } from "./states.ts";
 import { StoredRegistrations } from "./stored-registrations.ts";
 import { withLeasesRevoked } from "./unused-leases.ts";
@@ -79,6 +80,7 @@ export class LocalNode {
   readonly #registrations: Registrations;
   readonly #reaper: Reaper;
   readonly #expiries: Expiries;
+  readonly #exposedRows: ExposedRows;
   #loops: readonly Promise<void>[] = [];
 
   constructor(catalog: Catalog, options: LocalNodeOptions) {
@@ -142,6 +144,7 @@ export class LocalNode {
     const deregister = owned instanceof OwnedRegistrations ? owned.reap.bind(owned) : undefined;
     this.#reaper = new Reaper({ name, removeDeadAfterMillis, deregister }, { ...parts, deputy });
     this.#expiries = new Expiries(name, { catalog, writer, deputy });
+    this.#exposedRows = new ExposedRows(directory ? undefined : name, { catalog, writer, deputy });
   }
 
   /**
@@ -206,6 +209,7 @@ export class LocalNode {
       this.#repeat(() => this.#unlessDisplaced(() => this.#reports.revokeUnused())),
       this.#repeat(() => this.#unlessDisplaced(() => this.#reaper.reap())),
       this.#repeat(() => this.#expiries.record()),
+      this.#repeat(() => this.#unlessDisplaced(() => this.#exposedRows.repair())),
       ...(isInherited === true ? [this.#announceRestart()] : []),
     ];
     this.#renewer.keep(this.#keptLeases());

@@ -22,6 +22,7 @@ import type {
   CheckDefinition,
   CheckState,
   NodeDefinition,
+  Probe,
   ServiceDefinition,
 } from "./definitions.ts";
 import { noNode } from "./states.ts";
@@ -38,9 +39,12 @@ const maxChecks = 50;
 /** Makes the keys below a root. */
 export class CatalogKeys {
   readonly root: string;
+  /** The prefix of the keys that encrypt the secrets of checks: beside the root. @internal */
+  readonly checkKeysRoot: string;
 
   constructor(root: string = defaultCatalogRoot) {
     this.root = root;
+    this.checkKeysRoot = root.replace(/[^/]*\/?$/, "check-keys/");
   }
 
   node(node: string): string {
@@ -212,6 +216,11 @@ export function toNodeRow(value: unknown): NodeDefinition {
   return schemas().node.parse(value);
 }
 
+/** Validates a probe. @throws ZodError */
+export function toProbe(value: unknown): Probe {
+  return schemas().probe.parse(value);
+}
+
 /** Says in a few words why a value could not be read. */
 export function problemOf(error: unknown): string {
   const [issue] = error instanceof z.ZodError ? error.issues : [];
@@ -223,6 +232,7 @@ export function problemOf(error: unknown): string {
 interface Schemas {
   readonly service: z.ZodType<ServiceDefinition>;
   readonly node: z.ZodType<NodeDefinition>;
+  readonly probe: z.ZodType<Probe>;
   readonly state: z.ZodType<CheckState>;
   readonly withProgram: z.ZodType<{ readonly program: CheckState }>;
 }
@@ -242,7 +252,19 @@ function makeSchemas(): Schemas {
   const locality = z.object({ region: text, zone: text }).optional();
   const maintenance = z.object({ reason: text, sinceMillis: count, by: text }).optional();
 
-  const checks = z.array(z.unknown()).max(maxChecks).pipe(z.array(makeCheckSchema()));
+  const probe = makeProbeSchema();
+  const check: z.ZodType<CheckDefinition> = z.object({
+    id: text,
+    name: text,
+    notes: text,
+    probe,
+    intervalMillis: count,
+    timeoutMillis: count,
+    thresholds: z.object({ passing: count, warning: count, critical: count }),
+    deregisterAfterMillis: count,
+    isFromFile: z.boolean().optional(),
+  });
+  const checks = z.array(z.unknown()).max(maxChecks).pipe(z.array(check));
 
   const service = z.compile(
     z.object({
@@ -285,12 +307,11 @@ function makeSchemas(): Schemas {
     }),
   );
 
-  return { service, node, state, withProgram: z.object({ program: state }) };
+  return { service, node, probe, state, withProgram: z.object({ program: state }) };
 }
 
-function makeCheckSchema(): z.ZodType<CheckDefinition> {
+function makeProbeSchema(): z.ZodType<Probe> {
   const text = z.string();
-  const count = z.number().min(0);
   const tls = z.object({ serverName: text, skipVerify: z.boolean() });
   // The probe that an agent runs. A kind from a later release is ignored, so the row stays
   // readable.
@@ -304,33 +325,23 @@ function makeCheckSchema(): z.ZodType<CheckDefinition> {
     .optional()
     .catch(undefined);
 
-  return z.object({
-    id: text,
-    name: text,
-    notes: text,
-    probe: z.discriminatedUnion("kind", [
-      z.object({ kind: z.literal("ttl") }),
-      z.object({
-        kind: z.literal("external"),
-        details: z.record(text, z.unknown()).optional(),
-        runs,
-      }),
-      z.object({
-        kind: z.literal("http"),
-        url: text,
-        method: text,
-        headers: z.record(text, z.array(text)),
-        body: text,
-        followsRedirects: z.boolean(),
-        tls,
-      }),
-      z.object({ kind: z.literal("tcp"), address: text, tls: tls.optional() }),
-      z.object({ kind: z.literal("grpc"), address: text, service: text, tls: tls.optional() }),
-    ]),
-    intervalMillis: count,
-    timeoutMillis: count,
-    thresholds: z.object({ passing: count, warning: count, critical: count }),
-    deregisterAfterMillis: count,
-    isFromFile: z.boolean().optional(),
-  });
+  return z.discriminatedUnion("kind", [
+    z.object({ kind: z.literal("ttl") }),
+    z.object({
+      kind: z.literal("external"),
+      details: z.record(text, z.unknown()).optional(),
+      runs,
+    }),
+    z.object({
+      kind: z.literal("http"),
+      url: text,
+      method: text,
+      headers: z.record(text, z.array(text)),
+      body: text,
+      followsRedirects: z.boolean(),
+      tls,
+    }),
+    z.object({ kind: z.literal("tcp"), address: text, tls: tls.optional() }),
+    z.object({ kind: z.literal("grpc"), address: text, service: text, tls: tls.optional() }),
+  ]);
 }

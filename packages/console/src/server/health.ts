@@ -2,6 +2,7 @@
 import { outputOf } from "@quorate/operations/services";
 import { redactUrls } from "@quorate/platform";
 import { agentCheckId, type Check, type Instance, isInMaintenance } from "@quorate/registry";
+import { concealedOf } from "@quorate/registry/internal";
 import type { CheckView, Health, HealthCounts } from "../api.ts";
 
 const worstFirst: readonly Health[] = ["critical", "warning", "maintenance", "passing"];
@@ -34,6 +35,8 @@ function probeOf({ definition }: Check): string {
   if (definition === undefined) return "";
   const { probe, intervalMillis } = definition;
   const seconds = `${intervalMillis / 1_000} s`;
+  const concealed = concealedOf(probe);
+  if (concealed !== undefined) return `${concealed.url} every ${seconds}`;
   if (probe.kind === "external")
     return probe.runs ? `${probe.runs.kind} every ${seconds}` : "set by another program";
   if (probe.kind === "ttl") return `needs a heartbeat every ${seconds}`;

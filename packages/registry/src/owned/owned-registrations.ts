@@ -20,7 +20,8 @@ import { CatalogError, isNoSpace } from "../errors.ts";
 import type { NodeClaim } from "../node-claim.ts";
 import type { OwnedCheck } from "../node-rows.ts";
 import type { RegistrationOptions, Registrations } from "../registrations.ts";
-import { hasResult, nodeItself, type OwnerId } from "../states.ts";
+import { concealedOf } from "../secrets/concealed-probe.ts";
+import { hasResult, nodeItself, type OwnerId, ownerIdOf } from "../states.ts";
 import type { Check, Instance, Node } from "../views.ts";
 import type { DesiredState } from "./desired-state.ts";
 import { DesiredView, type Edit, type Owner } from "./desired-view.ts";
@@ -47,6 +48,8 @@ export class OwnedRegistrations implements Registrations {
   readonly #changed = new Set<OwnerId>();
   /** The rows that an operator has changed, and whether that change has been adopted. */
   readonly #requests = new Map<OwnerId, "pending" | "adopted">();
+  /** The ids of adopted checks whose secrets are still sealed. */
+  readonly #sealed = new Set<string>();
   /**
    * Whether the first repair has run. Until then another host may hold the node, so nothing is
    * written.
@@ -184,6 +187,7 @@ export class OwnedRegistrations implements Registrations {
     }
     await this.#removeFormerNames();
     await this.#deleteRequests();
+    await this.#openSealedProbes();
   }
 
   #begin(): void {
@@ -287,7 +291,7 @@ export class OwnedRegistrations implements Registrations {
 
   #adopt(id: OwnerId, row: Owner | undefined): void {
     try {
-      this.#set({ id, row, results: [] });
+      this.#set({ id, row: row && this.#withOwnSecrets(row), results: [] });
     } catch (error) {
       if (!(error instanceof CatalogError)) throw error;
       const fields = { id, error: error.message };
@@ -295,8 +299,36 @@ export class OwnedRegistrations implements Registrations {
     }
   }
 
+  /** A row of the catalog, with the probes that this agent has left out of it. */
+  #withOwnSecrets(row: Owner): Owner {
+    const checks = row.checks.map((check) => {
+      if (concealedOf(check.probe)?.sealed !== "") return check;
+      const { probe } = this.#desired.check(check.id)?.check.definition ?? check;
+      return { ...check, probe };
+    });
+    return { ...row, checks };
+  }
+
+  /** Moves the secrets that came with adopted rows from the catalog into the directory. */
+  async #openSealedProbes(): Promise<void> {
+    for (const checkId of this.#sealed) {
+      const { probe: stored } = this.#desired.check(checkId)?.check.definition ?? {};
+      const { sealed = "" } = (stored && concealedOf(stored)) ?? {};
+      const probe = await this.#writer.checkKeys.open(this.#name, checkId, sealed);
+      const { definition } = this.#desired.check(checkId)?.check ?? {};
+      if (!isDeepStrictEqual(definition?.probe, stored)) continue;
+      this.#sealed.delete(checkId);
+      if (definition === undefined || probe === undefined) continue;
+      const id = ownerIdOf(this.#desired.check(checkId)?.instance);
+      const edit = this.#view.planCheck(id, { ...definition, probe }, { by: this.#name });
+      this.#set({ ...edit, results: [] });
+    }
+  }
+
   #set(edit: Edit): void {
     const ids = this.#view.apply(edit);
+    for (const { id, probe } of edit.row?.checks ?? [])
+      if (concealedOf(probe)?.sealed) this.#sealed.add(id);
     this.#reconciler.outOfSync.add(edit.id);
     for (const listener of this.#listeners) listener(ids);
   }

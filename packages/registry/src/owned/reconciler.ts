@@ -11,6 +11,7 @@ import type { CatalogWriter, LeasedState } from "../catalog-writer.ts";
 import type { CheckReports } from "../check-reports.ts";
 import type { CheckDefinition, NodeDefinition, ServiceDefinition } from "../definitions.ts";
 import { isOutage } from "../errors.ts";
+import { withoutSecrets } from "../secrets/concealed-probe.ts";
 import { nodeItself, type OwnerId } from "../states.ts";
 import type { DesiredState } from "./desired-state.ts";
 
@@ -100,9 +101,11 @@ export class Reconciler {
     return this.#parts.catalog.client.runtime.clock.monotonicMillis();
   }
 
+  /** A row as the catalog is to have it. The secrets of its checks never leave the host. */
   #desiredRow(id: OwnerId): NodeDefinition | ServiceDefinition | undefined {
     const { desired } = this.#parts;
-    return id === nodeItself ? desired.nodeDefinition : desired.instances.get(id)?.definition;
+    const row = id === nodeItself ? desired.nodeDefinition : desired.instances.get(id)?.definition;
+    return row && withoutSecrets(row);
   }
 
   async #writeRow(id: OwnerId): Promise<void> {

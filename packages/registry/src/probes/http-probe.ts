@@ -1,16 +1,15 @@
 /** HTTP checks. As in Consul, only the status counts: a body may be cut short, or never end. */
 import { once } from "node:events";
+import { STATUS_CODES } from "node:http";
 import type { Socket } from "node:net";
 import { unescape } from "node:querystring";
 import { codeOf, toFields } from "@quorate/platform";
-import type { Probe } from "../definitions.ts";
+import { hasSecrets, type HttpProbe } from "../secrets/concealed-probe.ts";
 import { hostOf } from "./allowed-targets.ts";
 import { type Attempt, openTcp, openTls } from "./connect.ts";
 import { type ResponseHead, ResponseReader } from "./http-response.ts";
 import { startHttp2 } from "./http2-probes.ts";
 import { maxOutputBytes, type ProbeResult } from "./probe-result.ts";
-
-type HttpProbe = Extract<Probe, { kind: "http" }>;
 
 interface Request {
   readonly url: URL;
@@ -43,6 +42,8 @@ export async function probeHttp(probe: HttpProbe, attempt: Attempt): Promise<Pro
     const { code, reason, location } = head;
     if (!probe.followsRedirects || !location || ![301, 302, 303, 307, 308].includes(code)) {
       const status = code >= 200 && code < 300 ? "passing" : code === 429 ? "warning" : "critical";
+      // A response may repeat the secrets in any encoding, and was meant only for who has them.
+      if (hasSecrets(probe)) return { status, output: `${code} ${STATUS_CODES[code] ?? ""}` };
       attempt.atDeadline = () => ({ status, output: `${code} ${reason} Output: ${text()}` });
       await new Promise<void>((resolve) => {
         const timer = setTimeout(resolve, bodyMillis);

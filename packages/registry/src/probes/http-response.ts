@@ -66,7 +66,9 @@ export class ResponseReader {
     if (this.#status === undefined) {
       const [, code, reason = ""] = /^HTTP\/\d\.\d +(\d{3})(?: (.*))?$/s.exec(line) ?? [];
       if (code === undefined)
-        throw new Error(`the response is not HTTP: ${JSON.stringify(line.slice(0, 80))}`);
+        throw new Error(
+          `the response is not HTTP: ${JSON.stringify(line.split(" ")[0]?.slice(0, 80))}`,
+        );
       this.#status = { code: Number(code), reason: reason.slice(0, 200) };
       this.#fields.clear();
     } else if (line !== "") {

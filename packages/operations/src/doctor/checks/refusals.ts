@@ -9,7 +9,7 @@ import { scrapedMembers } from "./scraped-members.ts";
 
 /** The remedy for a program whose user lacks permissions. */
 export const grantPermissions: Step = step(
-  "An agent's user must read acl/, and write catalog/, registry/, history/ and consul/sessions/, below its --prefix. " +
+  "An agent's user must read acl/, and write catalog/, registry/, history/, check-keys/ and consul/sessions/, below its --prefix. " +
     "That of an aggregator or router must read _kv/, and write its --prefix. On a cluster that init has made:",
   "quoratectl init FILE --users",
 );
