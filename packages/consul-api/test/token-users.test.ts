@@ -189,12 +189,31 @@ test("a revocation overtakes a change that hangs", async () => {
   await hanging;
 });
 
-test("a later change removes a token that has expired, with its user and its other rows", async () => {
+/** Ends the lease that counts a token's lifetime, as its time would. @returns Its TTL. */
+async function endCount({ root }: AclRows, id: string): Promise<number> {
+  const { lease = 0n } = (await store.get(`${root}lifetimes/${id}`)) ?? {};
+  const { grantedTtlSeconds } = await store.lease.timeToLive(lease);
+  await store.lease.revoke(lease);
+  return grantedTtlSeconds;
+}
+
+test("a token that has expired goes with its user and its other rows, once the store has counted its lifetime", async () => {
   const { rows, apply, rightsOf } = open();
-  await apply(token("a", []));
-  await apply(token("b", [], { expiresMillis: Date.now() + 3_600_000 }));
-  await apply(token("a", [], { expiresMillis: 2 }));
-  await assert.rejects(rightsOf("a"), { code: "user-not-found" });
+  const ttlMillis = 3_600_000;
+  const valid = { expiresMillis: Date.now() + ttlMillis };
+  await apply({ ...token("valid", [], valid), ttlMillis });
+  // By this writer's clock, these have expired: one has a TTL, one a date, and one is of 0.6.0.
+  await apply({ ...token("ttl", [], { expiresMillis: 1 + ttlMillis }), ttlMillis });
+  await apply(token("date", [], { expiresMillis: 1 + ttlMillis }));
+  await apply(token("long", [], { expiresMillis: 1 + 100 * ttlMillis }));
+  await apply(policy("p", hostRule));
+  const expired = ["ttl", "date", "long"];
+  for (const id of expired) await rightsOf(id);
+
+  const seconds = await Promise.all(["valid", ...expired].map((id) => endCount(rows, id)));
+  assert.deepEqual(seconds, [3_600, 3_600, 86_400, 360_000]);
+  await apply({ kind: "policies", id: "p" });
+  for (const id of expired) await assert.rejects(rightsOf(id), { code: "user-not-found" }, id);
   const { kvs } = await store.getAll({ prefix: rows.root });
   assert.deepEqual(
     kvs.map((kv) =>
@@ -204,8 +223,17 @@ test("a later change removes a token that has expired, with its user and its oth
         .replace(/\w{16,}/, "*"),
     ),
     // One secret is that of the anonymous token.
-    ["bootstrapped", "expiries/*/b", "secrets/*", "secrets/*", "tokens/b", "version"],
+    ["bootstrapped", "expiries/*/valid", "secrets/*", "secrets/*", "tokens/valid", "version"],
   );
+});
+
+test("a token that is revoked early leaves no lease", async () => {
+  const { rows, apply } = open();
+  await apply({ ...token("a", [], { expiresMillis: Date.now() + 9e6 }), ttlMillis: 9e6 });
+  const { lease = 0n } = (await store.get(`${rows.root}lifetimes/a`)) ?? {};
+  assert.equal((await store.lease.timeToLive(lease)).grantedTtlSeconds, 9_000);
+  await apply({ kind: "tokens", id: "a" });
+  assert.equal((await store.lease.timeToLive(lease)).ttlSeconds, -1);
 });
 
 test("a token of 0.2.0 is found without an index, and the next change gives it a shared role", async () => {

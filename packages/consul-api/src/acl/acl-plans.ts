@@ -63,7 +63,7 @@ export function planNewToken(rows: AclRows, body: TokenBody): Change {
     expiresMillis,
     ...resolveToken(rows, body),
   };
-  return { kind: "tokens", id, secret, record };
+  return { kind: "tokens", id, secret, record, ttlMillis };
 }
 
 /** A change of a token's description and permissions. */

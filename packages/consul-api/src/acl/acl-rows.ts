@@ -4,7 +4,8 @@
  * ```text
  * <root>policies/<id>, roles/<id>, tokens/<accessor id>    JSON, see records.ts
  * <root>secrets/<hash>          the accessor id of the token with that secret
- * <root>expiries/<time>/<id>    empty: that token expires
+ * <root>expiries/<time>/<id>    that token expires; see token-lifetimes.ts
+ * <root>lifetimes/<id>          empty, under a lease: that token may still be valid
  * <root>grants/<hash>           JSON: a set of policies and roles that has a role in the store
  * <root>version                 every change writes it; `indexed`, or empty if a writer of 0.2.0 or a restore did
  * <root>pending/<kind>/<id>     empty: users of the store may not have this change yet

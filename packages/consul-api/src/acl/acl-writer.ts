@@ -31,6 +31,7 @@ import {
   type Token,
 } from "./records.ts";
 import type { Rule } from "./rules.ts";
+import { TokenLifetimes } from "./token-lifetimes.ts";
 import {
   addUser,
   alignRole,
@@ -51,7 +52,13 @@ export type TokenDraft = Omit<Token, "secretHash" | "salt">;
 export type Change = { readonly id: string } & (
   | { readonly kind: "policies"; readonly record?: Policy }
   | { readonly kind: "roles"; readonly record?: Role }
-  | { readonly kind: "tokens"; readonly record?: TokenDraft; readonly secret?: string | undefined }
+  | {
+      readonly kind: "tokens";
+      readonly record?: TokenDraft;
+      readonly secret?: string | undefined;
+      /** The lifetime of a new token, if it was given as a duration; otherwise 0. */
+      readonly ttlMillis?: number;
+    }
 );
 
 /**
@@ -65,8 +72,6 @@ export interface Actor {
 
 const maxWaiting = 1_000;
 const maxAttempts = 20;
-/** Expired tokens that one change removes. */
-const maxPurged = 20;
 /** Rows in one transaction. */
 const maxRows = 100;
 
@@ -74,6 +79,7 @@ const maxRows = 100;
 export class AclWriter {
   readonly #rows: AclRows;
   readonly #kvRoot: string;
+  readonly #lifetimes: TokenLifetimes;
   #last: Promise<unknown> = Promise.resolve();
   #waiting = 0;
 
@@ -81,6 +87,7 @@ export class AclWriter {
   constructor(rows: AclRows, kvRoot: string) {
     this.#rows = rows;
     this.#kvRoot = kvRoot;
+    this.#lifetimes = new TokenLifetimes(rows);
   }
 
   /**
@@ -128,6 +135,7 @@ export class AclWriter {
         return { revision: deletion.revision, succeeded: deletion.deleted > 0 };
       });
     await rows.sync(succeeded ? revision : 1);
+    if (succeeded && token.expiresMillis !== undefined) await this.#lifetimes.end(actor.store, id);
     await this.#settle(actor, [`tokens/${id}`]);
   }
 
@@ -190,11 +198,13 @@ export class AclWriter {
     });
     if (change.kind === "tokens") {
       const { id } = change;
-      const token = await rows.read(() => rows.get("tokens", id));
+      const token = await rows.read(() => rows.stored("tokens", id));
       const secret = id === anonymousId ? anonymousSecret : change.secret;
       try {
         if (token && secret !== undefined && (isNew || !(await this.#hasUser(store, id))))
           await addUser(store, loginOf(rows, token, secret));
+        if (token && isNew && change.ttlMillis)
+          await this.#lifetimes.count(store, token, change.ttlMillis);
       } catch (error) {
         // Nobody could add the user later, without the secret.
         if (isNew) await this.revoke(actor, id).catch(() => undefined);
@@ -203,10 +213,12 @@ export class AclWriter {
     }
     const all = await rows.read(() => new Set([...marks, ...rows.pending]));
     await this.#settle(actor, [...all].slice(0, maxRows));
-    await this.#purge(actor).catch((error: unknown) => {
-      // The change may have revoked the actor's own rights.
-      if (codeOf(error) !== "permission-denied") throw error;
-    });
+    await this.#lifetimes
+      .purge(store, (id) => this.revoke(actor, id))
+      .catch((error: unknown) => {
+        // The change may have revoked the actor's own rights.
+        if (codeOf(error) !== "permission-denied") throw error;
+      });
   }
 
   async #commit(store: Client, plan: () => readonly Operation<unknown>[]): Promise<void> {
@@ -245,12 +257,8 @@ export class AclWriter {
   /** The rows by which a token is found, by their keys. */
   #indexOf({ id, secretHash, expiresMillis }: Token): ReadonlyMap<string, string> {
     const index = new Map([[`${this.#rows.root}secrets/${secretHash}`, id]]);
-    if (expiresMillis !== undefined) index.set(`${this.#expiryKey(expiresMillis)}/${id}`, "");
+    if (expiresMillis !== undefined) index.set(this.#lifetimes.expiryKey(id, expiresMillis), "");
     return index;
-  }
-
-  #expiryKey(millis: number): string {
-    return `${this.#rows.root}expiries/${String(Math.ceil(millis)).padStart(16, "0")}`;
   }
 
   #writesOf(change: Change): readonly Operation<unknown>[] {
@@ -297,22 +305,6 @@ export class AclWriter {
         ? isOfHost(before) && !isOfHost(after)
         : [...rows.pending].some((name) => name.startsWith("policies/")));
     return [`${hasNewRoles ? kind : "grants"}/${id}`];
-  }
-
-  /** Removes tokens that have expired. */
-  async #purge(actor: Actor): Promise<void> {
-    const rows = this.#rows;
-    const end = this.#expiryKey(rows.client.runtime.clock.wallMillis());
-    const { kvs } = await rows.client.range(
-      { begin: this.#expiryKey(0), end },
-      { limit: maxPurged },
-    );
-    for (const row of kvs) {
-      const id = row.keyText().slice(end.length + 1);
-      if ((await rows.read(() => rows.get("tokens", id))) === undefined)
-        await this.revoke(actor, id);
-      await actor.store.delete(row.key);
-    }
   }
 
   async #hasUser(store: Client, id: string): Promise<boolean> {
@@ -383,7 +375,8 @@ export class AclWriter {
     const rows = this.#rows;
     await this.#align(
       () => {
-        const token = rows.get("tokens", id);
+        // Also one that has expired by this clock: a user cannot be made again without the secret.
+        const token = rows.stored("tokens", id);
         if (token === undefined) return undefined;
         // Only root may add the users of other tokens.
         const isRoot = authorizerOf(rows, token).can("write", "acl");

@@ -59,7 +59,7 @@ export class RestoredAcls implements Disposable {
   ): AclVerdict {
     const [kind = "", own] = key.slice(this.root.length).split("/");
     // `finish` derives these from the others.
-    if (["version", "pending", "grants"].includes(kind)) return "derived";
+    if (["version", "pending", "grants", "lifetimes"].includes(kind)) return "derived";
     if (present && own === undefined) return "opens-agents";
     if (past === undefined) return "restore";
     const { name, salt, secretHash } = fieldsOf(past);
