@@ -17,7 +17,16 @@ export interface AgentProcess extends AsyncDisposable {
 }
 
 /** Starts the agent of the node `host`. */
-export async function startAgent(
+export function startAgent(
+  endpoints: readonly string[],
+  ...flags: readonly string[]
+): Promise<AgentProcess> {
+  return startAgentWith({}, endpoints, ...flags);
+}
+
+/** Works like {@link startAgent}, with variables in the agent's environment. */
+export async function startAgentWith(
+  environment: Readonly<Record<string, string>>,
   endpoints: readonly string[],
   ...flags: readonly string[]
 ): Promise<AgentProcess> {
@@ -33,7 +42,7 @@ export async function startAgent(
       "--node-ttl=5m",
       ...flags,
     ],
-    { timeoutMillis: 120_000 },
+    { timeoutMillis: 120_000, environment },
   );
   const output = await child.errorOutput(/"serving".*\n/);
   const portOf = (name: string): number => Number(new RegExp(`"${name}":(\\d+)`).exec(output)?.[1]);

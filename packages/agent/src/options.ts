@@ -153,7 +153,7 @@ export const commandLine: ServiceCommandLine<AgentOptions> = defineService({
     recursors: list({ help: "DNS servers for names outside --dns-zone, as IP or IP:PORT" }),
     configDir: text({
       placeholder: "DIRECTORY",
-      help: "JSON files of services and checks; they are read again when they change",
+      help: "JSON or HCL files of services and checks; they are read again when they change",
     }),
     enableLocalScriptChecks: toggle({ help: "run the script checks of --config-dir" }),
     checkAllowedNetworks: list({
@@ -182,7 +182,7 @@ export const commandLine: ServiceCommandLine<AgentOptions> = defineService({
     }),
     prefix: keyPrefix({
       default: "/quorate/",
-      help: "where acl/, catalog/, consul/, history/ and registry/ are in the store",
+      help: "where acl/, catalog/, check-keys/, consul/, history/ and registry/ are in the store",
     }),
     show: list({
       help: `registrations of other programs to show, as FORMAT or FORMAT=PREFIX; of ${formats}`,

@@ -1,18 +1,18 @@
-/** Consul's JSON files of services and checks. */
-import { readdir, readFile } from "node:fs/promises";
+/** Consul's files of services and checks, in JSON or HCL. */
+import { readdir, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import {
   type CheckRegistration,
   parseCheck,
-  parseJson,
   parseService,
   type ServiceRegistration,
 } from "@quorate/consul-api";
+import { parseHclAsJson } from "@quorate/consul-api/internal";
 import { codeOf, decodeText, messageOf } from "@quorate/platform";
 import type { CheckDefinition } from "@quorate/registry";
 import type { AllowedTargets } from "@quorate/registry/probes";
 import type { Script } from "./prober.ts";
-import { refuseMisspeltDeclaration, refuseUnknownKeys } from "./service-file-keys.ts";
+import { refuseMisspeltDeclaration, toRequests } from "./service-file-forms.ts";
 
 /** What the files of a directory declare. */
 export interface Declared {
@@ -53,6 +53,7 @@ export async function readServiceFiles(
   });
   for (const name of names.filter((each) => /^[^.#].*\.(json|hcl)$/i.test(each)).sort()) {
     const path = join(directory, name);
+    if ((await stat(path).catch(() => undefined))?.isDirectory() === true) continue;
     await readServiceFile(path).then(
       (text) => files.set(path, text),
       (error: unknown) => onBroken(path, error),
@@ -63,8 +64,6 @@ export async function readServiceFiles(
 
 /** The text of one file. @throws If it cannot be read. */
 export async function readServiceFile(path: string): Promise<string> {
-  if (/\.hcl$/i.test(path))
-    throw new Error(`${path}: HCL is not supported; write the file in JSON`);
   const bytes = await readFile(path).catch((cause: unknown) => {
     throw new Error(`${path}: the file cannot be read (${String(codeOf(cause))})`, { cause });
   });
@@ -109,27 +108,27 @@ export function parseServiceFiles(
     add(allChecks, check.id, check);
   };
   const declare = (path: string, key: string, value: unknown): void => {
-    const items: unknown[] = [value ?? []].flat();
+    const onIgnored = (inner: string): void => void ignored.push(`${path}: ${inner}`);
     if (/^services?$/i.test(key)) {
-      refuseUnknownKeys("service", value, key);
+      const items = toRequests("service", value, key, onIgnored);
       for (const service of items.map((item) => parseService(item, { onScript }))) {
         add(services, service.definition.id, service);
         service.definition.checks.forEach(addCheck);
       }
     } else if (/^checks?$/i.test(key)) {
-      refuseUnknownKeys("check", value, key);
+      const items = toRequests("check", value, key, onIgnored);
       for (const check of items.map((item) => parseCheck(item, false, { onScript }))) {
         checks.push(check);
         addCheck(check.definition);
       }
     } else {
       refuseMisspeltDeclaration(key);
-      ignored.push(`${path}: ${key}`);
+      onIgnored(key);
     }
   };
   for (const [path, text] of files) {
     try {
-      const content = parseJson(Buffer.from(text));
+      const content = parseContent(path, text);
       if (typeof content !== "object" || content === null || Array.isArray(content))
         throw new Error("expected an object with service or services");
       for (const [key, value] of Object.entries(content)) declare(path, key, value);
@@ -144,6 +143,11 @@ export function parseServiceFiles(
     }
   }
   return { services: [...services.values()], checks, allChecks, scripts, ignored };
+}
+
+function parseContent(path: string, text: string): unknown {
+  if (isEmpty(text)) return {};
+  return /\.hcl$/i.test(path) ? parseHclAsJson(text) : JSON.parse(text);
 }
 
 function add<Item>(items: Map<string, Item>, id: string, item: Item): void {

@@ -3,10 +3,9 @@ import { test } from "node:test";
 import { AllowedTargets } from "@quorate/registry/probes";
 import { parseServiceFiles } from "../src/service-files.ts";
 
-const parse = (content: object) =>
-  parseServiceFiles(new Map([["a.json", JSON.stringify(content)]]), {
-    allowedTargets: new AllowedTargets(["127.0.0.1"]),
-  });
+const parseFile = (name: string, text: string) =>
+  parseServiceFiles(new Map([[name, text]]), { allowedTargets: new AllowedTargets(["127.0.0.1"]) });
+const parse = (content: object) => parseFile("a.json", JSON.stringify(content));
 
 test("a misspelt key is refused with the nearest right one", () => {
   const ttl = { ttl: "5s" };
@@ -53,4 +52,89 @@ test("the allowed networks hold for every kind of check", () => {
       /may not call 127\.0\.0\.2/,
       kind,
     );
+});
+
+const web = {
+  name: "web",
+  port: 80,
+  tags: ["a"],
+  meta: { team: "shop", version: "2" },
+  weights: { passing: 5, warning: 1 },
+  enable_tag_override: true,
+  locality: { zone: "z" },
+  tagged_addresses: { lan: { address: "10.0.0.1", port: 81 }, wan: { address: "::1", port: 82 } },
+  checks: [
+    {
+      http: "http://127.0.0.1/",
+      header: { A: ["b"] },
+      interval: "1s",
+      failures_before_critical: 2,
+    },
+    { ttl: "1m", status: "passing" },
+  ],
+};
+
+test("a list of one stands for its item, and an empty one for nothing, as in Consul", () => {
+  const [http, ttl] = web.checks;
+  const service = {
+    ...web,
+    name: ["web"],
+    port: [80],
+    meta: [{ team: ["shop"], version: "2" }],
+    weights: [{ passing: 5 }],
+    locality: [web.locality],
+    connect: [{ native: false }],
+    ports: [],
+    socket_path: [],
+    tagged_addresses: [{ ...web.tagged_addresses, lan: [web.tagged_addresses.lan] }],
+    // Consul numbers this one after the others.
+    check: [ttl],
+    checks: [{ ...http, header: [{ A: ["b"] }] }],
+  };
+  assert.deepEqual(parse({ service: [service] }), parse({ service: web }));
+  assert.throws(() => parse({ service: { ...web, port: [80, 81] } }), /port: .*expected number/);
+  assert.throws(() => parse({ service: { ...web, weights: [{ pasing: 1 }] } }), /"passing"\?/);
+});
+
+test("a file in HCL declares what the same in JSON does", () => {
+  const start = `
+    # A comment
+    datacenter = "dc1"
+    service {
+      name = "web"
+      port = 80
+      tags = ["a",]
+      meta = { team = "shop", version = "2" }
+      weights { passing = 5 }
+      enable_tag_override = true
+      locality { zone = "z" }`;
+  const http = `{
+      http = "http://127.0.0.1/"
+      header { A = ["b"] }
+      interval = "1s"
+      failures_before_critical = 2
+    }`;
+  const ttl = '{ ttl = "1m", status = "passing" }';
+  const lan = '{ address = "10.0.0.1", port = 81 }';
+  const wan = '{ address = "::1", port = 82 }';
+  for (const rest of [
+    `checks = [${http}, ${ttl}] tagged_addresses { lan ${lan} wan = ${wan} }`,
+    `checks ${http} checks ${ttl} tagged_addresses "lan" ${lan} tagged_addresses "wan" ${wan}`,
+  ]) {
+    const { services, ignored } = parseFile("a.hcl", `${start} ${rest} }`);
+    assert.deepEqual(services, parse({ service: web }).services, rest);
+    assert.deepEqual(ignored, ["a.hcl: datacenter"]);
+  }
+});
+
+test("of several targets in one check, the one counts that Consul would probe", () => {
+  const check = { name: "a", tcp: "127.0.0.1:1", http: "http://127.0.0.1/", interval: "1s" };
+  const { checks, ignored } = parse({ check });
+  assert.deepEqual([checks[0]?.definition.probe.kind, ignored], ["http", ["a.json: check.tcp"]]);
+});
+
+test("a file may be larger than a request", () => {
+  const tags = Array.from({ length: 100 }, String);
+  const services = Array.from({ length: 120 }, (_, at) => ({ name: `web-${at}`, tags }));
+  assert.equal(parse({ services }).services.length, 120);
 });

@@ -33,3 +33,4 @@ export { parseWith } from "./consul-json.ts";
 export { decodeEntry, encodeEntry, maxValueBytes } from "./kv/kv-rows.ts";
 export { isPartOfLock, isSessionRow, rootOfKeyRow, unlockedRow } from "./kv/past-rows.ts";
 export { locality } from "./registration.ts";
+export { parseHclAsJson } from "./acl/hcl.ts";

@@ -84,7 +84,7 @@ const checkBody = fields({
   http: text,
   method: z
     .string()
-    .regex(/^[A-Za-z]*$/)
+    .regex(/^[\w-]*$/)
     .default(""),
   header: z.record(z.string(), texts).default({}),
   body: text,

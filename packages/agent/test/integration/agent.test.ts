@@ -1,5 +1,16 @@
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { once } from "node:events";
+import {
+  mkdirSync,
+  readFileSync,
+  mkdtempSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { createServer } from "node:https";
+import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
@@ -9,6 +20,7 @@ import {
   type AgentProcess,
   agentProgram,
   startAgent,
+  startAgentWith,
 } from "../../../../test/support/agent-process.ts";
 import { ChildProgram } from "../../../../test/support/child-program.ts";
 import { until } from "../../../../test/support/deadline.ts";
@@ -199,24 +211,56 @@ test("an agent starts without the service files that it cannot use, and keeps th
     await untilText(agent, services, /kept/);
   }
   write("kept.json", '{"service":');
-  write("a.hcl", "service {}");
+  write("a.hcl", "service {");
   write("b.json", '{"services":[{"name":"b"},{"name":"b"}]}');
   write("c.json", '{"check":{"name":"c","args":["true"],"interval":"1s"}}');
-  mkdirSync(join(directory, "unreadable.json"));
+  symlinkSync("missing", join(directory, "unreadable.json"));
+  mkdirSync(join(directory, "folder.json"));
   write("good.json", '{"service":{"name":"good"}}');
   await using agent = await startAgent(cluster.endpoints, `--config-dir=${directory}`);
   const log = await agent.child.errorOutput(/cannot apply the service files.*\n/);
   for (const message of [
-    /a\.hcl: HCL is not supported/,
+    /a\.hcl: line 1: expected a name/,
     /b\.json: the id \\"b\\" is used twice/,
     /c\.json: .*a script needs --enable-local-script-checks/,
     /unreadable\.json/,
   ])
     assert.match(log, message);
+  assert.doesNotMatch(log, /folder\.json/);
   await untilText(agent, "/metrics", /service_files_applied 0/);
   write("later.json", '{"service":{"name":"later"}}');
   const text = await untilText(agent, services, /later/);
   assert.deepEqual(Object.keys(JSON.parse(text) as object).sort(), ["good", "kept", "later"]);
+});
+
+test("an HTTPS check sends its secrets, which nobody can read, and trusts the CA of the environment", async (context) => {
+  await using cluster = await startMemberInProcess();
+  await using client = connect({ endpoints: cluster.endpoints, defaultDeadlineMillis: 60_000 });
+  const pem = (name: string) =>
+    join(import.meta.dirname, `../../../grpc/test/testdata/${name}.pem`);
+  const [cert, key] = ["server", "server-key"].map((name) => readFileSync(pem(name)));
+  await using server = createServer({ cert, key }, ({ headers, url }, response) => {
+    const isAllowed = headers.authorization === "hunter2" && url === "/?key=hunter2";
+    response.writeHead(isAllowed ? 200 : 401).end(url);
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const check = {
+    http: `https://127.0.0.1:${(server.address() as AddressInfo).port}/?key=hunter2`,
+    header: { Authorization: ["hunter2"] },
+    interval: "1s",
+  };
+  const file = JSON.stringify({ service: { name: "web", check } });
+  const directory = directoryWith(context, "web.json", file);
+  const environment = { SSL_CERT_FILE: pem("ca") };
+  await using agent = await startAgentWith(
+    environment,
+    cluster.endpoints,
+    `--config-dir=${directory}`,
+  );
+  const checks = await untilText(agent, "/v1/health/checks/web", /"passing"/);
+  assert.match(checks, /"Type":"http"/);
+  const { kvs } = await client.getAll({ prefix: "/" });
+  assert.doesNotMatch([checks, ...kvs.map((kv) => kv.text())].join(), /hunter2/);
 });
 
 test("an agent that has known users admits nobody new when they are gone, and says what to do", async (context) => {

@@ -1,5 +1,5 @@
 /**
- * The part of HCL 1 that policies are written in, and JSON, which HCL 1 reads as the same thing.
+ * The part of HCL 1 that policies and service files are written in, and JSON, which HCL 1 reads as the same thing.
  *
  * ```text
  * key "a" { policy = "read" }      =      { "key": { "a": { "policy": "read" } } }
@@ -22,6 +22,41 @@ const maxDepth = 16;
 
 /** Parses a document. O(length). @throws SyntaxError that names the line. */
 export function parseHcl(source: string): Block {
+  return parse(source, (items) =>
+    items.flatMap((item): Block => (typeof item === "string" ? [["", item]] : item)),
+  );
+}
+
+/**
+ * Parses a document into objects, lists and texts. The blocks of a name that comes several times
+ * make a list. O(length).
+ *
+ * @throws SyntaxError that names the line.
+ */
+export function parseHclAsJson(source: string): unknown {
+  const lists = new WeakSet<Block>();
+  const toJson = (value: Value): unknown => {
+    if (typeof value === "string") return value;
+    if (lists.has(value)) return value.map(([, item]) => toJson(item));
+    const named = Array.from(
+      Map.groupBy(value, ([name]) => name),
+      ([name, entries]) => {
+        const values = entries.map(([, each]) => toJson(each));
+        const isText = values.every((each) => typeof each === "string");
+        return [name, values.length === 1 || isText ? values.at(-1) : values.flat()];
+      },
+    );
+    return Object.fromEntries(named);
+  };
+  const toList = (items: readonly Value[]): Block => {
+    const list = items.map((item) => ["", item] as const);
+    lists.add(list);
+    return list;
+  };
+  return toJson(parse(source, toList));
+}
+
+function parse(source: string, toList: (items: readonly Value[]) => Block): Block {
   const tokens = scan(source);
   let next = 0;
   const fail = (expected: string): never => {
@@ -57,7 +92,7 @@ export function parseHcl(source: string): Block {
     if (!take("[")) return takeText("a value");
     const items: Value[] = [];
     for (; !take("]"); take(",")) items.push(value(depth + 1));
-    return items.flatMap((item): Block => (typeof item === "string" ? [["", item]] : item));
+    return toList(items);
   };
   if (!take("{")) return block(0, () => next === tokens.length);
   const json = block(0);

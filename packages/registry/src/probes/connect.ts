@@ -1,17 +1,16 @@
 /** The connections of probes. */
 import { constants } from "node:crypto";
 import { once } from "node:events";
-import { readFileSync } from "node:fs";
 import { connect, isIP, type Socket } from "node:net";
 import {
   connect as connectTls,
   createSecureContext,
+  getCACertificates,
   type SecureContext,
   type TLSSocket,
 } from "node:tls";
-import { codeOf, deferred, onAbort } from "@quorate/platform";
+import { deferred, onAbort } from "@quorate/platform";
 import type { ProbeTls } from "../definitions.ts";
-import { isOwnTrouble } from "./own-trouble.ts";
 import type { ProbeResult } from "./probe-result.ts";
 
 /** What the connections of one probe share. */
@@ -33,16 +32,10 @@ export interface Endpoint {
 
 /** The head start of each address of a host before the next one, as in Go. */
 const headStartMillis = 300;
-/** Where Debian, Red Hat, SUSE, and Alpine and macOS keep the CAs that the host trusts. */
-const systemCaFiles = [
-  "/etc/ssl/certs/ca-certificates.crt",
-  "/etc/pki/tls/certs/ca-bundle.crt",
-  "/etc/ssl/ca-bundle.pem",
-  "/etc/ssl/cert.pem",
-];
 /** Go accepts servers that do not know secure renegotiation. */
 const secureOptions = constants.SSL_OP_LEGACY_SERVER_CONNECT;
-const contexts: { node?: SecureContext; system?: SecureContext | undefined } = {};
+/** Made when a check first needs it, since it holds all trusted CAs. */
+let secureContext: SecureContext | undefined;
 
 /**
  * Opens a TCP connection. The host's addresses are tried in a staggered race, and the first to
@@ -72,43 +65,30 @@ export async function openTcp({ host, port }: Endpoint, attempt: Attempt): Promi
   return winner;
 }
 
-/** Opens a TLS connection. The server's CA may be one of Node's, or one that the host trusts. */
+/**
+ * Opens a TLS connection. The server's CA may be one of Node's, or one that the host or its
+ * environment trusts, as with `SSL_CERT_FILE`.
+ */
 export async function openTls(
   endpoint: Endpoint,
   tls: ProbeTls & { readonly protocol?: "http/1.1" | "h2" },
   attempt: Attempt,
 ): Promise<TLSSocket> {
   const name = tls.serverName || endpoint.host;
-  const shakeHands = async (secureContext: SecureContext): Promise<TLSSocket> => {
-    const secure = connectTls({
-      socket: await openTcp(endpoint, attempt),
-      host: name,
-      secureContext,
-      rejectUnauthorized: !tls.skipVerify,
-      ...(tls.protocol && { ALPNProtocols: [tls.protocol] }),
-      ...(isIP(name) === 0 && { servername: name }),
-    });
-    secure.on("error", () => undefined);
-    await once(secure, "secureConnect", { signal: attempt.signal });
-    return secure;
-  };
-  try {
-    return await shakeHands((contexts.node ??= createSecureContext({ secureOptions })));
-  } catch (error) {
-    if (!/^UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)|SELF_SIGNED/.test(String(codeOf(error)))) throw error;
-    const system = (contexts.system ??= readSystemContext());
-    if (system === undefined) throw error;
-    return await shakeHands(system);
-  }
-}
-
-function readSystemContext(): SecureContext | undefined {
-  for (const path of systemCaFiles) {
-    try {
-      return createSecureContext({ secureOptions, ca: readFileSync(path) });
-    } catch (error) {
-      if (isOwnTrouble(error)) throw error;
-    }
-  }
-  return undefined;
+  const socket = await openTcp(endpoint, attempt);
+  secureContext ??= createSecureContext({
+    secureOptions,
+    ca: [...new Set([...getCACertificates("default"), ...getCACertificates("system")])],
+  });
+  const secure = connectTls({
+    socket,
+    host: name,
+    secureContext,
+    rejectUnauthorized: !tls.skipVerify,
+    ...(tls.protocol && { ALPNProtocols: [tls.protocol] }),
+    ...(isIP(name) === 0 && { servername: name }),
+  });
+  secure.on("error", () => undefined);
+  await once(secure, "secureConnect", { signal: attempt.signal });
+  return secure;
 }
