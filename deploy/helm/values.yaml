@@ -22,7 +22,7 @@ image:
 # scrapes. Without it, no aggregators run.
 receiver: ""
 
-# Applications that use the store directly, with the key prefixes that each may read and write:
+# Applications that use the store directly, with the key prefixes that each may read and write. Rights end with their line:
 #   shop: { read: [config/], write: [shop/] }
 clients: {}
 
@@ -41,6 +41,8 @@ security:
   certManager: false
   # The lifetime of cert-manager's certificates. It renews them after half of that.
   certificateDays: 365
+  # For an upgrade from 0.6.0: callers without a token may go on reading the catalog, until you have handed out agent.tokens.
+  keepAnonymous: false
 
 networkPolicy:
   # Only members reach the peer port, and only the release's pods and those of "from" the other ports.
@@ -92,6 +94,8 @@ member:
 
 agent:
   enabled: true
+  # Each name gets a token that may find all services and nodes, in the secret RELEASE-token-NAME.
+  tokens: [prometheus, traefik]
   tolerations:
     - { operator: Exists, effect: NoSchedule }
   resources:

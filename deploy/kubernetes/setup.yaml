@@ -1,4 +1,4 @@
-# The output of deploy/helm (2465080b40a9); test/README.md says how to renew it.
+# The output of deploy/helm (bbdcd1c1ed8a); test/README.md says how to renew it.
 ---
 # Source: quorate/templates/setup.yaml
 apiVersion: v1
@@ -69,6 +69,7 @@ metadata:
 rules:
   - { apiGroups: [apps], resources: [statefulsets], resourceNames: [quorate], verbs: [get] }
   - { apiGroups: [""], resources: [configmaps], resourceNames: [quorate-state], verbs: [create, patch] }
+  - { apiGroups: [""], resources: [secrets], resourceNames: ["quorate-token-prometheus","quorate-token-traefik"], verbs: [get, create, patch] }
 ---
 # Source: quorate/templates/setup.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -83,7 +84,7 @@ subjects:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: quorate-setup-52b2228a
+  name: quorate-setup-7bc38cd4
 spec:
   # Each attempt waits two minutes for the members.
   backoffLimit: 30
@@ -108,7 +109,7 @@ spec:
       containers:
         - name: setup
           image: "quorate:0.7.0"
-          command: ["node","/etc/quorate/setup/setup.mjs","quorate","quorate"]
+          command: ["node","/etc/quorate/setup/setup.mjs","quorate","quorate","quorate-token-prometheus/token","quorate-token-traefik/token"]
           env:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: NODE_EXTRA_CA_CERTS, value: /etc/quorate/setup/ca.crt }

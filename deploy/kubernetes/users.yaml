@@ -1,4 +1,4 @@
-# The output of deploy/helm (2465080b40a9); test/README.md says how to renew it.
+# The output of deploy/helm (bbdcd1c1ed8a); test/README.md says how to renew it.
 ---
 # Source: quorate/templates/users.yaml
 apiVersion: v1
@@ -16,6 +16,7 @@ data:
     hosts:
       kubernetes: { address: localhost, roles: ["member","agent","aggregator"] }
     clients: {}
+    tokens: ["prometheus","traefik"]
     settings:
       aggregator: {"remote-write-url":"none"}
 ---
@@ -62,6 +63,7 @@ spec:
           volumeMounts:
             - { name: tmp, mountPath: /tmp }
             - { name: admin, mountPath: /etc/quorate/admin, readOnly: true }
+            - { name: tokens, mountPath: /etc/quorate/tokens, readOnly: true }
       volumes:
         - { name: tmp, emptyDir: {} }
         - name: admin
@@ -70,12 +72,17 @@ spec:
               - configMap: { name: quorate-admin }
               - secret: { name: quorate-root }
               - secret: { name: quorate-passwords, items: [{ key: root-password, path: root-password }] }
+        - name: tokens
+          projected:
+            sources:
+              - secret: { name: quorate-token-prometheus, items: [{ key: token, path: "prometheus" }] }
+              - secret: { name: quorate-token-traefik, items: [{ key: token, path: "traefik" }] }
 ---
 # Source: quorate/templates/users.yaml
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: quorate-users-8f52cc44
+  name: quorate-users-42151b13
 spec:
   # Each attempt waits two minutes for the members.
   backoffLimit: 30
@@ -118,6 +125,7 @@ spec:
           volumeMounts:
             - { name: tmp, mountPath: /tmp }
             - { name: admin, mountPath: /etc/quorate/admin, readOnly: true }
+            - { name: tokens, mountPath: /etc/quorate/tokens, readOnly: true }
       volumes:
         - { name: tmp, emptyDir: {} }
         - name: admin
@@ -126,3 +134,8 @@ spec:
               - configMap: { name: quorate-admin }
               - secret: { name: quorate-root }
               - secret: { name: quorate-passwords, items: [{ key: root-password, path: root-password }] }
+        - name: tokens
+          projected:
+            sources:
+              - secret: { name: quorate-token-prometheus, items: [{ key: token, path: "prometheus" }] }
+              - secret: { name: quorate-token-traefik, items: [{ key: token, path: "traefik" }] }

@@ -39,6 +39,8 @@ const provided = [
   certificate("agent", ca, "agent@kubernetes", "quorate-agent"),
   certificate("aggregator", ca, "aggregator@kubernetes", "*.quorate-aggregator"),
   secret("passwords", { "root-password": "of-root", "sender-token": "of-senders" }),
+  // The setup job makes these.
+  ...["prometheus", "traefik"].map((name) => secret(`token-${name}`, { token: name.repeat(5) })),
 ];
 await pods.apply(provided);
 pods.start(checks.admin);

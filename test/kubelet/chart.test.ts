@@ -208,8 +208,20 @@ async function live(t: TestContext, way: Way): Promise<void> {
 
   const upgrade = async (): Promise<void> => {
     assert.deepEqual(await judge(), []);
-    await operator.upgrade(chartDirectory, valuesOf(receiverUrl));
-    await operator.awaitPods();
+    const keeping = async (keepAnonymous: boolean): Promise<void> => {
+      const values = { ...valuesOf(receiverUrl), security: { keepAnonymous } };
+      await operator.upgrade(chartDirectory, values);
+      await operator.awaitPods();
+    };
+    const list = (token = "") => clients.callAgent({ ...agent, token }, "catalog/services");
+    await keeping(true);
+    assert.match(await list(), /"db"/);
+    const { token } = await operator.secret("quorate-token-traefik");
+    await keeping(false);
+    await eventually(30, "the catalog to need a token", async () => {
+      assert.doesNotMatch(await list(), /"db"/);
+    });
+    assert.match(await list(token), /"db"/);
     assert.deepEqual(await findHoldersOfRoot(operator), []);
   };
   await step("it is upgraded", upgrade, "upgrade");

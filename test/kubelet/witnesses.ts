@@ -220,8 +220,8 @@ export class Discovery extends Witness {
   }
 
   /**
-   * Runs an outage of the store. As in Consul, agents accept registrations meanwhile, and the
-   * catalog gets them afterwards. So their time to spread begins when the outage ends.
+   * Runs an outage of the store. Its recovery may give up the last registrations, and the agent
+   * refuses new ones meanwhile. So their time to spread begins when the outage ends.
    */
   async withoutQuorum(outage: () => Promise<void>): Promise<void> {
     this.#hasQuorum = false;

@@ -179,6 +179,7 @@ describe("the chart", { skip }, () => {
       resourcesIn(text, "PrometheusRule")[0]?.spec,
       parse(readFileSync(alerts, "utf8")),
     );
+    assert.match(text, /credentials: \{ name: quorate-token-prometheus, key: token/);
     assert.doesNotMatch(text, /runAsUser|runAsGroup|fsGroup:|^kind: Secret/m);
   });
 
@@ -248,6 +249,8 @@ describe("the chart", { skip }, () => {
       ["security.enabled=false,security.rootPassword=a", /no passwords without/],
       ["security.clientAuth=password,clients.shop.read={a}", /they get certificates/],
       ["security.certificateDays=90", /only cert-manager renews/],
+      ["agent.tokens={Traefik}", /tokens/],
+      ["agent.tokens={traefik},monitoring.podMonitor=true", /add prometheus/],
       ["member.backupSidecar.image=a", /command/],
       ["security.createSecrets=true", /would replace them each time/],
       ["member.podAnnotations.scrape=true", /podAnnotations/],
@@ -491,6 +494,23 @@ async function checkPods(): Promise<void> {
     findings.filter(({ code, severity }) => severity !== "notice" && code !== "disk-slow"),
     [],
   );
+  await checkEndOfRights(pods);
+}
+
+/** A client and a token lose their rights with their lines in the values. */
+async function checkEndOfRights(pods: Pods): Promise<void> {
+  const rest = `--set=receiver=${exampleReceiver},router.replicas=2,member.replicas=5`;
+  await output("helm", "upgrade", "quorate", chart, `${rest},agent.tokens={prometheus}`);
+  await pods.apply(await stored(workloads));
+  const { code, stderr } = await pods.runJob();
+  assert.equal(code, 0, stderr);
+  await checks.succeeds(pods, "user list", /^(?![^]*shop)/);
+  const listWith = (name: string) =>
+    checks.listServices(pods, pods.secret(`quorate-token-${name}`, "token"));
+  await until(60_000, "the end of the token", async () => {
+    return (await listWith("traefik")).includes("ACL not found") || undefined;
+  });
+  assert.match(await listWith("prometheus"), /"web"/);
 }
 
 /** The manual's steps replace all certificates, and the members use them without a restart. */

@@ -52,7 +52,17 @@ export async function startReceiver(pods: Pods): Promise<readonly string[]> {
   return bodies;
 }
 
-/** Checks that registering a service takes a token, and that DNS then finds it without one. */
+/** Asks the agent for the names of all services, and returns its response as a text. */
+export async function listServices(pods: Pods, token?: string): Promise<string> {
+  const url = "https://quorate-agent.quorate.svc:8500/v1/catalog/services";
+  const headers = token === undefined ? {} : { "x-consul-token": token };
+  return (await pods.request(url, { headers })).text;
+}
+
+/**
+ * Checks that registering a service takes a token, and that DNS then finds it without one. Over
+ * HTTP, only the chart's tokens find it.
+ */
 export async function checkDiscovery(pods: Pods): Promise<void> {
   const register = async (headers: Record<string, string>): Promise<number> => {
     const url = "https://quorate-agent.quorate.svc:8500/v1/agent/service/register";
@@ -72,6 +82,13 @@ export async function checkDiscovery(pods: Pods): Promise<void> {
     resolver.resolve4("web.service.consul").catch(() => undefined),
   );
   assert.deepEqual(addresses, ["10.0.0.7"]);
+  for (const name of ["prometheus", "traefik"]) {
+    const token = pods.secret(`quorate-token-${name}`, "token");
+    await until(waitMillis, `the service for ${name}`, async () => {
+      return (await listServices(pods, token)).includes('"web"') || undefined;
+    });
+  }
+  assert.doesNotMatch(await listServices(pods), /web/);
 }
 
 /**

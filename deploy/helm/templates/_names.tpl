@@ -66,6 +66,13 @@ Their Service shows that, also while the stateful set is deleted in order to be 
 {{- if and .Values.security.createSecrets (or .Values.security.certManager $isRenderedOpen) }}true{{ end }}
 {{- end }}
 
+{{/* The names that get a token, as a list in JSON. With --reuse-values, Helm has only the defaults of the former chart. */}}
+{{- define "quorate.tokens" -}}
+{{- if and .Values.security.enabled .Values.agent.enabled }}
+{{- dig "tokens" (list "prometheus" "traefik") .Values.agent | toJson }}
+{{- else }}[]{{ end }}
+{{- end }}
+
 {{/* "https", or "http" without security. */}}
 {{- define "quorate.scheme" -}}
 {{ ternary "https" "http" .Values.security.enabled }}

@@ -200,6 +200,10 @@ spec:
 - secret: { name: {{ $name }}-passwords, items: [{ key: join-token, path: token }] }
 {{- else if eq $folder "signing" }}
 - secret: { name: {{ $name }}-signing }
+{{- else if eq $folder "tokens" }}
+{{- range include "quorate.tokens" $ | fromJsonArray }}
+- secret: { name: {{ $name }}-token-{{ . }}, items: [{ key: token, path: {{ quote . }} }] }
+{{- end }}
 {{- else if eq $folder "setup" }}
 - configMap: { name: {{ $name }}-setup }
 - configMap: { name: kube-root-ca.crt }

@@ -25,6 +25,13 @@ spec:
       tlsConfig:
         serverName: {{ $name }}{{ $host }}.{{ $.Release.Namespace }}.svc
         ca: { secret: { name: {{ $name }}{{ $suffix }}, key: ca.crt } }
+      {{- if eq $suffix "-agent" }}
+      {{- if not (has "prometheus" (include "quorate.tokens" $ | fromJsonArray)) }}
+      {{- fail "agent.tokens: without a token, monitoring.podMonitor would miss the agents' metrics of services; add prometheus" }}
+      {{- end }}
+      authorization:
+        credentials: { name: {{ $name }}-token-prometheus, key: token }
+      {{- end }}
       {{- end }}
 {{- end }}
 {{- end }}

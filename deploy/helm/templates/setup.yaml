@@ -11,6 +11,10 @@
 {{- $values = append $values (printf "%s-signing/key" $store) -}}
 {{- $secrets = append $secrets (printf "%s-signing" $store) -}}
 {{- end -}}
+{{- range include "quorate.tokens" . | fromJsonArray -}}
+{{- $values = append $values (printf "%s-token-%s/token" $store .) -}}
+{{- $secrets = append $secrets (printf "%s-token-%s" $store .) -}}
+{{- end -}}
 apiVersion: v1
 kind: ServiceAccount
 metadata:

@@ -5,6 +5,10 @@
 {{- if .Values.receiver }}{{ $roles = append $roles "aggregator" }}{{ end -}}
 {{- if .Values.router.replicas }}{{ $roles = append $roles "router" }}{{ end -}}
 {{- $aggregator := pick (.Values.aggregator.settings | default dict) "explosions" | merge (dict "remote-write-url" "none") -}}
+{{- $folders := list "admin" -}}
+{{- if include "quorate.tokens" . | fromJsonArray }}{{ $folders = append $folders "tokens" }}{{ end -}}
+{{- $command := list "quoratectl" "init" "/etc/quorate/admin/cluster.yaml" "--users" -}}
+{{- if .Values.security.keepAnonymous }}{{ $command = append $command "--keep-anonymous" }}{{ end -}}
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -20,6 +24,7 @@ data:
     hosts:
       kubernetes: { address: localhost, roles: {{ toJson $roles }} }
     clients: {{ toJson .Values.clients }}
+    tokens: {{ include "quorate.tokens" . }}
     settings:
       aggregator: {{ toJson $aggregator }}
 ---
@@ -27,9 +32,9 @@ data:
   "root" .
   "name" (printf "%s-users" $store)
   "role" "users"
-  "command" (list "quoratectl" "init" "/etc/quorate/admin/cluster.yaml" "--users")
+  "command" $command
   "settings" "out: /etc/quorate"
-  "folders" (list "admin")
+  "folders" $folders
   "input" (list $roles .Values.clients $aggregator)
 ) }}
 ---
@@ -47,6 +52,6 @@ spec:
     "role" "admin"
     "values" (include "quorate.adminValues" . | fromYaml)
     "command" (list "sleep" "infinity")
-    "folders" (list "admin")
+    "folders" $folders
   ) | nindent 4 }}
 {{- end }}
