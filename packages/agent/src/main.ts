@@ -1,6 +1,6 @@
 /** The command `quorate-agent`. */
 import { connectToStore, createHttp2Channel } from "@quorate/client";
-import { type Logger, messageOf, tuneV8 } from "@quorate/platform";
+import { type Logger, tuneV8 } from "@quorate/platform";
 import { tracingOf } from "@quorate/program/internal";
 import { runService, type Service } from "@quorate/program/service";
 import { startActiveTracing } from "@quorate/telemetry/internal";
@@ -25,14 +25,10 @@ async function createService(options: AgentOptions, logger: Logger): Promise<Ser
   });
   tuneV8(48 * 1024 * 1024, "light");
   let agent: Agent | undefined;
-  process.on("SIGHUP", () => {
-    agent?.reload().catch((error: unknown) => {
-      logger.error("cannot reload", { error: messageOf(error) });
-    });
-  });
   return {
     waitsFor: "the catalog in the store",
     setEndpoints: (changed) => client.setEndpoints(changed),
+    reload: async () => await agent?.reload(),
     start: async () => {
       const directory = await openDataDirectory(options);
       // In the next turn, so that the response to `consul leave` is sent first.

@@ -5,7 +5,7 @@ import { createInterface } from "node:readline/promises";
 import { Writable } from "node:stream";
 import { escapeControls } from "@quorate/platform";
 import { completions, completeWord } from "@quorate/program";
-import { versionLine } from "@quorate/program/internal";
+import { handleSignals, versionLine } from "@quorate/program/internal";
 import { program } from "./commands.ts";
 import { exitCodes, Failure } from "./program/failure.ts";
 import { globalFlags } from "./program/global-flags.ts";
@@ -13,8 +13,8 @@ import { runProgram } from "./program/program.ts";
 import { guardStream } from "./program/standard-streams.ts";
 
 const interruption = new AbortController();
-for (const signal of ["SIGINT", "SIGTERM"] as const) {
-  process.on(signal, () => {
+handleSignals({
+  stop: (signal) => {
     // A command that forwards signals to a child program has its own listener, and handles them
     // itself.
     if (process.listenerCount(signal) > 1) return;
@@ -22,8 +22,8 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
     const isHandled = getEventListeners(interruption.signal, "abort").length > 0;
     if (interruption.signal.aborted || !isHandled) process.exit(exitCodes.interrupted);
     interruption.abort();
-  });
-}
+  },
+});
 const stdout = guardStream(process.stdout);
 const stderr = guardStream(process.stderr);
 

@@ -2,9 +2,9 @@
 /** The command `quorate`: reads the settings, runs one member, and shuts it down cleanly. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { isatty } from "node:tty";
 import { escapeControls, type JsonLogger, messageOf } from "@quorate/platform";
 import { completeWord, completionScript, SystemdNotifier } from "@quorate/program";
+import { handleSignals } from "@quorate/program/internal";
 import { completeFlags, helpText } from "./config/flags.ts";
 import { loadOptions, type LoadedOptions } from "./config/load.ts";
 import { settingsByOrigin } from "./config/settings-log.ts";
@@ -97,18 +97,7 @@ async function run({ options, settings, warnings }: Start): Promise<void> {
     logger.error("this member was removed from the cluster: stopping");
     void stop(undefined);
   };
-  // etcd ignores both. Without a listener, Node opens a debugger at one and exits at the other.
-  for (const signal of ["SIGUSR1", "SIGUSR2"] as const) process.on(signal, () => undefined);
-  // A process with a terminal ends when the terminal is closed. With "nohup" there is no terminal;
-  // Node has reset the signal that "nohup" ignored, so it has to be ignored again here.
-  const hasTerminal = [0, 1, 2].some((descriptor) => isatty(descriptor));
-  process.on("SIGHUP", (signal) => {
-    if (hasTerminal) void stop(signal);
-  });
-  // Install these before the start, which may wait for other members: as pid 1, a process does not
-  // receive signals without a listener.
-  process.on("SIGINT", (signal) => void stop(signal));
-  process.on("SIGTERM", (signal) => void stop(signal));
+  handleSignals({ stop: (signal) => void stop(signal) });
   try {
     // Only a member that restarts has clients that wait for it.
     if (existsSync(join(options.member.dataDirectory, "member"))) {
