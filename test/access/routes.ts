@@ -42,7 +42,7 @@ export async function httpRoutes(): Promise<Readonly<Record<string, readonly Rou
   const [context, metrics, options] = [
     { options: {} },
     createMemberMetrics({ rpcMethods: [], hasProcessMetrics: false }),
-    { hasJsonGateway: true, serveConsole: () => undefined },
+    { guards: {}, hasJsonGateway: true, serveConsole: () => undefined },
   ] as unknown as Parameters<typeof createHttpServer>;
   const { server, metricsServer } = createHttpServer(context, metrics, options);
   const files = new NodeFileSystem();

@@ -167,7 +167,9 @@ test("quoratectl recover", async (t) => {
       "--initial-advertise-peer-urls",
       `http://${third.host}:${third.peerPort}`,
     ];
-    await quoratectl(["snapshot", "restore", file, "--data-dir", third.dataDirectory, ...place]);
+    // So soon after a recovery, the default bump would pass the clock.
+    const target = ["--data-dir", third.dataDirectory, "--bump-revision=0"];
+    assert.equal((await quoratectl(["snapshot", "restore", file, ...target, ...place])).code, 0);
     launch(third);
     await standsBy(third, /another cluster, of "m0", "m1"/);
     const { stdout } = await quoratectl(["doctor", "--endpoints", cluster.endpoints.join()]);
@@ -183,7 +185,7 @@ test("quoratectl recover", async (t) => {
     const file = join(directory, "copy.db");
     // Whichever host wins, the URL in its data is not its own.
     const url = `http://${first.host}:${(await freePorts(1))[0]}`;
-    const place = ["--name", "m0", "--initial-advertise-peer-urls", url];
+    const place = ["--name", "m0", "--initial-advertise-peer-urls", url, "--bump-revision=0"];
     for (const member of members) {
       await lose(member);
       const log = member === second ? ["--wal-dir", join(directory, "log")] : [];
