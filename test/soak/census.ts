@@ -12,8 +12,9 @@ import { waitMillis } from "./platform.ts";
 const kinds = [
   /^(accepted-store|settled-deletions)$/,
   /^acl\/(version|bootstrapped|default-policy)$/,
-  /^acl\/(policies|roles|tokens|secrets|expiries|grants|pending)\//,
+  /^acl\/(policies|roles|tokens|secrets|expiries|lifetimes|grants|pending)\//,
   /^catalog\/(nodes|services|states|alive|writes|requests|reaped)\//,
+  /^check-keys\//,
   /^consul\/(kv|sessions|delays|held)\//,
   /^(registry|history)\//,
 ];

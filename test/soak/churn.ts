@@ -144,7 +144,8 @@ export const rareLives: Readonly<Record<string, Life>> = {
     if (way === 3) await remove(`token/${AccessorID}`);
     if (way !== 0) return;
     // An expired token goes with the next change of ACLs, which the last job has to make itself.
-    await sleep(Date.parse(ExpirationTime) - Date.now() + 100);
+    // The lease that counts its lifetime begins a little later than the token.
+    await sleep(Date.parse(ExpirationTime) - Date.now() + 5_000);
     await remove(`policy/${(await create("policy", { Name, Rules })).ID}`);
   },
 };
