@@ -172,7 +172,7 @@ test("a snapshot of etcd is restored, or refused if it is damaged", async () => 
   for (const each of [client, other, later]) each.close();
   await store.member(0).stop();
   const database = join(store.member(0).dataDirectory, "member/snap/db");
-  const copied = await restore(database, "copied", "--skip-hash-check");
+  const copied = await restore(database, "copied", "--skip-hash-check", "--bump-revision=0");
   assert.equal(copied.stdout, stdout.replace("/same", "/copied"));
   await Promise.all([store.close(), ahead.close()]);
 });
