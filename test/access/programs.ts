@@ -153,8 +153,9 @@ export class Programs implements AsyncDisposable {
       ...[`--listen-client-urls=${grpc}`, `--advertise-client-urls=${grpc}`],
       ...[`--listen-peer-urls=${peer}`, `--listen-metrics-urls=${metrics}`],
       "--host-whitelist=127.0.0.1",
+      // Only the certificate of alice can call, so it stands for that of a peer, too.
       ...(this.setup.hasCertificates
-        ? [...secure, "--peer-cert-allowed-cn=localhost", `--listen-client-http-urls=${http}`]
+        ? [...secure, "--peer-cert-allowed-cn=alice", `--listen-client-http-urls=${http}`]
         : []),
     ]).errorOutput(/ready to serve client requests/);
   }
