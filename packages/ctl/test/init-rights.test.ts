@@ -10,8 +10,15 @@ import { freePorts } from "../../../test/support/free-port.ts";
 import { startMemberInProcess } from "../../../test/support/member-in-process.ts";
 import { quoratectl } from "./host.ts";
 
+/** The parts of a list that the tests vary. The host `one` is always there. */
+interface Lines {
+  readonly hosts?: object;
+  readonly clients?: object;
+  readonly tokens?: readonly string[];
+}
+
 /** Starts the member of a cluster that `init` has written, and that has no users yet. */
-async function startCluster(lines: object = {}) {
+async function startCluster(lines: Lines = {}) {
   const stack = new AsyncDisposableStack();
   const directory = mkdtempSync(join(tmpdir(), "quorate-rights-"));
   stack.defer(() => rmSync(directory, { recursive: true }));
@@ -27,7 +34,7 @@ async function startCluster(lines: object = {}) {
     assert.equal(code, 0, `${line}: ${stderr}`);
     return stdout;
   };
-  const write = async ({ hosts, ...rest }: { readonly hosts?: object }): Promise<void> => {
+  const write = async ({ hosts, ...rest }: Lines): Promise<void> => {
     const one = { address: "127.0.0.1", roles: ["member", "agent"], ports: { client, peer } };
     const member = { "bcrypt-cost": 4, "backup-dir": null, "data-dir": `${directory}/data` };
     writeFileSync(
@@ -41,20 +48,18 @@ async function startCluster(lines: object = {}) {
   writeFileSync(`${directory}/member.yaml`, settings.replaceAll("/etc/quorate", path("hosts/one")));
   stack.use(await startMemberInProcess([`--config-file=${directory}/member.yaml`]));
   const connectAs = (folder: string) => {
-    const [ca, cert, key] = ["ca.crt", "tls.crt", "tls.key"].map((each) =>
-      read(`${folder}/${each}`),
-    );
-    return connect({ endpoints: `https://127.0.0.1:${client}`, tls: { ca, cert, key } });
+    const file = (name: string): string => read(`${folder}/${name}`);
+    const tls = { ca: file("ca.crt"), cert: file("tls.crt"), key: file("tls.key") };
+    return connect({ endpoints: `https://127.0.0.1:${client}`, tls });
   };
   const root = stack.use(connectAs("admin"));
   const rows = new AclRows(root, "/quorate/acl/", "");
   stack.use(rows.mirror);
   const users = `init ${list} --users`;
   return {
-    ...{ list, users, path, read, run, ok, root },
+    ...{ list, users, path, read, run, ok, root, write },
     /** Replaces the list, and runs `init` and `init --users`. */
-    apply: (changed: object): Promise<string> => write(changed).then(() => ok(users)),
-    write: (changed: object) => write(changed),
+    apply: (changed: Lines): Promise<string> => write(changed).then(() => ok(users)),
     /** Whether the holder of a folder may read a key. */
     mayRead: async (folder: string, key: string): Promise<boolean> => {
       await using own = connectAs(folder);
