@@ -140,6 +140,38 @@ await cluster.start({
 });
 await plant();
 
+const asPrometheus = {
+  headers: { authorization: `Bearer ${cluster.read("prometheus/agent-token")}` },
+};
+
+// It also shows that the agent has what the strangers below must not read.
+test("the tokens of init find services on an agent's ports, and change nothing", async () => {
+  const pages = [
+    ["agent-metrics", "/metrics"],
+    ["agent-metrics", "/metrics/instances"],
+    ["agent-http", "/metrics"],
+    ["agent-http", "/sd"],
+    ["agent-http", "/v1/catalog/services"],
+  ] as const;
+  for (const [port, path] of pages)
+    await until(120_000, `the service in ${path} of ${port}`, async () => {
+      return (await ask(port, path, asPrometheus)).text.includes(planted.service) || undefined;
+    });
+  // Prometheus' consul_sd_configs begin with this request.
+  assert.equal((await ask("agent-http", "/v1/agent/self", asPrometheus)).status, 200);
+  const stranger = { headers: { authorization: "Bearer unknown" } };
+  const own = await ask("agent-metrics", "/metrics", stranger);
+  assert.match(own.text, /^quorate_agent_catalog_whole /m);
+  assert.doesNotMatch(own.text, /planted/);
+  assert.equal((await ask("agent-metrics", "/metrics/instances", stranger)).status, 403);
+  const put = { method: "PUT", headers: { "x-consul-token": cluster.read("tokens/traefik") } };
+  assert.equal(
+    (await ask("agent-http", "/v1/agent/service/register", put, { Name: "a" })).status,
+    403,
+  );
+  assert.equal((await ask("agent-http", `/v1/kv/${planted.key}`, asPrometheus)).status, 403);
+});
+
 test("each port that init or the chart opens has a row", () => {
   const list = parseCluster(
     "list",

@@ -23,13 +23,9 @@ import {
   type NodeDirectory,
 } from "@quorate/registry";
 import { catalogParts, followHistory } from "@quorate/registry/internal";
-import {
-  collectProcessMetrics,
-  createMetricsHandler,
-  type Instruments,
-  MetricRegistry,
-} from "@quorate/telemetry";
+import { collectProcessMetrics, type Instruments, MetricRegistry } from "@quorate/telemetry";
 import { agentCatalogue } from "./agent-catalogue.ts";
+import { createAgentMetrics } from "./agent-metrics.ts";
 import { CheckScheduler } from "./check-scheduler.ts";
 import { shareDescriptors } from "./descriptors.ts";
 import { FileRegistrations } from "./file-registrations.ts";
@@ -271,15 +267,16 @@ export class Agent {
   }
 
   #createMetricsPort(): MetricsPort {
-    const metrics = createMetricsHandler(this.#metrics);
+    const metrics = createAgentMetrics(this.#metrics);
     const pages: MetricsPages = {
-      metrics: ({ request, response }) => metrics(request, response),
-      instances: (call) => {
+      metrics: async (call) => metrics(call, await this.#api.scraperOf(call.request, false)),
+      instances: async (call) => {
         if (this.#problem !== undefined) throw new HttpError(503, this.#problem);
         // The problem's own text may quote the store's addresses.
         if (this.#api.problem !== undefined)
           throw new HttpError(503, "This agent cannot check permissions; see its log.");
-        return serveInstanceStates(this.#catalog, call, this.#api.anonymous);
+        const caller = await this.#api.scraperOf(call.request, false);
+        await serveInstanceStates(this.#catalog, call, caller);
       },
     };
     return new MetricsPort(this.#options, pages, this.#logger);
@@ -299,10 +296,11 @@ export class Agent {
       maxConnections: this.#descriptors.dnsConnections,
       maxForwardedQueries: this.#descriptors.forwardedQueries,
       problem: () => this.#problem ?? this.#api.problem,
-      mayRead: (key) => this.#api.anonymous.may("read", key),
+      mayRead: (key) => this.#api.dns.may("read", key),
+      showsMetadata: (name) => this.#api.anonymous.can("read", "node", name),
       nodeFilter: () => {
-        const { anonymous } = this.#api;
-        return { id: anonymous.identity, has: (name) => findsOn(anonymous, name) };
+        const { dns } = this.#api;
+        return { id: dns.identity, has: (name) => findsOn(dns, name) };
       },
       onResponse: (rcode) =>
         this.#instruments.quorate_agent_dns_responses_total.with({ rcode }).add(),
@@ -312,13 +310,13 @@ export class Agent {
   }
 
   #ownRoutes(): readonly Route[] {
-    const metrics = createMetricsHandler(this.#metrics);
+    const metrics = createAgentMetrics(this.#metrics);
     return [
       route({
         methods: "any",
         path: "/metrics",
         access: anyone,
-        handle: ({ request, response }) => metrics(request, response),
+        handle: async (call) => metrics(call, await this.#api.scraperOf(call.request, true)),
       }),
       route({
         methods: ["GET"],

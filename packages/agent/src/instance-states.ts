@@ -1,5 +1,5 @@
 /**
- * `/metrics/instances` on the port of `--metrics-address`, which anybody on the network can read.
+ * `/metrics/instances` on the port of `--metrics-address`, which is on the network without TLS.
  * It has the states that the alerts need, and no tag, metadata or address.
  */
 import { createHash } from "node:crypto";
@@ -15,31 +15,26 @@ import { mayListServices, servicesFor } from "./scrape-targets.ts";
 
 const hidden = "hidden";
 
-/**
- * Serves the states of the instances that a caller without a token may find. It takes `service`.
- *
- * @param anonymous - The caller without a token. The request's own credentials are never read, so
- *   the response cannot tell whether they are right.
- */
+/** Serves the states of the instances that a caller may find. It takes `service`. */
 export async function serveInstanceStates(
   catalog: Catalog,
   { request, response, query }: Call,
-  anonymous: Caller,
+  caller: Caller,
 ): Promise<void> {
   // A filter by tags would tell whether a guessed tag exists.
   const unknown = [...query.keys()].find((name) => name !== "service" && name !== "token");
   if (unknown !== undefined)
     throw new HttpError(400, `parameter "${unknown}" is not known on this port, expected service`);
   const names = query.getAll("service");
-  if (!mayListServices(catalog, names, anonymous))
+  if (!mayListServices(catalog, names, caller))
     throw new HttpError(
       403,
-      "Permission denied: this port takes no credentials, and the anonymous token may not read " +
-        "these services. Send a token to the port of --http-address",
+      "Permission denied: expected a token that may read these services, such as agent-token in " +
+        "the folder that quoratectl init writes for Prometheus. This port takes no passwords",
     );
-  const instances = (await servicesFor(catalog, names, anonymous))
+  const instances = (await servicesFor(catalog, names, caller))
     .flatMap((service) => service.instances)
-    .filter((each) => finds(anonymous, each));
+    .filter((each) => finds(caller, each));
   requireFreshCatalog(catalog);
   createMetricsHandler({ collect: (pause) => collect(instances, pause) })(request, response);
 }

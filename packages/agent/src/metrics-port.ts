@@ -1,5 +1,5 @@
 /**
- * The port of `--metrics-address`. It is open to the network without TLS, and takes no credentials.
+ * The port of `--metrics-address`. It is open to the network without TLS, and takes no passwords.
  */
 import {
   anyone,
@@ -15,7 +15,7 @@ import type { AgentOptions } from "./options.ts";
 
 /** The handlers of the port's two pages. */
 export interface MetricsPages {
-  metrics(call: Call): void;
+  metrics(call: Call): Promise<void>;
   instances(call: Call): Promise<void>;
 }
 

@@ -121,7 +121,7 @@ export const commandLine: ServiceCommandLine<AgentOptions> = defineService({
       help: "the same for one IP address (default: three quarters of all)",
     }),
     metricsAddress: address({
-      help: "where anybody can read /metrics and the states of instances, without TLS and without credentials",
+      help: "where to serve /metrics and the states of instances, without TLS; it takes tokens, but no passwords",
     }),
     defaultTokenFile: text({
       placeholder: "FILE",

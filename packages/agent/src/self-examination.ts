@@ -13,7 +13,7 @@ export interface ExaminedParts {
   /** The agent's `--prefix`. */
   readonly prefix: string;
   readonly local: LocalNode;
-  readonly api: Pick<ConsulApi, "anonymous" | "problem">;
+  readonly api: Pick<ConsulApi, "dns" | "problem">;
   isStarting(): boolean;
   areFilesApplied(): boolean;
   /** Why the port of `--metrics-address` could not listen. */
@@ -112,14 +112,14 @@ export class SelfExamination {
 
   /** Whether there are services, and DNS may show none of them. */
   #isDnsClosed(): boolean {
-    const { anonymous } = this.#parts.api;
+    const { dns } = this.#parts.api;
     const { catalog } = this.#parts.local;
-    if (anonymous.kind === "open" || !catalog.isWhole) return false;
+    if (dns.kind === "open" || !catalog.isWhole) return false;
     const services = catalog.loaded.services();
     const isShown = services.some(({ instances: [first] }) => {
       if (first === undefined) return false;
       const { definition, node } = first;
-      return anonymous.can("read", "service", definition.service) && findsOn(anonymous, node.name);
+      return dns.can("read", "service", definition.service) && findsOn(dns, node.name);
     });
     return services.length > 0 && !isShown;
   }

@@ -117,9 +117,19 @@ export class ConsulApi {
     return this.#context.tokens.access;
   }
 
-  /** What DNS queries, which carry no token, may find. */
+  /** What a request without a token may do. */
   get anonymous(): Caller {
+    return this.#context.tokens.anonymous;
+  }
+
+  /** What DNS queries may find. */
+  get dns(): Caller {
     return this.#context.tokens.dns;
+  }
+
+  /** The caller of a scrape: {@link Tokens.scraperOf}. */
+  scraperOf(request: IncomingMessage, takesPasswords: boolean): Promise<Caller> {
+    return this.#context.tokens.scraperOf(request, takesPasswords);
   }
 
   /** Why every caller is refused; undefined if all is well. */

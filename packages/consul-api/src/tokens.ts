@@ -13,7 +13,7 @@ import type { IncomingMessage } from "node:http";
 import { type AuthOptions, type Client, compare, EtcdError, op } from "@quorate/client";
 import { askAuthRevision, tlsFailureOf } from "@quorate/client/internal";
 import { type Access, HttpError, targetOf } from "@quorate/http";
-import { messageOf, onAbort, sleep } from "@quorate/platform";
+import { messageOf, onAbort, sleep, within } from "@quorate/platform";
 import { FailureLog } from "@quorate/platform/internal";
 import { AclRows } from "./acl/acl-rows.ts";
 import { Authorizer, checksOfRules, type DefaultPolicy } from "./acl/authorizer.ts";
@@ -73,6 +73,8 @@ const pollMillis = 2_000;
  * users.
  */
 const restMillis = 16_000;
+/** A scrape waits no longer than this for a token that the agent has not seen before. */
+const scrapeMillis = 3_000;
 const maxCallers = 10_000;
 
 /** The callers of one agent. */
@@ -156,6 +158,19 @@ export class Tokens {
   get dns(): Caller {
     if (this.#isOpen || this.#defaultToken !== "") return this.anonymous;
     return this.#lastKnown(dnsSecret) ?? this.anonymous;
+  }
+
+  /**
+   * The caller of a scrape. An agent's own metrics are needed most when the store is down, so
+   * credentials that cannot be confirmed count as none.
+   *
+   * @param takesPasswords - If false, so does `name:password`, and nobody can try passwords.
+   */
+  async scraperOf(request: IncomingMessage, takesPasswords: boolean): Promise<Caller> {
+    const token = tokenOf(request);
+    if (token === "" || (token.includes(":") && !takesPasswords)) return this.anonymous;
+    const caller = this.callerOf(token).catch(() => undefined);
+    return (await within(this.#client.runtime.timers, scrapeMillis, caller)) ?? this.anonymous;
   }
 
   /** Never waits for the store, which DNS cannot do. */

@@ -135,6 +135,8 @@ test("a token ends with its line or its secret, and one that was deleted does no
   const { ok, read, path, users } = cluster;
   const tokenOf = async (secret: string) => (await cluster.acls()).tokenOf(secret);
   await ok(users);
+  assert.ok(!(await cluster.acls()).isBootstrapped, "consul acl bootstrap still works");
+  assert.match((await cluster.run("token delete dns --yes")).stderr, /cannot be deleted/);
   const byHand = (await ok("token create --policy quorate-discovery")).trim();
   const [prometheus, traefik] = [read("prometheus/agent-token"), read("tokens/traefik")];
   assert.ok((await tokenOf(prometheus)) && (await tokenOf(traefik)));

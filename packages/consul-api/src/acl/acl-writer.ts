@@ -23,8 +23,10 @@ import {
   anonymousId,
   anonymousSecret,
   builtinPolicies,
+  dnsId,
   type Grant,
   hashOfSecret,
+  initIdPrefix,
   type Policy,
   type Role,
   schemas,
@@ -157,6 +159,8 @@ export class AclWriter {
     const { kind, id } = change;
     if (kind === "policies" && builtinPolicies.some((each) => each.id === id))
       return "A builtin policy cannot be changed or deleted";
+    if (change.record === undefined && kind === "tokens" && id === dnsId)
+      return "The token of DNS cannot be deleted; update it to change what DNS finds";
     if (change.record === undefined)
       return kind === "tokens" && id === anonymousId
         ? "The anonymous token cannot be deleted"
@@ -276,7 +280,7 @@ export class AclWriter {
     return [
       op.put(key, JSON.stringify(token)),
       ...Array.from(this.#indexOf(token), ([each, value]) => op.put(each, value)),
-      ...(rows.isBootstrapped || change.id === anonymousId
+      ...(rows.isBootstrapped || change.id === anonymousId || change.id.startsWith(initIdPrefix)
         ? []
         : [op.put(`${rows.root}bootstrapped`, "")]),
     ];

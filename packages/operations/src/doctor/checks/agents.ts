@@ -15,7 +15,7 @@ const validate = step(
   "sudo quorate-agent validate --config-file /etc/quorate/agent/settings.yaml",
 );
 const openDns = step(
-  "DNS has no credentials. Let the anonymous token, or that of --default-token-file, read services and nodes. On a cluster that init has made:",
+  "DNS has no credentials. Let the first of these that exists read services and nodes: the token of --default-token-file, the token dns, the anonymous token. On a cluster that init has made:",
   "quoratectl init FILE --users",
 );
 
