@@ -85,12 +85,13 @@ jobs:
           cp -r --no-preserve=mode "$(go mod download -json github.com/prometheus/prometheus@v0.316.0 | jq -r .Dir)" prometheus
           cd prometheus
           go build -tags remove_all_sd -o /tmp/prometheus3 ./cmd/prometheus
-      - name: Install Helm and the API server, which judge the chart
+      - name: Install Helm and the API server, which judge the chart, and Traefik
         if: matrix.command == 'npm run test:nightly'
         run: |
           "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/kubernetes" --override-channels --channel conda-forge \
-            kubernetes-server=1.34.3 kubernetes-client=1.34.3 kubernetes-helm=4.2.0
+            kubernetes-server=1.34.3 kubernetes-client=1.34.3 kubernetes-helm=4.2.0 traefik=3.7.1
           echo "KUBERNETES_BINARIES=$RUNNER_TEMP/kubernetes/bin" >> "$GITHUB_ENV"
+          echo "TRAEFIK_BINARY=$RUNNER_TEMP/kubernetes/bin/traefik" >> "$GITHUB_ENV"
       - name: Fetch the public dashboards and pages on which suggest is measured
         # They belong to others. The variable names a .tar.gz with the folders that public-dashboards.test.ts lists.
         if: matrix.command == 'npm run test:nightly'
@@ -115,7 +116,7 @@ jobs:
         run: |
           "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/consul" --override-channels --channel conda-forge consul=1.7.3
           echo "CONSUL_BINARY=$RUNNER_TEMP/consul/bin/consul" >> "$GITHUB_ENV"
-      - run: sudo --preserve-env=PATH,VMAGENT_BINARY,OTELCOL_BINARY,KUBERNETES_BINARIES,CONSUL_BINARY,PUBLIC_METRICS,PUBLIC_MIXINS ${{ matrix.command }}
+      - run: sudo --preserve-env=PATH,VMAGENT_BINARY,OTELCOL_BINARY,KUBERNETES_BINARIES,TRAEFIK_BINARY,CONSUL_BINARY,PUBLIC_METRICS,PUBLIC_MIXINS ${{ matrix.command }}
       - name: Keep the timeline and the logs of a bad day
         if: failure() && (contains(matrix.command, 'bad-day') || contains(matrix.command, 'ordinary-days'))
         uses: actions/upload-artifact@v7

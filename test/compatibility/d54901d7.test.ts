@@ -1,8 +1,10 @@
 /** The programs go on from what those of d54901d7 wrote. */
 import assert from "node:assert/strict";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { suite, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
+import { until } from "../support/deadline.ts";
 import { unpackFixture } from "./fixture.ts";
 import { LaterPrograms, urlOf, waitMillis } from "./later-programs.ts";
 import { Receiver, steps, write } from "./scrapes.ts";
@@ -22,13 +24,25 @@ function scrapeOf(second: number) {
   ]);
 }
 
-test("an agent serves its instance and Consul's keys", async (context) => {
+test("an agent serves its instance and Consul's keys, and hides the check's secrets", async (context) => {
   const folder = unpackFixture("d54901d7.tgz");
   const client = (await open(context, join(folder, "member")))();
   // Otherwise the agent waits to see whether the one that was killed renews its lease.
   await client.lease.revoke((await client.get("/quorate/catalog/alive/host"))?.lease ?? 0n);
+  const showsSecrets = async () => {
+    const { kvs } = await client.getAll({ prefix: "/quorate/catalog/" });
+    return kvs.some((kv) => kv.text().includes("secret-in-"));
+  };
+  assert.ok(await showsSecrets());
   await using agent = programs.startAgent(folder, client.endpoints);
-  await assertResponses(await urlOf(agent), folder);
+  const url = await urlOf(agent);
+  await until(waitMillis, "the secrets to go", async () => !(await showsSecrets()) || undefined);
+  // The instance's row has been written again, without them.
+  const path = join(folder, "responses.json");
+  const responses = JSON.parse(readFileSync(path, "utf8"));
+  delete responses["catalog/service/web"][0].ModifyIndex;
+  writeFileSync(path, JSON.stringify(responses));
+  await assertResponses(url, folder);
 });
 
 suite("an aggregator with one file", { concurrency: true }, () => {
