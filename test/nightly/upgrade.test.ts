@@ -53,7 +53,7 @@ for (const commit of ["c800079", "bcf8506"])
     assert.deepEqual((await statusOf(cluster.member(0))).errors, []);
   });
 
-for (const commit of ["4647693e", "bdfbae34"])
+for (const commit of ["4647693e", "bdfbae34", "d54901d7"])
   test(`a rolling upgrade from ${commit}, all the way back, and up again loses nothing`, async () => {
     const earlier = as(await buildRelease(commit));
     await using cluster = await ClusterProcesses.create(3, { flags: ["--snapshot-count=200"] });

@@ -18,7 +18,7 @@ import type { PlayOptions } from "./play.ts";
 import { tableOf } from "./table.ts";
 import { troubles } from "./troubles.ts";
 
-const lastRelease = "bdfbae34";
+const lastRelease = "d54901d7";
 const usage = `Usage: npm run ordinary-days -- [flags]
 
   --seed FIRST           the seed of the first day (default: a new seed)
