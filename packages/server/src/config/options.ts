@@ -11,6 +11,7 @@ import { parseList } from "@quorate/program";
 import type { BackupOptions } from "@quorate/snapshot";
 import { checkSharedAuthority } from "../tls/shared-authority.ts";
 import { readTls, type TlsSettings } from "../tls/tls-settings.ts";
+import { checkPeerPort } from "../tls/unprotected-urls.ts";
 import type { AccessOptions } from "../services/auth/access.ts";
 import { readAccess } from "./access.ts";
 import { readCorruptionCheck } from "./corruption-check.ts";
@@ -194,6 +195,7 @@ function readMember(reader: TextReader): MemberOptions {
     "listen-client-http-urls": listenClientHttpUrls,
   });
   const peerTls = readTls(reader, "peer-", { "listen-peer-urls": listenPeerUrls });
+  checkPeerPort(reader, listenPeerUrls);
   return {
     name,
     dataDirectory: reader.text("data-dir"),

@@ -2,6 +2,11 @@
 
 /** Whether other machines can use a URL without TLS. */
 export function isOpenToNetwork(url: string): boolean {
-  const parsed = URL.parse(url);
-  return parsed?.protocol === "http:" && !/^(localhost|127\.[\d.]+|\[::1\])$/.test(parsed.hostname);
+  return url.startsWith("http:") && isOnNetwork(url);
+}
+
+/** Whether other machines can connect to a URL. */
+export function isOnNetwork(url: string): boolean {
+  const { protocol = "", hostname = "" } = URL.parse(url) ?? {};
+  return protocol.startsWith("http") && !/^(localhost|127\.[\d.]+|\[::1\])$/.test(hostname);
 }

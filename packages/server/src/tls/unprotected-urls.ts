@@ -3,7 +3,7 @@
  * with them and warns, so that the port is open although its operator has closed it.
  */
 import type { TextReader } from "../config/text-reader.ts";
-import { isOpenToNetwork } from "../config/url-reach.ts";
+import { isOnNetwork, isOpenToNetwork } from "../config/url-reach.ts";
 
 /** How the flags of clients, and those of other members, begin. */
 export type Side = "" | "peer-";
@@ -60,6 +60,18 @@ export function checkProtection(reader: TextReader, side: Side, urls: UrlsByFlag
         `remove that URL, or write ${secureFormOf(url)}${orUsers}`,
     );
   }
+}
+
+/** Refuses `require-users` beside a port at which anybody can act as a member. */
+export function checkPeerPort(reader: TextReader, listenPeerUrls: readonly string[]): void {
+  if (!reader.boolean("require-users") || reader.text("peer-trusted-ca-file") !== "") return;
+  const url = listenPeerUrls.find(isOnNetwork);
+  if (url === undefined) return;
+  reader.refuse(
+    "require-users",
+    `at "${url}" of --listen-peer-urls, anybody could act as a member and read all keys; give the ` +
+      'members certificates and --peer-trusted-ca-file (see "From http to https" in the manual)',
+  );
 }
 
 function secureFormOf(url: string): string {
