@@ -361,8 +361,9 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
         const key = keyOf(kv);
         const previous = this.#rows.get(key);
         const parsed = this.#parse(kv, onError);
-        if (parsed === undefined && !this.#rows.has(key)) continue;
-        const row = parsed === undefined ? (previous as Row) : parsed.row;
+        const kept = parsed ?? (previous === undefined ? undefined : { row: previous });
+        if (kept === undefined) continue;
+        const { row } = kept;
         rows.set(key, row);
         present.push({ key, row, previous, revision: kv.modRevision });
       }
