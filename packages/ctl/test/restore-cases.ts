@@ -152,13 +152,14 @@ export function testLosses(client: Client, { run, ok }: AtStore, directory: stri
   });
 
   test("what is left out comes back with the revision beside it, or with --overwrite", async () => {
-    const { key, line, deleteEach, deleteRange, restore } = await openQueue();
+    const { prefix, key, line, deleteEach, deleteRange, restore } = await openQueue();
     await deleteRange(2, 40);
     await deleteEach(0, 2);
     const { leftAlone } = JSON.parse(await ok(`${line} --dry-run -o json`));
     const notes = await restore(numbers(2, 40));
-    assert.ok(notes.includes(`"${key(1)}" --rev ${leftAlone[1].revision}\n`), notes);
-    await restore(numbers(1, 40), `restore ${key(1)} --rev ${leftAlone[1].revision}`);
+    const choice = `--deleted-in ${leftAlone[1].revision + 1}`;
+    assert.ok(notes.includes(`"${key(1)}" ${choice}\n`), notes);
+    await restore(numbers(1, 40), `restore ${prefix} ${choice}`);
     assert.match(await restore(numbers(0, 40), `${line} --overwrite`), /on purpose come back too/);
   });
 

@@ -131,7 +131,9 @@ function noteSpared({ output }: Context, spared: readonly Spared[], maxKeys: num
     const keys = spared.filter((each) => each.why === why);
     output.note(`Left out: ${counted(keys.length, "key")} ${why}.`);
     for (const { key, revision } of keys.slice(0, maxKeys))
-      output.note(`  ${quote(key)}${revision === undefined ? "" : ` --rev ${revision}`}`);
+      output.note(
+        `  ${quote(key)}${revision === undefined ? "" : ` --deleted-in ${revision + 1}`}`,
+      );
     if (keys.length > maxKeys) output.note("  ... (--output json lists all)");
   }
   return spared.map((each) => ({ ...each, key: readable(each.key) }));

@@ -79,6 +79,7 @@ export async function askForChoice(
       "",
       "--deleted-in takes any range FIRST-LAST, and undoes all deletions in it, also the application's own.",
       "To see where the mistake begins and ends, add --dry-run: it lists each revision.",
+      "To leave out keys within the range, give a longer prefix, or restore it in several ranges.",
     );
   throw new Failure("error", lines.join("\n"));
 }

@@ -26,7 +26,7 @@ import { judgeLiveRow } from "./live-rows.ts";
 import { askForChoice } from "./loss-choices.ts";
 import { Loss, type LossFlags } from "./loss.ts";
 import { readSource, readUndeleted } from "./restore-source.ts";
-import { isAmong } from "./revisions.ts";
+import { isAmong, revisionsText } from "./revisions.ts";
 
 /** Flags of `quoratectl restore`. */
 export interface RestoreKeysFlags extends LossFlags {
@@ -58,11 +58,15 @@ export async function restoreKeys(
   const { source, history } = flags.deletedIn
     ? await readUndeleted(context, prefix, flags.deletedIn)
     : { source: await readSource(context, prefix, flags), history: undefined };
-  if (source.pairs.size === 0)
+  if (source.pairs.size === 0) {
+    const why = flags.deletedIn
+      ? `no key with this prefix was deleted in revision ${revisionsText(flags.deletedIn)}`
+      : "that source has no key with this prefix";
     throw new Failure(
       "error",
-      `Cannot restore ${quote(prefix)}: that source has no key with this prefix. Without a source, restore lists the deletions.`,
+      `Cannot restore ${quote(prefix)}: ${why}. With only the prefix, restore lists the deletions.`,
     );
+  }
   const loss = new Loss(context, source, flags, history);
   await writeSource(context, source, loss, flags).catch(async (error: unknown) => {
     if (codeOf(error) !== "no-space") throw error;
@@ -126,7 +130,7 @@ async function listDeletions(
     () => "Reading the history",
     () => history.catchUp(),
   );
-  const doubt = "expected one of --deleted-in, --rev, --backup and --old-data";
+  const doubt = "no deletion was named";
   return await askForChoice(context, doubt, { prefix, history, earlier: [] }, flags);
 }
 

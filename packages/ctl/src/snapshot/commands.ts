@@ -54,7 +54,8 @@ export const snapshotCommands: Group<Context> = {
         "Takes what snapshot save has written, of Quorate or of etcd 3.4 and later. For a\n" +
         "cluster, run it once for each member with the same file and the same --initial-cluster, then\n" +
         "start the members with the same flags. The revision jumps ahead, equally on all members, so that\n" +
-        "fencing tokens keep growing, and running watches end instead of missing changes.",
+        "fencing tokens keep growing, and running watches end instead of missing changes. To restore a file\n" +
+        "a second time, give a --bump-revision that passes what the cluster has reached since.",
       examples: [
         ["snapshot restore backup.db --data-dir /var/lib/quorate", "a single member"],
         [
