@@ -40,7 +40,7 @@ export async function servicesFor(
   if (!mayListServices(catalog, names, caller))
     throw new HttpError(
       403,
-      "Permission denied: send the name and password of a user who may read these services",
+      "Permission denied: send a token that may read these services, or the name and password of such a user",
     );
   await catalog.acquire(
     ...(names.length === 0 ? [catalogParts.whole] : names.map(catalogParts.service)),
