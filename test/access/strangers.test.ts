@@ -81,7 +81,9 @@ async function plant(): Promise<void> {
   const row = JSON.stringify({ address: `${address}:80`, tags: [tag], metadata: { metadata } });
   await cluster.quoratectl(["put", `/quorate/registry/${service}/${address}:80`, row]);
   await cluster.quoratectl(["put", key, value]);
-  const rules = JSON.stringify({ rules: [{ match: metric, without: ["pod"], interval: "1s" }] });
+  const rules = JSON.stringify({
+    rules: [{ match: metric, without: ["pod"], interval: "1s", type: "gauge" }],
+  });
   await cluster.quoratectl(["rules", "apply", "-f", "-", "--propagation-delay=1s"], rules);
   await until(120_000, "a result of the planted sample", async () => {
     const headers = { authorization: `Bearer ${cluster.read("prometheus/token")}` };

@@ -332,7 +332,7 @@ describe("the console", () => {
   test("Rules: validated as one types, tried, applied, compared and rolled back", async () => {
     const editor = page.getByLabel("Rules in YAML");
     const rule = (key: string): string =>
-      `rules:\n  - name: ${markup}\n    match: hits_total\n    ${key}: [pod]\n    dropInputs: true\n`;
+      `rules:\n  - name: ${markup}\n    match: hits_total\n    ${key}: [pod]\n    dropInputs: true\n    interval: 1m\n`;
     await open("rules");
     await replaceText(editor, rule("withot"));
     await see(/Line 4: .*withot/);

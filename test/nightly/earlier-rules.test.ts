@@ -15,7 +15,8 @@ rollupRules:
     filter: __name__:a
     targets: [{ pipeline: [{ rollup: { newName: all, groupBy: [] } }], storagePolicies: [1m:2d] }]
 `;
-const aggregationRules = "rules: [{ match: a, without: [pod] }, { match: b, without: [pod] }]\n";
+const aggregationRules =
+  "rules: [{ match: a, without: [pod], interval: 1m }, { match: b, without: [pod], interval: 1m }]\n";
 
 test("bcf8506 drops nothing that only aggregation rules aggregate, and its changes keep them", async () => {
   const earlier = await buildRelease("bcf8506");

@@ -15,7 +15,7 @@ import { rulesOf } from "./aggregate/rules-of.ts";
 import { createBed } from "./pipeline-bed.ts";
 import { key, rowsOf } from "./remote-write/harness.ts";
 
-const rules = rulesOf("rules: [{ match: load, without: [pod], interval: 10s }]");
+const rules = rulesOf("rules: [{ match: load, without: [pod], interval: 10s, type: gauge }]");
 
 /** A leader with a new log. `write` gives it one sample, and waits until that is acknowledged. */
 async function begin(

@@ -125,7 +125,9 @@ test("suggest finds the rules of a Prometheus, if they are the only stored reade
 });
 
 test("refresh names a new dashboard that needs a removed label", async () => {
-  await ok("rules apply -f -", { input: "rules: [{ match: open, without: [pod] }]" });
+  await ok("rules apply -f -", {
+    input: "rules: [{ match: open, without: [pod], interval: 1m, type: gauge }]",
+  });
   assert.doesNotMatch(await ok(refresh), /mend/);
   const targets = [{ expr: "sum by (pod) (open)" }];
   dashboards.set("new", { title: "New", panels: [{ title: "Pods", targets }] });
@@ -163,7 +165,7 @@ test("a page of Grafana that cannot be fetched fails the command unless it is se
     refresh,
     ...["suggest", "dry-run -f -"].map((each) => `rules ${each} ${series} ${grafana}`),
   ];
-  const input = "rules: [{ match: open, without: [pod] }]";
+  const input = "rules: [{ match: open, without: [pod], interval: 1m, type: gauge }]";
   for (const [path, status, page, message] of cases) {
     faults.set(`/g/api/${path}`, [status, "from a proxy"]);
     for (const command of commands) {

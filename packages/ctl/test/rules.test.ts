@@ -60,7 +60,10 @@ mappingRules:
 
 describe("quoratectl rules", () => {
   test("says what a cut-over does to queries, and to which alerts, if results keep the name", async () => {
-    const path = file("sum.yaml", "rules: [{ name: sum, match: x_total, without: [pod] }]");
+    const path = file(
+      "sum.yaml",
+      "rules: [{ name: sum, match: x_total, without: [pod], interval: 1m }]",
+    );
     const alerts = file(
       "alerts.yaml",
       "[{ alert: Low, expr: r < 1 }, { record: r, expr: 'rate(x_total[5m])' }, { alert: Up, expr: up }]",
@@ -74,7 +77,10 @@ describe("quoratectl rules", () => {
     ])
       assert.match((await rules([...words, ...given])).stderr, /twice, .* metrics: Low\.\n/);
     await output(["apply", "-f", path, "-n", "same-name", ...given]);
-    const other = file("by.yaml", "rules: [{ name: sum, match: x_total, by: [job] }]");
+    const other = file(
+      "by.yaml",
+      "rules: [{ name: sum, match: x_total, by: [job], interval: 1m }]",
+    );
     const regrouped = await rules(["apply", "-f", other, "-n", "same-name", ...given]);
     assert.match(regrouped.stderr, /"sum" get other labels, .* metrics: Low\.\n/);
     const quick = file(
@@ -161,7 +167,8 @@ describe("quoratectl rules", () => {
   });
 
   test("keeps aggregation rules beside M3's, in every command", async () => {
-    const text = "rules:\n  # Pods come and go.\n  - match: requests_total\n    without: [pod]\n";
+    const text =
+      "rules:\n  # Pods come and go.\n  - match: requests_total\n    without: [pod]\n    interval: 1m\n";
     const given = ["--environment", "aggregation"];
     const run = (...words: readonly string[]) => output([...words, ...given]);
     assert.equal(
@@ -198,17 +205,23 @@ describe("quoratectl rules", () => {
       assert.equal(code, 0, stderr);
       return stderr;
     };
-    const plain = file("plain.yaml", "rules: [{ match: y, by: [job] }]\n");
+    const plain = file("plain.yaml", "rules: [{ match: y, by: [job], interval: 1m }]\n");
     assert.equal(await notes("validate", plain), "");
     assert.doesNotMatch(await notes("apply", "-f", plain, "--dry-run"), /M3/);
-    const both = file("both.yaml", `${connections}rules: [{ match: x, by: [job] }]\n`);
+    const both = file(
+      "both.yaml",
+      `${connections}rules: [{ match: x, by: [job], interval: 1m }]\n`,
+    );
     const ignored = `Only for Quorate's aggregator; M3 would ignore aggregation rule "x".\n`;
     assert.equal(await notes("validate", both), ignored);
     assert.ok((await notes("apply", "-f", both)).startsWith(ignored));
     assert.match(await notes("apply", "-f", plain, "--dry-run"), /M3 would ignore .* "y"/);
     const stops =
       /no longer apply to series with the label namespace="shop": mapping rule "no connections by pod", rollup rule "connections by service"\./;
-    const shop = file("shop.yaml", "namespace: shop\nrules: [{ match: x, by: [pod] }]\n");
+    const shop = file(
+      "shop.yaml",
+      "namespace: shop\nrules: [{ match: x, by: [pod], interval: 1m }]\n",
+    );
     assert.match(await notes("apply", "-f", shop, "--dry-run"), stops);
     assert.match(await notes("create", "shop"), stops);
     assert.match(await notes("apply", "-f", shop), /"shop": warning: .* of "default" also keeps/);
@@ -221,7 +234,8 @@ describe("quoratectl rules", () => {
   });
 
   test("joins several documents for one namespace", async () => {
-    const rule = (name: string) => `rules:\n  - { name: ${name}, match: ${name}, by: [job] }\n`;
+    const rule = (name: string) =>
+      `rules:\n  - { name: ${name}, match: ${name}, by: [job], interval: 1m }\n`;
     const given = ["-n", "several", "--prune"];
     await output(["apply", "-f", file("two.yaml", `${rule("a")}---\n${rule("b")}`), ...given]);
     assert.match(await output(["list", "several"]), /\naggregation +a .*\naggregation +b /);
@@ -231,7 +245,7 @@ describe("quoratectl rules", () => {
   });
 
   test("get names the namespace that --namespace chose, not that of the file", async () => {
-    const text = "# Copied.\nnamespace: original\nrules:\n  - match: up\n";
+    const text = "# Copied.\nnamespace: original\nrules:\n  - match: up\n    interval: 1m\n";
     await output(["apply", "-f", file("copied.yaml", text), "--namespace", "copy"]);
     assert.equal(await output(["get", "copy"]), text.replace("original", "copy"));
   });
@@ -300,9 +314,9 @@ describe("quoratectl rules", () => {
       ["a_total", "b_total", "c_total", "d"].map((name) => `${name}{pod="1"}\n`).join(""),
     );
     const all = [
-      { match: ["a_total", "d"] },
-      { match: "b_total", record: "e_total" },
-      { match: "c_total", gaps: "keep-total" },
+      { match: ["a_total", "d"], interval: "1m" },
+      { match: "b_total", record: "e_total", interval: "1m" },
+      { match: "c_total", gaps: "keep-total", interval: "1m" },
     ];
     const path = file(
       "kinds.yaml",
@@ -380,7 +394,7 @@ describe("quoratectl rules", () => {
 
   test("validates the namespaces of a file beside default", async () => {
     const text =
-      "rules: [{ match: x, by: [a] }]\n---\nnamespace: shop\nrules: [{ match: x, by: [b] }]\n";
+      "rules: [{ match: x, by: [a], interval: 1m }]\n---\nnamespace: shop\nrules: [{ match: x, by: [b], interval: 1m }]\n";
     assert.match(
       await output(["validate", file("two.yaml", text)]),
       /two\.yaml:4:\d+: warning: .* of "default" also keeps the name/,
@@ -389,8 +403,8 @@ describe("quoratectl rules", () => {
 
   test("explains aggregation rules, with what the aggregator sends", async () => {
     const text = `rules:
-  - { name: a, match: 'x_total{env!="dev"}', without: [pod], maxSeries: 9 }
-  - { name: b, match: 'x_total{job=~"w.+"}', by: [], over: rate(5m), record: y }
+  - { name: a, match: 'x_total{env!="dev"}', without: [pod], maxSeries: 9, interval: 1m }
+  - { name: b, match: 'x_total{job=~"w.+"}', by: [], over: rate(5m), record: y, interval: 1m }
 `;
     const given = ["explain", "--file", file("new.yaml", text), 'x_total{job="api",pod="1"}'];
     assert.deepEqual((await output(given)).split("\n  ").slice(2), [

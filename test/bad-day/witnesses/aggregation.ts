@@ -17,7 +17,9 @@ import { now } from "../journal.ts";
 import { receiverOf } from "../platform.ts";
 import type { Witness } from "./witness.ts";
 
-const rules = { rules: [{ match: "connections_open", without: ["pod"], interval: "5s" }] };
+const rules = {
+  rules: [{ match: "connections_open", without: ["pod"], interval: "5s", type: "gauge" }],
+};
 /**
  * A rule applies after its propagation delay, from the next window on. Until then its inputs pass
  * through.

@@ -87,7 +87,7 @@ export async function* measureLargeAdvice(count: number): AsyncGenerator<string>
     const file = join(directory, "rules.yaml");
     const totals = names
       .slice(0, 300)
-      .map((name) => ({ name, match: name, by: ["job", "status"] }));
+      .map((name) => ({ name, match: name, by: ["job", "status"], interval: "1m" }));
     await writeFile(file, JSON.stringify({ rules: totals }));
     await using store = await startStore("quorate");
     yield await row("dry-run, 300 rules", seriesCount, [

@@ -40,7 +40,11 @@ rollupRules:
 `;
 }
 
-export function batchOf(samples: readonly Given[], metadata?: Uint8Array): SeriesBatch {
+/** @param metadata - The messages of metadata that come with the samples. */
+export function batchOf(
+  samples: readonly Given[],
+  ...metadata: readonly (Uint8Array | undefined)[]
+): SeriesBatch {
   const writer = new BatchWriter(new InputBudget("samples", false));
   for (const [series, seconds, value, notes] of samples) {
     writer.beginSeries(encodeLabels(parseMetric(series).labels));
@@ -50,8 +54,15 @@ export function batchOf(samples: readonly Given[], metadata?: Uint8Array): Serie
       typeof value === "object" && value.kind === "delta" ? { kind: "delta" } : notes,
     );
   }
-  if (metadata !== undefined) writer.field(0x1a, metadata);
+  for (const each of metadata) if (each !== undefined) writer.field(0x1a, each);
   return rereadBatch(writer.finish());
+}
+
+function gaugesIn(samples: readonly Given[]): readonly Uint8Array[] {
+  const plain = samples.filter(([, , value, notes]) => typeof value !== "object" && !notes?.kind);
+  return [...new Set(plain.map(([series]) => /^\w+/.exec(series)?.[0] ?? ""))]
+    .filter((name) => name !== "" && !/_(total|sum|count|bucket)$/.test(name))
+    .map((name) => Uint8Array.of(0x08, 2, 0x12, name.length, ...Buffer.from(name)));
 }
 
 /** An aggregation for tests. Series are written as text, and times in seconds. */
@@ -61,6 +72,11 @@ export class Harness {
   /** The pass-through samples so far, in the same form as the results of `close`. */
   readonly passed: Record<string, Value> = {};
   hasCompanions = false;
+  /**
+   * Whether `add` declares the metrics without a counter's suffix as gauges, as a sender's metadata
+   * does. It stops once a test has sent metadata of its own.
+   */
+  declaresGauges = true;
   ingester: Ingester;
 
   constructor(rules: string | CompiledRules, options: Partial<AggregationOptions> = {}) {
@@ -90,7 +106,9 @@ export class Harness {
   /** Ingests samples as one request. @returns How many were rejected, by cause. */
   add(samples: readonly Given[], arrival: Partial<Arrival> = {}, metadata?: Uint8Array) {
     const receivedMillis = 1_000 * Math.max(0, ...samples.map(([, seconds]) => seconds));
-    return this.ingest(batchOf(samples, metadata), {
+    this.declaresGauges &&= metadata === undefined;
+    const declared = this.declaresGauges ? gaugesIn(samples) : [metadata];
+    return this.ingest(batchOf(samples, ...declared), {
       tenant: "",
       receivedMillis,
       canRepeat: true,

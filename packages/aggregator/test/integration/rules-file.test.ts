@@ -12,7 +12,8 @@ import { allRules, definitionsOf } from "@quorate/rules";
 import { startOwnStore } from "../../src/alone/own-store.ts";
 import { RulesFile } from "../../src/alone/rules-file.ts";
 
-const rulesFor = (name: string): string => `rules: [{ match: ${name}, without: [pod] }]\n`;
+const rulesFor = (name: string): string =>
+  `rules: [{ match: ${name}, without: [pod], interval: 1m }]\n`;
 
 test("the stored rules follow a file", async (t) => {
   const directory = await mkdtemp(join(tmpdir(), "alone-"));

@@ -130,7 +130,7 @@ test("the editor of one namespace rejects the rules of another", async () => {
       method: "POST",
       body: JSON.stringify({ namespace: "shop", text, version: 0, reason: "" }),
     });
-  const rules = "rules: [{ match: up }]\n";
+  const rules = "rules: [{ match: up, interval: 1m }]\n";
   for (const text of [`namespace: bank\n${rules}`, `${rules}---\nnamespace: bank\n${rules}`])
     for (const path of ["validate", "apply"])
       assert.match(await (await post(path, text)).text(), /names the namespace ..bank/);

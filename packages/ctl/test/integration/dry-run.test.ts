@@ -68,7 +68,8 @@ async function dryRun(text: string, flags: readonly string[], stored?: string): 
   return JSON.parse(stdout) as Found;
 }
 
-const rule = (text: string): string => `rules: [{ name: r, ${text} }]`;
+const rule = (text: string): string =>
+  `rules: [{ name: r, ${text}${/interval:|outputs: \[\]/.test(text) ? "" : ", interval: 1m"} }]`;
 const byJob = "match: x, by: [job]";
 const rollup = `rollupRules:
   - name: m3

@@ -232,7 +232,8 @@ export interface Case {
 }
 
 const all = `match: '{__name__=~"mem.*|req_total|lat_bucket"}'`;
-const rule = (text: string): string => `rules: [{ name: r, ${text} }]`;
+const rule = (text: string): string =>
+  `rules: [{ name: r, ${text}${/interval:|outputs: \[\]/.test(text) ? "" : ", interval: 1m"} }]`;
 const rollup = (name: string, first: string, last = ""): string => `
 mappingRules: [{ name: drop, filter: "__name__:${name}", dropPolicy: drop_if_only_match }]
 rollupRules:

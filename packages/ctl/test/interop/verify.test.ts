@@ -84,7 +84,7 @@ const rules = {
   codeless: { match: "codeless_total", without: ["pod", "code"], interval: "15s" },
   dropped: { match: "dropped_total", outputs: [] },
   idle: { match: "idle_total", without: ["pod"], interval: "15s" },
-  absent: { match: "absent_total", without: ["pod"] },
+  absent: { match: "absent_total", without: ["pod"], interval: "1m" },
 };
 
 interface Readers {
@@ -234,7 +234,7 @@ test("without rules, a metric that has lost a label counts, although it has as m
 });
 
 test("a reader of a rule's new name is left to the analysis", async () => {
-  const rule = { match: "up", by: ["job"], outputs: ["max"], record: "job:lone" };
+  const rule = { match: "up", by: ["job"], outputs: ["max"], record: "job:lone", interval: "1m" };
   const { code, rules: verdicts } = await judge(rule, { panels: ["job:lone"] });
   assert.deepEqual([code, verdicts[0]?.readers[0]?.by], [0, "analysis"]);
 });

@@ -15,9 +15,10 @@ import { applyFile } from "../../src/rules/apply.ts";
 import { parseNamespaceRules } from "../../src/rules/rule-file.ts";
 
 const root = "/api/v1/rules";
-const byJob = "# Fewer pods.\nrules:\n  - name: hits\n    match: hits_total\n    by: [job]\n";
+const byJob =
+  "# Fewer pods.\nrules:\n  - name: hits\n    match: hits_total\n    by: [job]\n    interval: 1m\n";
 const other = JSON.stringify({
-  rules: [{ name: "other", match: "other_total", without: ["pod"] }],
+  rules: [{ name: "other", match: "other_total", without: ["pod"], interval: "1m" }],
 });
 const series = ['hits_total{job="web",pod="a"}', 'hits_total{job="web",pod="b"}'];
 
