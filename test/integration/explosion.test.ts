@@ -39,7 +39,13 @@ test("an explosion behind a router gets one rule, although the collector is kill
   const instances = placed.map(({ id, url: own }) =>
     run(
       ...[`--id=${id}`, `--listen-url=${own}`, `--data-dir=${cluster.directory}/${id}`],
-      ...["--remote-write-url=none", "--lateness=1s", "--leader-ttl=5s", "--explosions=apply"],
+      ...[
+        "--remote-write-url=none",
+        "--originals=drop",
+        "--lateness=1s",
+        "--leader-ttl=5s",
+        "--explosions=apply",
+      ],
     ),
   );
   await run("--role=router", `--listen-url=${url}`).errorOutput(/"serving"/);

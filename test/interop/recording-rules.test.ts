@@ -70,7 +70,7 @@ test(`recording rules give Prometheus' values, QUORATE_FUZZ_SEED=${seed}`, async
   const cases = casesOf(rangeMillis);
   await using aggregator = await AggregatorProgram.start({
     rules: rulesOf(cases),
-    flags: [`--remote-write-url=${results.url}/api/v1/write`, "--lateness=5s"],
+    flags: [`--remote-write-url=${results.url}/api/v1/write`, "--originals=drop", "--lateness=5s"],
   });
   // Aggregation begins with the first whole window after the first sample, and must cover all that
   // Prometheus gets.

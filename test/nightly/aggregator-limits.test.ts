@@ -29,7 +29,7 @@ for (const [format, path, type] of formats) {
     await using store = await ClusterProcesses.start(1);
     const words = [
       ...["--max-old-space-size=512", main, `--endpoints=${store.endpoints.join()}`],
-      ...["--listen-url=http://127.0.0.1:0", "--remote-write-url=none"],
+      ...["--listen-url=http://127.0.0.1:0", "--remote-write-url=none", "--originals=drop"],
       `--data-dir=${store.directory}/a`,
     ];
     await using aggregator = new ChildProgram(process.execPath, words, { timeoutMillis: 120_000 });

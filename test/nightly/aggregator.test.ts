@@ -141,6 +141,7 @@ function start({
     ...{ id, prefix, endpoints: proxy.endpoint, "listen-url": url },
     "data-dir": join(directory, id),
     "remote-write-url": `${prometheusUrl}/api/v1/write`,
+    originals: "drop",
     ...{ lateness: "5s", settling: "1ms", "leader-ttl": `${leaderTtlMillis}ms` },
   };
   const flags = Object.entries(settings).map(([name, value]) => `--${name}=${value}`);

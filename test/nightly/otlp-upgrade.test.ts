@@ -19,7 +19,7 @@ for (const commit of ["4647693e", "bdfbae34"])
     const match = ["requests_total", "connections"];
     const setup = {
       rules: { rules: [{ match, by: ["job"], interval: "2s", gaps: "keep-total" }] },
-      flags: [`--remote-write-url=${receiver.url}/api/v1/write`],
+      flags: [`--remote-write-url=${receiver.url}/api/v1/write`, "--originals=drop"],
       release: await buildRelease(commit),
     };
     await using first = await AggregatorProgram.start(setup);

@@ -130,7 +130,7 @@ async function startRouter(beside: AggregatorProgram, receiverUrl: string): Prom
   const instances = urls.map((own, at) => ({ id: `s${at}`, url: own, isolationGroup: "a" }));
   await using client = connect({ endpoints: beside.endpoints });
   await new PlacementStore(client, { prefix }).create(instances, { replicas: 1 });
-  const flags = [`--prefix=${prefix}`, `--remote-write-url=${receiverUrl}`];
+  const flags = [`--prefix=${prefix}`, `--remote-write-url=${receiverUrl}`, "--originals=drop"];
   const shardSets = await Promise.all(
     instances.map((instance) => beside.startOther(instance.id, instance.url, flags)),
   );

@@ -338,7 +338,7 @@ describe("dry-run", () => {
         { match: "x", by: [], interval: "1s", outputs: ["max", "quantiles(0.5, 0.9)"] },
       ],
     };
-    const flags = ["--remote-write-url=none", "--lateness=1s"];
+    const flags = ["--remote-write-url=none", "--originals=drop", "--lateness=1s"];
     await using aggregator = await AggregatorProgram.start({ rules: stored, flags });
     // In the order in which they get places, so that it does not matter if the last ones are late.
     const inputs = ["b", "c", "d", "all"].map((job, pod) => ({ job, pod: String(pod) }));
