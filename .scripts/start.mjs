@@ -72,8 +72,6 @@ export function aggregatorSettings(endpoint, directory) {
     QUORATE_AGGREGATOR_ID: "local",
     QUORATE_AGGREGATOR_DATA_DIR: join(directory, "aggregator"),
     QUORATE_AGGREGATOR_REMOTE_WRITE_URL: "none",
-    // As in production. A dry run asks the aggregator, and would otherwise find nothing to save.
-    QUORATE_AGGREGATOR_ORIGINALS: "send",
     // Results come sooner than by default. Prometheus holds a sample back for up to five seconds.
     QUORATE_AGGREGATOR_LATENESS: "6s",
   };

@@ -109,7 +109,6 @@ services:
       - --listen-url=http://0.0.0.0:7206
       - --advertise-url=http://a1:7206
       - --remote-write-url=http://storage:9090/api/v1/write
-      - --originals=send
       - --data-dir=/var/lib/quorate
     healthcheck:
       test: [CMD, node, /opt/quorate/deploy/healthcheck.mjs, "http://127.0.0.1:7206/ready"]
@@ -125,7 +124,6 @@ services:
       - --listen-url=http://0.0.0.0:7206
       - --advertise-url=http://a2:7206
       - --remote-write-url=http://storage:9090/api/v1/write
-      - --originals=send
       - --data-dir=/var/lib/quorate
     healthcheck:
       test: [CMD, node, /opt/quorate/deploy/healthcheck.mjs, "http://127.0.0.1:7206/ready"]

@@ -78,7 +78,6 @@ spec:
             - "--id=$(POD_NAME)"
             - "--key=/etc/quorate/tls/tls.key"
             - "--listen-url=https://0.0.0.0:7206"
-            - "--originals=send"
             - "--remote-write-url=http://storage.monitoring.svc:9090/api/v1/write"
             - "--sender-token-file=/etc/quorate/senders/tokens"
             - "--tls-cert-file=/etc/quorate/tls/tls.crt"

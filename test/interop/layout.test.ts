@@ -3,7 +3,6 @@
  */
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { readFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
@@ -69,11 +68,9 @@ async function valuesOf(prometheus: Prometheus, query: string): Promise<readonly
 }
 
 describe("layouts", () => {
-  test("with the shipped setting, a second store gets the same sum and every other series", async () => {
-    const shipped = await readFile(join(root, "deploy/aggregator.env"), "utf8");
-    const originals = /^QUORATE_AGGREGATOR_ORIGINALS=(.*)/m.exec(shipped)?.[1];
+  test("by default, a second store gets the same sum and every other series", async () => {
     await using storage = await Prometheus.start();
-    await using aggregator = await writingTo(storage, `--originals=${originals}`);
+    await using aggregator = await writingTo(storage);
     await using _scraper = await Prometheus.start(scraping(aggregator));
     const reaches = (query: string) =>
       until(waitMillis, query, async () => (await pause(200, await valuesOf(storage, query)))[0]);
@@ -85,18 +82,6 @@ describe("layouts", () => {
     assert.deepEqual(await valuesOf(storage, "sum by (service) (connections_open)"), [7]);
     assert.deepEqual(await valuesOf(storage, "orders_total"), [9]);
     assert.equal(await objections(aggregator), "");
-  });
-
-  test("the log, apply and the doctor object to dropped series, unless drop was chosen", async () => {
-    const dropped = /no rule names are thrown away.*--originals send/;
-    await using storage = await Prometheus.start();
-    await using unset = await writingTo(storage);
-    await unset.logged(dropped);
-    assert.match((await quoratectl(unset, ...apply)).stderr, dropped);
-    assert.match(await objections(unset), dropped);
-    await using chosen = await writingTo(storage, "--originals=drop");
-    assert.doesNotMatch((await quoratectl(chosen, ...apply)).stderr, /Warning/);
-    assert.equal(await objections(chosen), "");
   });
 
   for (const binary of prometheusBinaries) {

@@ -2,7 +2,6 @@
 {{ include "quorate.inputSettings" (list . (printf "%s-aggregator" (include "quorate.fullname" .))) }}
 data-dir: /var/lib/quorate/data
 remote-write-url: {{ quote .Values.receiver }}
-originals: send
 {{- end -}}
 
 {{- if .Values.receiver -}}

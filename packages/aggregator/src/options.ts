@@ -54,8 +54,6 @@ export interface ProgramOptions
   /** The URL at which other instances reach this one; by default the URL that it listens on. */
   readonly advertiseUrl: string | undefined;
   readonly receivers: readonly Receiver[];
-  /** Whether `--originals` was left unset, which the aggregator warns of. @default false */
-  readonly dropsByDefault?: boolean;
   /** The samples per second that each sender may write; 0 for no limit. */
   readonly maxSenderRate: number;
   readonly statsd: Address | undefined;
@@ -81,7 +79,7 @@ Let Prometheus write to one URL in front of them, or to a router.
     ],
     [
       `--id a1 --endpoints 10.0.0.1:2379 --listen-url http://0.0.0.0:7206 \\
-    --advertise-url http://10.0.0.7:7206 --originals send \\
+    --advertise-url http://10.0.0.7:7206 \\
     --remote-write-url http://storage:9090/api/v1/write`,
       "one of several replicas",
     ],
@@ -120,7 +118,7 @@ Let Prometheus write to one URL in front of them, or to a router.
     }),
     ...receiverSettings,
     originals: choice(["drop", "send"], {
-      help: "send: also pass input samples through to the receivers, except those that a rule drops; drop: send only results. --rules-file chooses send unless this is set (default drop)",
+      help: "send: pass input samples through to the receivers, except those that a rule replaces or drops; drop: send only results (default send)",
     }),
     originalsDelayMillis: duration({
       flag: "originals-delay",
@@ -211,7 +209,7 @@ Let Prometheus write to one URL in front of them, or to a router.
       waitsFullLateness,
       hasNoCompanions,
       ...rest
-    } = withReceivers(forRole(values, problems), problems);
+    } = withReceivers(values.role === "router" ? asRouter(values, problems) : values, problems);
     const dataDirectory = dataDir ?? `${id}.aggregator`;
     if (rest.statsdMappingFile !== undefined && rest.statsd === undefined) {
       problems.push("--statsd-mapping-file has no effect alone: expected --statsd-address too");
@@ -243,8 +241,7 @@ Let Prometheus write to one URL in front of them, or to a router.
       ttlSeconds: Math.ceil(leaderTtl / 1_000),
       closesEarly: !waitsFullLateness,
       writesCompanions: !hasNoCompanions,
-      passesOriginals: originals === "send",
-      dropsByDefault: originals === undefined,
+      passesOriginals: originals !== "drop",
     };
   },
 });
@@ -260,14 +257,6 @@ const flagsOfInstances = {
   originalsDelayMillis: "originals-delay",
   dataDir: "data-dir",
 } as const;
-
-/** Adjusts the values for a router, or for an aggregator that runs alone. */
-function forRole<
-  Values extends Record<keyof typeof flagsOfInstances | "role" | "rulesFile", unknown>,
->(values: Values, problems: string[]): Values {
-  if (values.rulesFile !== undefined) return { ...values, originals: values.originals ?? "send" };
-  return values.role === "router" ? asRouter(values, problems) : values;
-}
 
 function asRouter<Values extends Record<keyof typeof flagsOfInstances, unknown>>(
   values: Values,

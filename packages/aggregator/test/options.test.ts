@@ -138,6 +138,11 @@ test("mistakes in the list of receivers are rejected", () => {
   }
 });
 
+test("samples pass through by default", () => {
+  const parsed = parse("--remote-write-url http://a");
+  assert.ok(parsed.kind === "run" && parsed.options.passesOriginals);
+});
+
 test("--rules-file brings its own store, and passes samples through unless told not to", () => {
   const alone = "--rules-file r.yaml --remote-write-url http://a --data-dir /data";
   const parsed = parse(alone);

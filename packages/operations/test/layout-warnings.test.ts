@@ -14,6 +14,6 @@ test("a receiver that has the inputs is objected to only if it gets results of t
     const [document] = parseRules(`rules: [{ match: x, interval: 10s, ${rule} }]`);
     const loops = [{ url: "http://p", getsPassThrough: false, windowsMillis }];
     const rules = document?.aggregationRules ?? [];
-    assert.equal(layoutWarnings({ dropsByDefault: false, loops }, rules).length, count, rule);
+    assert.equal(layoutWarnings({ loops }, rules).length, count, rule);
   }
 });

@@ -135,10 +135,6 @@ export interface LeftOutStatus {
 
 /** How an instance stands between its senders and receivers. */
 export interface LayoutStatus {
-  /**
-   * Whether a receiver lacks the series that no rule names, only because `--originals` is unset.
-   */
-  readonly dropsByDefault: boolean;
   readonly loops: readonly LoopStatus[];
 }
 

@@ -12,10 +12,6 @@ import { type Receiver, shownName } from "./receiver.ts";
 export interface LayoutOptions {
   readonly receivers: readonly Receiver[];
   readonly passesOriginals: boolean;
-  /**
-   * Whether `--originals` was left unset, so that nobody chose to drop input series. @default false
-   */
-  readonly dropsByDefault?: boolean;
 }
 
 export interface LayoutDependencies {
@@ -45,12 +41,11 @@ export class LayoutWatch {
   }
 
   get status(): LayoutStatus {
-    const { receivers, dropsByDefault = false } = this.#options;
+    const { receivers } = this.#options;
     const loops = receivers
       .filter((receiver) => this.#targets.get(receiver)?.some((url) => this.#isOwn(url)))
       .map((receiver) => this.#loopOf(receiver));
-    // A receiver that is also the sender has the input series anyway.
-    return { dropsByDefault: dropsByDefault && loops.length < receivers.length, loops };
+    return { loops };
   }
 
   /** Notes a request from a Prometheus. Receivers are not asked before the first one. */

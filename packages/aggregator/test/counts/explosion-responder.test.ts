@@ -226,7 +226,6 @@ test("a user who may only read rules is told so, and the rule is proposed", asyn
 test("the rule has the scrape interval, and is not written if it would harm a receiver", async () => {
   const answer = (loops: readonly string[], policy: string) => {
     const layout = {
-      dropsByDefault: false,
       loops: loops.map((url) => ({ url, getsPassThrough: false })),
     };
     const receivers = [{ originals: true, storagePolicies: [policy] }];

@@ -114,7 +114,6 @@ function defaultsOf(cluster: Cluster, host: Host, role: Role): ProgramSettings {
       : {
           "data-dir": stateDirectories.aggregator,
           "remote-write-url": cluster.receiver,
-          originals: "send",
         }),
     "listen-url": listenUrlOf(role),
     "advertise-url": urlOf(host, role),

@@ -40,7 +40,7 @@ export async function settingsOf(
   if (settings.assumedBecause !== undefined) {
     context.output.note(
       `${settings.assumedBecause}. Assuming --originals send and --lateness ${formatMillis(settings.latenessMillis)}; ` +
-        "with --originals drop, its default, only results arrive.",
+        "with --originals drop, only results arrive.",
     );
   }
   return settings;

@@ -1,6 +1,4 @@
-/**
- * Warns of the two layouts of senders and receivers in which queries go wrong without any error.
- */
+/** Warns of a receiver that is also a sender. */
 import type { LayoutStatus, LoopStatus } from "@quorate/placement/internal";
 import { type AggregationDefinition, sameName } from "@quorate/rules";
 import { listed } from "../text/index.ts";
@@ -10,15 +8,11 @@ import { listed } from "../text/index.ts";
  * rules.
  */
 export function layoutWarnings(
-  { dropsByDefault, loops }: LayoutStatus,
+  { loops }: LayoutStatus,
   rules: readonly AggregationDefinition[],
 ): readonly string[] {
-  return [...(dropsByDefault ? [dropped] : []), ...loops.flatMap((loop) => ofLoop(loop, rules))];
+  return loops.flatMap((loop) => ofLoop(loop, rules));
 }
-
-const dropped =
-  "Series that no rule names are thrown away, because --originals is not set. " +
-  "Start the aggregators with --originals send, or with --originals drop if you want only the results of rules.";
 
 function ofLoop(
   { url, getsPassThrough, windowsMillis }: LoopStatus,
