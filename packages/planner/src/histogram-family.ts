@@ -10,10 +10,10 @@
  * The family key decides the shard of a series. Changing it would move series between running
  * instances.
  */
+import { partLabels } from "@quorate/rules/internal";
 import { decodeLabels, encodeLabels, type SeriesKey } from "@quorate/samples";
 
-/** The labels that tell the buckets or quantiles of one histogram or summary apart. */
-export const partLabels: readonly string[] = ["le", "vmrange", "quantile"];
+export { partLabels };
 
 /**
  * A rule may append to a metric's name, so the suffix of a part counts as a word anywhere in the

@@ -1,5 +1,7 @@
 /** Turns the rules that match an input series into the plans of its outputs. */
 import {
+  type Aggregate,
+  type AggregateOutput,
   type AggregationVersion,
   type AppliedPipeline,
   applyDropPolicies,
@@ -10,6 +12,7 @@ import {
   type RuleOptions,
   type Stage,
 } from "@quorate/rules";
+import { needsType, typeOfName } from "@quorate/rules/internal";
 import type { SeriesKey } from "@quorate/samples";
 import { aggregationSpec } from "./aggregation-specs.ts";
 import {
@@ -20,7 +23,8 @@ import {
   orDefault,
   m3Specs,
 } from "./m3-specs.ts";
-import type { Matched } from "./match.ts";
+import { keepsNameOf, type Matched } from "./match.ts";
+import type { PassCause, PassedDespite } from "./pass-cause.ts";
 import { convertedPolicy, keyOfId, type Plan, planOf, type Timing } from "./plan.ts";
 import type { OutputSpec, SeriesType } from "./output-spec.ts";
 
@@ -44,7 +48,8 @@ export interface PlannedSeries {
   readonly key: SeriesKey;
   readonly stream: string;
   readonly tenant: string;
-  readonly type: SeriesType;
+  /** Undefined if neither the sender nor the name tells it. */
+  readonly type: SeriesType | undefined;
   /**
    * `fromMillis` is the latest time at which a change took effect in the rules that can apply to
    * the series. `waitedMillis` is the time until which the windows from before that change stay
@@ -80,6 +85,12 @@ export interface Planned {
    * store it.
    */
   readonly isKept: boolean;
+  /**
+   * The aggregation rules that match the series but leave out a result. Such a rule does not drop
+   * the series. If it keeps the name, the series passes through in place of the result, even
+   * without {@link PlanOptions.passesOriginals}, unless a drop rule matches it.
+   */
+  readonly passedDespite: readonly PassedDespite[];
 }
 
 type Source = AppliedPipeline | AggregationVersion;
@@ -107,12 +118,9 @@ const knownTimings = new WeakMap<PlanOptions, WeakMap<Source, readonly Timing[]>
  * Plans an input series: decides from its matching rules which outputs it goes into, and whether
  * its samples also pass through.
  */
-export function planFor(
-  { result, aggregations: versions }: Matched,
-  series: PlannedSeries,
-  options: PlanOptions,
-): Planned {
-  const { key, tenant } = series;
+export function planFor(matched: Matched, series: PlannedSeries, options: PlanOptions): Planned {
+  const { result, aggregations: versions } = matched;
+  const { key, tenant, metric } = series;
   const plans: Plan[] = [];
   let isOwn = false;
   let hasMatch = false;
@@ -128,21 +136,36 @@ export function planFor(
     }
   };
   let isReplaced = false;
+  let isInPlaceOfResult = false;
+  const passedDespite: PassedDespite[] = [];
   for (const version of versions) {
-    const { aggregate, options: ruleOptions = {} } = version.snapshot;
+    const { name, aggregate, options: ruleOptions = {} } = version.snapshot;
     const type = effectiveType(ruleOptions, series.type);
-    const specs = aggregate.outputs.flatMap(
-      (output) => aggregationSpec(version, output, series.metric, type) ?? [],
-    );
-    if (aggregate.outputs.length > 0) add(version, specs);
+    const specs: OutputSpec[] = [];
+    let cause: PassCause | undefined;
+    for (const output of aggregate.outputs) {
+      const doubt = doubtOf(aggregate, output, metric, type);
+      cause ??= doubt;
+      if (doubt !== undefined) continue;
+      // An output that needs no type is the same for counters and gauges.
+      const spec = aggregationSpec(version, output, metric, type ?? "gauge");
+      if (spec !== undefined) specs.push(spec);
+      else if (type?.endsWith("-histogram")) cause ??= "unfit_histogram";
+    }
+    if (specs.length > 0) add(version, specs);
+    hasMatch ||= aggregate.outputs.length > 0 && cause !== "unknown_type" && cause !== "quantile";
     // A rule drops an input series only if all the rule's outputs can be computed from that series.
     isReplaced ||= aggregate.dropsInputs && specs.length === aggregate.outputs.length;
+    if (cause === undefined) continue;
+    passedDespite.push({ rule: name, cause });
+    isInPlaceOfResult ||= keepsNameOf(aggregate, metric) && !dropsSamples(matched);
   }
-  const mayPassThrough = options.passesOriginals && !isReplaced;
+  isReplaced &&= !isInPlaceOfResult;
+  const mayPassThrough = isInPlaceOfResult || (options.passesOriginals && !isReplaced);
   let isDownsampled = false;
   for (const pipeline of pipelinesOf(result.existing)) {
     const { ops, aggregations, storagePolicies } = pipeline;
-    const type = effectiveType(pipeline, series.type);
+    const type = m3TypeOf(pipeline, series);
     const [first, second] = ops;
     if (isStep(first, "Increase") && second?.type === "rollup") {
       add(pipeline, increaseSpecs(keyOfId(second.id), type, second.aggregations, ops.slice(2)));
@@ -165,14 +188,14 @@ export function planFor(
   }
   for (const { id, stages } of result.newMetrics) {
     for (const pipeline of pipelinesOf(stages)) {
-      const type = effectiveType(pipeline, series.type);
+      const type = m3TypeOf(pipeline, series);
       const types = orDefault(pipeline.aggregations, defaultAggregationsOf(type, false));
       add(pipeline, m3Specs(keyOfId(id), type, types, pipeline.ops, false));
     }
   }
   const isUnfit = hasMatch && plans.length === 0;
   const isKept = mayPassThrough && keepsSamples(result, isDownsampled);
-  const converted = isKept ? conversionSpecs(key, series.type) : [];
+  const converted = isKept && series.type !== undefined ? conversionSpecs(key, series.type) : [];
   for (const spec of converted) plans.push(planOf(spec.key, "", tenant, spec, convertedWindow));
   const isConverted = converted.length > 0;
   return {
@@ -182,7 +205,20 @@ export function planFor(
     isUnfit,
     isReplaced,
     isKept,
+    passedDespite,
   };
+}
+
+/** Why an output would be wrong for a series, although it could be computed. */
+function doubtOf(
+  aggregate: Aggregate,
+  output: AggregateOutput,
+  metric: Metric,
+  type: SeriesType | undefined,
+): PassCause | undefined {
+  const isQuantile = metric.labels.some(({ name }) => name === "quantile");
+  if (isQuantile && output.type === "sum" && keepsNameOf(aggregate, metric)) return "quantile";
+  return type === undefined && needsType(aggregate, output) ? "unknown_type" : undefined;
 }
 
 /**
@@ -295,11 +331,25 @@ function makeTimings(pipeline: AppliedPipeline, options: PlanOptions): readonly 
  * Returns the type that a rule treats a series as. The rule's `inputType` overrides the sender's
  * choice of counter or gauge. Deltas, timers and sets keep their type.
  */
-function effectiveType({ inputType }: RuleOptions, type: SeriesType): SeriesType {
+function effectiveType(
+  { inputType }: RuleOptions,
+  type: SeriesType | undefined,
+): SeriesType | undefined {
   if (inputType === undefined) return type;
-  if (type === "counter" || type === "gauge" || type === "level") return inputType;
+  if (type === undefined || type === "counter" || type === "gauge" || type === "level")
+    return inputType;
   const isHistogram = type === "counter-histogram" || type === "gauge-histogram";
   return isHistogram ? `${inputType}-histogram` : type;
+}
+
+/**
+ * Returns the type that one of M3's rules treats a series as. M3 aggregates series of unknown type
+ * too, and its rule sets drop the inputs by a separate rule, so a series that was left out of a
+ * rollup would be lost. Such a series is a gauge, as in M3, unless it is named like a histogram's
+ * part.
+ */
+function m3TypeOf(options: RuleOptions, { type, metric }: PlannedSeries): SeriesType {
+  return effectiveType(options, type) ?? typeOfName(metric.name, () => true) ?? "gauge";
 }
 
 function pipelinesOf(stages: readonly Stage[]): readonly AppliedPipeline[] {

@@ -4,10 +4,12 @@ import {
   type Metric,
   prometheusMetric,
 } from "@quorate/rules";
-import { decodeLabels, encodeLabels, kindOfName } from "@quorate/samples";
+import { typeOfName } from "@quorate/rules/internal";
+import { decodeLabels, encodeLabels } from "@quorate/samples";
 import { familyKeyOf, familyNameOf } from "./histogram-family.ts";
 import { matchSeries } from "./match.ts";
 import { type Meaning, meaningOf } from "./meaning.ts";
+import type { PassedDespite } from "./pass-cause.ts";
 import { fedPlanOf, nextPlanOf, overflowKeyOf, type Plan, resultKeysOf } from "./plan.ts";
 import { planFor, type PlanOptions } from "./planner.ts";
 import { labelledType, type SeriesType, type Statistic } from "./output-spec.ts";
@@ -17,8 +19,10 @@ export interface Prediction {
   /** Whether the input series itself passes through to the receivers. */
   readonly isPassedOn: boolean;
   readonly results: readonly PredictedResult[];
-  /** The aggregation rules that match the input series. */
+  /** The aggregation rules that apply to the input series. Only one of them keeps its name. */
   readonly aggregations: readonly AggregationVersion[];
+  /** Those of the rules that leave out a result, and why. They do not drop the series. */
+  readonly passedDespite: readonly PassedDespite[];
 }
 
 /** An output series that the aggregator will compute from the input series. */
@@ -66,13 +70,13 @@ const anyTime = { fromMillis: -Infinity, waitedMillis: -Infinity };
  * aggregator.
  *
  * @param type - The type that the sender declares. By default it comes from the label `__type__` or
- *   from a suffix such as `_total`, and is otherwise `gauge`.
+ *   from the suffix `_total` or `_bucket`, and is otherwise unknown.
  */
 export function predict(
   namespaces: ReadonlyMap<string, CompiledRules>,
   metric: Metric,
   options: PredictOptions,
-  type: SeriesType = labelledType(metric) ?? kindOfName(metric.name) ?? "gauge",
+  type: SeriesType | undefined = labelledType(metric) ?? typeOfName(metric.name),
 ): Prediction {
   const matched = matchSeries(namespaces, metric, options.atMillis, options.namespace);
   const series = {
@@ -83,11 +87,12 @@ export function predict(
     type,
     scope: anyTime,
   };
-  const { plans, isPassedOn } = planFor(matched, series, options);
+  const { plans, isPassedOn, passedDespite } = planFor(matched, series, options);
   return {
     isPassedOn,
     results: plans.flatMap((plan) => resultsOf(metric, plan)),
     aggregations: matched.aggregations,
+    passedDespite,
   };
 }
 

@@ -48,7 +48,7 @@ export interface PredictionOptions {
   readonly atMillis?: number;
   /**
    * The type that the sender declares.
-   * @default by the label `__type__` or a suffix such as `_total`, else `gauge`
+   * @default by the label `__type__` or the suffix `_total` or `_bucket`, else unknown
    */
   readonly type?: SeriesType;
   /** Whether aggregators run with `--originals send`. @default true */

@@ -27,7 +27,10 @@ export interface Aggregate {
   readonly record: string;
   /** Whether the selected series are no longer passed on. */
   readonly dropsInputs: boolean;
-  /** Series that differ only in this label are one, scraped twice. */
+  /**
+   * Series that differ only in this label are one, scraped twice. `__replica__` and
+   * `prometheus_replica` need no mention.
+   */
   readonly replicaLabel?: string;
   /** Of the samples of a series within each such interval, only the last counts. */
   readonly dedupMillis?: number;
@@ -116,6 +119,11 @@ export const overflowLabel = "quorate_overflow";
 
 /** The value of {@link Aggregate.record} that gives outputs the names of their input series. */
 export const sameName = "${name}";
+
+/** Whether an output is computed in one way for counters, and in another for gauges. */
+export function needsType({ over }: Aggregate, output: AggregateOutput): boolean {
+  return output.type === "sum" && over.type === "values";
+}
 
 /** The most that rules may ask for. */
 export const aggregateLimits = {

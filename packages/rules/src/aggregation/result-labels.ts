@@ -1,15 +1,24 @@
 import { sortTags, type Metric } from "../metric/metric.ts";
 import type { AggregationSnapshot, Tag } from "../model.ts";
 import { type Aggregate, type AggregateOutput, sameName } from "./aggregate.ts";
+import { isReplicaLabel } from "./replica-labels.ts";
 import { nameLabel } from "./series-selector.ts";
 
 /** Prometheus 3 takes these for parts of the name. */
 const metadataLabels = new Set(["__type__", "__unit__"]);
 
-/** Whether the results of a rule keep a label of their inputs, other than the name. */
+/** The labels that tell the buckets or quantiles of one histogram or summary apart. */
+export const partLabels: readonly string[] = ["le", "vmrange", "quantile"];
+
+/**
+ * Whether the results of a rule keep a label of their inputs, other than the name. Results under
+ * their inputs' name keep {@link partLabels}, since the metric's readers need them.
+ */
 export function keepsLabel(aggregate: Aggregate, label: string): boolean {
-  const { grouping, labels, record, replicaLabel } = aggregate;
-  if (label === nameLabel || label === replicaLabel || label.startsWith("__m3")) return false;
+  const { grouping, labels, record } = aggregate;
+  if (label === nameLabel || isReplicaLabel(aggregate, label) || label.startsWith("__m3"))
+    return false;
+  if (record === sameName && partLabels.includes(label)) return true;
   if (metadataLabels.has(label) && record !== sameName) return false;
   return labels.includes(label) === (grouping === "by");
 }

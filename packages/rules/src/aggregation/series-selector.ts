@@ -32,6 +32,14 @@ export class SeriesSelector {
     );
   }
 
+  /** Whether a series matches an alternative that spells out its name, and not just a pattern. */
+  matchesByName(metric: Pick<Metric, "name" | "labels">): boolean {
+    const naming = this.alternatives.filter((matchers) =>
+      matchers.some((each) => each.label === nameLabel && each.literals()),
+    );
+    return new SeriesSelector(naming).matches(metric);
+  }
+
   /** Whether series of a name can match. */
   admitsName(name: string): boolean {
     return this.alternatives.some((matchers) => admits(matchers, name));

@@ -1,0 +1,20 @@
+import type { Aggregate } from "./aggregate.ts";
+
+/** The labels that tell the scrapers of an HA pair apart, as Mimir and Prometheus Operator do. */
+export const usualReplicaLabels: readonly string[] = ["__replica__", "prometheus_replica"];
+
+/** Whether a rule takes series that differ only in this label for one, scraped twice. */
+export function isReplicaLabel(
+  { grouping, labels, replicaLabel }: Aggregate,
+  label: string,
+): boolean {
+  if (label === replicaLabel) return true;
+  return usualReplicaLabels.includes(label) && !(grouping === "by" && labels.includes(label));
+}
+
+/** The rule's `replicaLabel`, then those of {@link usualReplicaLabels} that its `by` lacks. */
+export function replicaLabelsOf(aggregate: Aggregate): readonly string[] {
+  const own = aggregate.replicaLabel === undefined ? [] : [aggregate.replicaLabel];
+  const all = new Set([...own, ...usualReplicaLabels]);
+  return [...all].filter((label) => isReplicaLabel(aggregate, label));
+}
