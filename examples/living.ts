@@ -38,12 +38,14 @@ const rules = `rules:
     match: http_requests_total
     without: [pod]
     interval: 10s
+    type: counter
     dropInputs: true
 
   - name: queues by service
     match: queue_length
     by: [service]
     interval: 10s
+    type: gauge
     dropInputs: true
 `;
 

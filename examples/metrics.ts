@@ -19,7 +19,7 @@ const pods = ["shop-0", "shop-1", "shop-2"];
 const author = "examples/metrics.ts";
 const panel = "sum(carts_open)";
 const cartsRule =
-  "rules: [{ match: carts_open, without: [instance, pod], outputs: [sum], interval: 2s }]";
+  "rules: [{ match: carts_open, without: [instance, pod], interval: 2s, type: gauge }]";
 const began = performance.now();
 
 const directory = temporaryDirectory();

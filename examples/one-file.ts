@@ -16,7 +16,10 @@ const rulesFile = join(directory, "rules.yaml");
 await runDemo(play);
 
 async function play(): Promise<void> {
-  await writeFile(rulesFile, "rules: [{ match: carts_open, without: [pod], interval: 1s }]");
+  await writeFile(
+    rulesFile,
+    "rules: [{ match: carts_open, without: [pod], interval: 1s, type: gauge }]",
+  );
   const first = startAggregator();
   await showSum(first, 2);
 
