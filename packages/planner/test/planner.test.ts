@@ -142,7 +142,7 @@ testDataDirectory(fileURLToPath(new URL("testdata", import.meta.url)), () => {
   return (command) => scenario.run(command);
 });
 
-test("isSamePlan ignores the order of stored fields, and isAlike also ignores the lateness", () => {
+test("isSamePlan ignores the order of stored fields, and isAlike also ignores the timing", () => {
   const scenario = new Scenario().apply("rules: [{ match: x, by: [job], over: rate(5m) }]");
   const planOf = (id: string): Plan =>
     scenario.planned(parseMetric(id), "counter").plans[0] ?? assert.fail(`${id} has no plan`);
@@ -156,7 +156,7 @@ test("isSamePlan ignores the order of stored fields, and isAlike also ignores th
     ["reordered fields", { ...plan, feeds }, true, true],
     ["a delay", { ...plan, delayMillis: 60_000 }, false, true],
     ["a hold", { ...plan, hold: [0, 60_000] }, false, true],
-    ["another window", { ...plan, windowMillis: 30_000 }, false, false],
+    ["another window", { ...plan, windowMillis: 30_000 }, false, true],
     ["another receiver", { ...plan, storagePolicies: ["1m:40d"] }, false, false],
     ["no feeds", { ...plan, feeds: undefined }, false, false],
   ];

@@ -44,9 +44,9 @@ function rateOf(total: readonly Point[], begin: number, end: number): number {
 
 for (const [before, after, percent] of [
   [15, 60, 22],
-  [60, 15, 22],
+  [60, 15, 21],
   [1, 60, 25],
-  [46, 60, 28],
+  [46, 60, 15],
 ] as const) {
   test(`rate() over 4m is up to ${percent} % low after a change from ${before}s to ${after}s`, () => {
     const total = totalOf(before, after);

@@ -46,11 +46,11 @@ test("a scraper whose clock is ahead still lags after both have failed a scrape"
   assert.equal(it.close(60)["x_total @60"], 15);
 });
 
-test("a longer interval continues the series without a marker, which would put its 0 out of order", () => {
+test("a longer interval continues the series without a marker or a 0", () => {
   const it = new Harness(rulesOf(rules(60), rulesOf(rules(20)), 60));
   for (let at = 5; at < 120; at += 10) it.add([['x_total{pod="1",r="a"}', at, at]]);
   it.close(60);
-  assert.deepEqual(Object.keys(it.close(120)), ["x_total @60.001", "x_total @120"]);
+  assert.deepEqual(Object.keys(it.close(120)), ["x_total @120"]);
 });
 
 test("a changed rule continues from the counters' last values, whichever version closes first", () => {
@@ -65,6 +65,6 @@ test("a changed rule continues from the counters' last values, whichever version
         ['x_total{pod="1",r="b"}', at + 3, at + 3],
       ]);
     for (const end of [60, 80, 100]) it.close(end);
-    assert.equal(it.close(120)["x_total @120"], 60);
+    assert.equal(it.close(120)["x_total @120"], 50 + 60);
   }
 });
