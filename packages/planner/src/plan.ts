@@ -101,7 +101,8 @@ export function planOf(
  * `tenant` are not compared: the caller must check that those are equal.
  */
 export function isSamePlan(one: Plan, other: Plan): boolean {
-  return one === other || (isSameTiming(one, other) && isAlike(one, other));
+  if (one === other) return true;
+  return one.windowMillis === other.windowMillis && isSameTiming(one, other) && isAlike(one, other);
 }
 
 /**
@@ -113,8 +114,9 @@ export function isSameTiming(one: Pick<Plan, "delayMillis" | "hold">, other: typ
 }
 
 /**
- * Whether two plans compute the same results, even if they send them at different times. `key`,
- * `stream` and `tenant` are not compared: the caller must check that those are equal.
+ * Whether two plans compute the same, even if their windows differ in length or close at different
+ * times. A total of one can then go on in the other. `key`, `stream` and `tenant` are not compared:
+ * the caller must check that those are equal.
  */
 export function isAlike(one: Plan, other: Plan): boolean {
   return shapeOf(one) === shapeOf(other);
@@ -209,7 +211,7 @@ export function nameOfKey(key: SeriesKey): string {
 }
 
 function shapeOf(plan: Plan): string {
-  const { windowMillis, kind, aggregations, typeLabel } = plan;
+  const { kind, aggregations, typeLabel } = plan;
   const steps = plan.steps.map((step) =>
     step.type === "rollup" ? [step.id, step.aggregations] : step.transformation,
   );
@@ -220,7 +222,6 @@ function shapeOf(plan: Plan): string {
   );
   const destination = [plan.isFinest, plan.storagePolicies];
   return JSON.stringify([
-    windowMillis,
     kind,
     aggregations,
     typeLabel,

@@ -22,6 +22,7 @@ import { absent } from "../series/interner.ts";
 import type { SeriesIndex } from "../series/series-index.ts";
 import type { SeriesRef } from "../series/series-ref.ts";
 import { SeriesTable } from "../series/series-table.ts";
+import { findEndings } from "./endings.ts";
 import { admit } from "./feeds/cap-feeder.ts";
 import type { HistogramAdjustment } from "./histogram-total.ts";
 import { acceptedMillis } from "../model/times.ts";
@@ -190,16 +191,17 @@ export class Aggregation {
       for (const end of endsOf(group, schedule.closedMillis, endMillis)) {
         const lags = yield* findLags(this, group, end, slowReachedMillis);
         yield* this.tracker.carryInto(group, end, lags, this.options.ownership.routedSince(end));
+        const endings = yield* findEndings(this, group, end);
         for (const [output, { lag }] of lags) output.lag = lag;
         group.closedMillis = end;
-        due.push({ group, end, lags });
+        due.push({ group, end, lags, endings });
       }
     this.isScanning = false;
     schedule.closedMillis = endMillis;
     this.noteClosed();
     let left = outputsPerSlice;
     const ended: Ended[] = [];
-    for (const { group, end, lags } of due.sort((a, b) => a.end - b.end)) {
+    for (const { group, end, lags, endings } of due.sort((a, b) => a.end - b.end)) {
       for (const [level, outputs] of group.levels.entries()) {
         const results = this.#resultsOf(level, emit, (...each) => ended.push(each), hasCompanions);
         admit(outputs, end);
@@ -215,6 +217,9 @@ export class Aggregation {
             output.close(at, results);
             left -= isHeavy ? 100 : 1;
           }
+          const markerMillis = endings.size === 0 ? undefined : endings.get(output);
+          if (markerMillis !== undefined && untilMillis === end)
+            output.retire(markerMillis, end, results);
           if (left <= 0) left = (yield) ?? outputsPerSlice;
         }
       }
@@ -302,6 +307,7 @@ export class Aggregation {
         for (const other of this.outputs.overlapping(output)) output.succeed(other, endMillis);
       },
       end,
+      mark: ({ plan }, key, atMillis) => emit(key, atMillis, staleMarker, plan),
       nextOf: (output) => this.outputs.nextOf(output, level),
       contextOf: (output, endMillis) => ({
         target: (key) => this.outputs.fedBy(output, level, key).windowAt(endMillis - 1),

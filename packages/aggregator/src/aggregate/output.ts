@@ -58,6 +58,8 @@ export interface Results {
   begin(output: Output, endMillis: number): void;
   /** Called when an output series has gone stale. */
   end(output: Output, key: SeriesKey, endMillis: number): void;
+  /** Emits a staleness marker at once, for a series that no other output continues. */
+  mark(output: Output, key: SeriesKey, atMillis: number): void;
   /** The output of the next rollup in an M3 pipeline, which receives this output's results. */
   nextOf(output: Output): Output;
   /**
@@ -203,6 +205,8 @@ export class Output {
    * closed it too.
    */
   inheritedMillis: number | undefined;
+  /** The timestamp of its staleness markers, if its rule has ended; see `endings.ts`. */
+  #markerMillis: number | undefined;
   /** The timestamp of the last sample of each of its companions. */
   #companionEnds: readonly number[] | undefined;
   #windows: Window[] = [];
@@ -378,7 +382,22 @@ export class Output {
       if (this.feeder === undefined) this.#close(window, endMillis, results);
       else this.#feed(this.feeder, window, endMillis, results);
     }
+    const markerMillis = this.#markerMillis;
+    if (markerMillis !== undefined) {
+      if (this.#openResults === 0 || this.#resultMillis === endMillis)
+        this.#markerMillis = undefined;
+      else this.retire(markerMillis, endMillis, results);
+    }
     this.#endInherited(endMillis, results);
+  }
+
+  /** Ends its series at `markerMillis`, as soon as its windows are closed that far. */
+  retire(markerMillis: number, closedMillis: number, results: Results): void {
+    this.#markerMillis = markerMillis;
+    if (markerMillis > closedMillis + 1) return;
+    if (results.wants(this, closedMillis - this.plan.windowMillis))
+      for (const key of this.keys) if (this.shows(key)) results.mark(this, key, markerMillis);
+    this.#openResults = 0;
   }
 
   /** Counts an increase that belongs to no open window in the first one. */
@@ -412,12 +431,16 @@ export class Output {
   /**
    * Takes over from `other`, an output that writes the same series, as after a change of rules.
    * Does nothing unless `other` was active more recently. Its totals are copied if the two plans
-   * differ only in when windows close; otherwise totals restart from 0, because receivers have seen
-   * other values meanwhile.
+   * differ only in their windows; otherwise totals restart from 0, because receivers have seen other
+   * values meanwhile.
    */
   succeed(other: Output, endMillis: number): void {
     if (other.#activeMillis <= this.#activeMillis) return;
-    const goesOn = isAlike(other.plan, this.plan);
+    const startMillis = endMillis - this.plan.windowMillis;
+    // A cut-over within a window makes windows of different lengths overlap.
+    const isDone = Math.max(other.#activeMillis, other.lastEndMillis) <= startMillis;
+    const fits = isDone || other.plan.windowMillis === this.plan.windowMillis;
+    const goesOn = fits && isAlike(other.plan, this.plan);
     this.#memories = goesOn ? structuredClone(other.#memories) : [];
     this.#histogramTotal = goesOn ? other.#histogramTotal : undefined;
     this.#sent = goesOn ? other.#sent : undefined;
@@ -425,7 +448,7 @@ export class Output {
     this.#companionEnds = other.#companionEnds;
     this.totalStartMillis = goesOn ? other.totalStartMillis : 0;
     this.#resultMillis = goesOn ? other.#resultMillis : -Infinity;
-    const isSeamless = goesOn && other.#activeMillis === endMillis - this.plan.windowMillis;
+    const isSeamless = goesOn && other.#activeMillis === startMillis;
     if (isSeamless) this.#openResults = ~(-1 << this.keys.length);
   }
 
@@ -597,7 +620,7 @@ export class Output {
   #endInherited(endMillis: number, results: Results): void {
     if (endMillis < (this.inheritedMillis ?? Infinity)) return;
     // An inherited series needs its staleness marker even if this output never has a result for it.
-    this.inheritedMillis = undefined;
+    this.inheritedMillis = this.#markerMillis = undefined;
     for (const [index, key] of this.keys.entries()) {
       if (this.shows(key) || !results.wants(this, endMillis - this.plan.windowMillis)) continue;
       this.#openResults |= 1 << index;
@@ -736,7 +759,7 @@ export class Output {
     // `rate()` sees an increase only from a counter's second sample on, so a total that begins
     // first gets its starting value. That lies just after the window's start, where an earlier
     // total of the same series may have its last sample, as before a change of rules or shards.
-    if (totalBefore !== undefined && !resumes) {
+    if (totalBefore !== undefined && !resumes && this.#markerMillis !== startMillis + 1) {
       const isZero = (typeof totalBefore === "number" ? totalBefore : totalBefore.count) === 0;
       // The totals of several aggregations may begin at different times, and get no start time.
       if (isZero && this.keys.length === 1) this.totalStartMillis = startMillis + 1;
@@ -750,6 +773,7 @@ export class Output {
   /** Marks an output series stale, once all its input series are. */
   #end(index: number, endMillis: number, results: Results): void {
     if (this.#isLive || (this.#openResults & (1 << index)) === 0) return;
+    if (this.#markerMillis !== undefined) return;
     this.#openResults &= ~(1 << index);
     results.end(this, this.keys[index] ?? "", endMillis);
   }
