@@ -249,6 +249,25 @@ suite("Adaptive Metrics", () => {
     );
   });
 
+  test("a sum of either type gets the type that its name proves, or a note", () => {
+    const text = ["a_total", "b_count"]
+      .map(
+        (name) => `- { metric: ${name}, drop_labels: [pod], aggregations: [sum, "sum:counter"] }`,
+      )
+      .join("\n");
+    const rest = "without: [pod], interval: 1m, lateness: 90s";
+    assertGives(
+      text,
+      `- { match: a_total, ${rest}, type: counter }\n- { match: b_count, ${rest} }`,
+    );
+    const { remarks } = convertRules({ name: "f", text });
+    assert.deepEqual(
+      remarks.map(({ place }) => place),
+      ['rule "b_count"'],
+    );
+    assert.match(notesOf(text), /add "type: counter" or "type: gauge"/);
+  });
+
   test("the sum keeps the name, and other aggregations get their own", () => {
     const timing = { aggregation_interval: "30s", aggregation_delay: "2m" };
     assertGives(

@@ -81,10 +81,6 @@ export function convertAdaptiveMetrics(sections: readonly Section[], conversion:
           "only sums keep the metric's name: write max(x:max) for max(x), and sum(x:count) for count(x)",
         );
       }
-      conversion.remark(
-        "Adaptive Metrics",
-        "to pass through the series that no rule drops, start the aggregator with --originals send",
-      );
     });
     seen.add(name);
     if (type !== "exact") earlier.push(each);

@@ -2,11 +2,13 @@ import {
   type AggregationDefinition,
   type MappingDefinition,
   parseRules,
+  parseSelector,
   type RollupDefinition,
   RuleDocumentError,
   RuleTextError,
   validateRules,
 } from "@quorate/rules";
+import { needsType, typeOfName } from "@quorate/rules/internal";
 
 /**
  * A note for the user about an import: a rule that was not converted, or a caveat about one that
@@ -34,6 +36,9 @@ export class Refusal extends Error {
  * out.
  */
 export type PlainRule = Readonly<Record<string, unknown>>;
+
+const typeAdvice =
+  'the file does not say whether it sums counters or gauges; add "type: counter" or "type: gauge", or its series pass through unless their metadata or name gives the type';
 
 /** Collects the rules converted from another program's file, and the remarks about them. */
 export class Conversion {
@@ -68,8 +73,11 @@ export class Conversion {
    */
   add(...rules: readonly PlainRule[]): void {
     for (const rule of readRules(rules)) {
-      if (this.#isNew({ ...rule, name: "" }))
-        this.aggregationRules.push({ ...rule, name: this.freeName("aggregation", rule.name) });
+      if (!this.#isNew({ ...rule, name: "" })) continue;
+      const name = this.freeName("aggregation", rule.name);
+      const typed = withKnownType(rule);
+      this.aggregationRules.push({ ...(typed ?? rule), name });
+      if (typed === undefined) this.remark(`rule "${name}"`, typeAdvice);
     }
   }
 
@@ -84,6 +92,16 @@ export class Conversion {
     const { size } = this.#seen;
     return this.#seen.add(JSON.stringify(value)).size > size;
   }
+}
+
+/** States the type that a rule's sum depends on; undefined if its metrics' names do not prove it. */
+function withKnownType(rule: AggregationDefinition): AggregationDefinition | undefined {
+  const { aggregate, options, filter } = rule;
+  const isNeeded = aggregate.outputs.some((output) => needsType(aggregate, output));
+  if (!isNeeded || options?.inputType !== undefined) return rule;
+  const names = [...(parseSelector(filter).names() ?? [""])];
+  const areCounters = names.every((name) => typeOfName(name) === "counter");
+  return areCounters ? { ...rule, options: { ...options, inputType: "counter" } } : undefined;
 }
 
 /**

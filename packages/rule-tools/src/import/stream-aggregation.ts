@@ -77,7 +77,8 @@ export function convertStreamAggregation(
         conversion.add(...rulesOf(entry, settings));
         for (const [key, note] of Object.entries(notes))
           if (!/^(false|0)?$/.test(textOf(entry[key]))) conversion.remark(place, `${key}: ${note}`);
-        conversion.remark("stream aggregation", passThroughAdviceOf(settings));
+        if (flagOf(settings, "dropInput"))
+          conversion.remark("stream aggregation", dropInputAdviceOf(settings));
       });
     }
     if (owners.some((owner) => Object.keys(owner).some((key) => /relabelConfig$/i.test(key))))
@@ -170,11 +171,9 @@ function checkHasNoFlags([own, ...others]: readonly Fields[]): void {
     );
 }
 
-function passThroughAdviceOf(settings: Fields): string {
-  if (!flagOf(settings, "dropInput"))
-    return "to pass through the series that no rule drops, start the aggregator with --originals send";
+function dropInputAdviceOf(settings: Fields): string {
   return flagOf(settings, "keepInput")
-    ? "with keepInput and dropInput only input series pass through; use --originals send, and send nothing else"
+    ? "with keepInput and dropInput only input series pass through; send the aggregator nothing else"
     : "for dropInput, start the aggregator with --originals drop";
 }
 
