@@ -127,9 +127,10 @@ test("suggestRules removes the labels that no expression needs, and keeps those 
   ];
   for (const [family, texts, keys, seriesAfter, options] of cases) {
     const { suggestions } = adviceOf(family, texts, options);
+    const type = /^g$| gauge$/.test(family) ? "gauge" : "counter";
     assert.deepEqual(
       suggestions.map((each) => [plainAggregationRule(each.rule), each.seriesAfter]),
-      [[{ match: family.split(" ")[0], interval: "1m", ...keys }, seriesAfter]],
+      [[{ match: family.split(" ")[0], interval: "1m", type, ...keys }, seriesAfter]],
       `${family}: ${texts.join()}`,
     );
   }
@@ -306,16 +307,51 @@ test("suggestRules writes only rules under which alerts hold, and says what an o
     assert.equal(advise(texts, offsetMillis), expected, texts.join());
 });
 
-test("suggestRules never sums the two replicas of an HA pair", () => {
-  for (const pair of ["replica", "prometheus_replica", "__replica__"]) {
-    const table = new SeriesTable();
-    for (let at = 0; at < 24; at++)
-      table.add(parseMetric(`g{${pair}="${at % 2}",cluster="${at % 3}",pod="${at}"}`), "gauge");
-    const readers = new Readers([{ file: "f", line: 1, place: "", text: "sum(g)" }]);
-    const input = { table, types: new FamilyTypes(), readers, covered: new Map() };
-    const [{ rule } = assert.fail()] = suggestRules(input, usual).suggestions;
-    assert.deepEqual(rule.aggregate.labels, pair === "__replica__" ? ["pod"] : ["cluster", "pod"]);
+/** Advises on a gauge of 12 pods in three clusters, each with two values of the label `pair`. */
+function adviseOnPair(
+  pair: string,
+  text: string,
+  { isScrapedTwice = true, externalLabels = [] as readonly string[] } = {},
+) {
+  const table = new SeriesTable();
+  for (let at = 0; at < 24; at++) {
+    const target = `cluster="${(at % 12) % 3}",pod="${at % 12}"`;
+    const own = `${pair}="${Math.floor(at / 12)}",${target}`;
+    table.add(parseMetric(`g{${own}}`), "gauge");
+    if (isScrapedTwice || at < 12) table.add(parseMetric(`up{${own}}`), "gauge");
   }
+  const readers = new Readers([{ file: "f", line: 1, place: "", text }]);
+  const input = { table, types: new FamilyTypes(), readers, covered: new Map(), externalLabels };
+  return suggestRules(input, usual);
+}
+
+test("suggestRules counts the scrapers of an HA pair once, and keeps their clusters apart", () => {
+  for (const pair of ["replica", "prometheus_replica", "__replica__"]) {
+    const [{ rule, seriesAfter } = assert.fail()] = adviseOnPair(pair, "sum(g)").suggestions;
+    assert.deepEqual(rule.aggregate.labels, ["pod"]);
+    assert.equal(rule.aggregate.replicaLabel, pair === "replica" ? pair : undefined);
+    assert.equal(seriesAfter, 3);
+  }
+});
+
+test("suggestRules keeps a label replica unless a target is scraped twice", () => {
+  const { suggestions } = adviseOnPair("replica", "sum(g)", { isScrapedTwice: false });
+  const [{ rule, seriesAfter, caveats } = assert.fail()] = suggestions;
+  assert.deepEqual([rule.aggregate.replicaLabel, seriesAfter], [undefined, 6]);
+  assert.match(caveats?.join() ?? "", /add "replicaLabel: replica"/);
+});
+
+test("suggestRules takes an external label replica for that of a scraper", () => {
+  const given = { isScrapedTwice: false, externalLabels: ["replica"] };
+  const [{ rule } = assert.fail()] = adviseOnPair("replica", "sum(g)", given).suggestions;
+  assert.equal(rule.aggregate.replicaLabel, "replica");
+});
+
+test("suggestRules takes no replica label from a reader that needs it, and saves no mere copies", () => {
+  const count = (pair: string, text: string) => adviseOnPair(pair, text).suggestions.length;
+  assert.equal(count("prometheus_replica", "sum by (prometheus_replica) (g)"), 0);
+  assert.equal(count("prometheus_replica", "sum by (pod) (g)"), 0);
+  assert.equal(count("__replica__", "sum without (pod) (g)"), 1);
 });
 
 /**

@@ -135,7 +135,7 @@ function furtherSavingsText(advice: Awaited<ReturnType<typeof suggestRules>>): r
 const hints = [
   "",
   "Each rule replaces the series of a metric by fewer ones of the same name, or drops them. Queries",
-  "that were not given lose the removed labels and metrics. The aggregator needs --originals send.",
+  "that were not given lose the removed labels and metrics.",
   "Like rate() of the inputs, a sum lacks a new counter's first value, unless that has a start time.",
 ];
 

@@ -157,15 +157,16 @@ export async function suggest(request: SuggestRequest): Promise<Suggestions> {
   const found = await streamSeries(sources, (metric, type) => {
     table.add(metric, type);
     if (stored.size === 0) return;
-    const prediction = predict(stored, metric, eventually);
+    const prediction = predict(stored, metric, eventually, type);
     noteStreams(streams, metric, prediction, settings.latenessMillis);
     const rule = covered.has(metric.name) ? undefined : coveringRule(metric, prediction);
     if (rule !== undefined) covered.set(metric.name, rule);
   });
-  const { count, types, gaps } = found;
+  const { count, types, externalLabels, gaps } = found;
   const input = {
     table,
     types,
+    externalLabels,
     readers,
     covered,
     streams,
@@ -271,8 +272,11 @@ function warning(kind: SuggestWarning["kind"], message: string): SuggestWarning 
  */
 function coveringRule(
   metric: Metric,
-  { isPassedOn, results, aggregations }: Prediction,
+  { isPassedOn, results, aggregations, passedDespite }: Prediction,
 ): string | undefined {
+  // Such a rule will replace the series once their metadata has come.
+  const waiting = passedDespite.find(({ cause }) => cause === "unknown_type");
+  if (waiting !== undefined) return `the stored rule "${waiting.rule}"`;
   if (isPassedOn && results.every((each) => each.metric.name !== metric.name)) return undefined;
   const rule = aggregations.find(({ snapshot }) => snapshot.aggregate.dropsInputs);
   return rule === undefined ? "a stored rule" : `the stored rule "${rule.snapshot.name}"`;

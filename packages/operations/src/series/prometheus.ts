@@ -56,6 +56,7 @@ export async function readPrometheus(
   const listed = await ask(source, "label/__name__/values", [["start", start]]);
   const names = Array.isArray(listed["data"]) ? listed["data"].map(String) : [];
   const external = await externalLabelsOf(source);
+  series.externalLabels = external.map(({ name }) => name);
   // Without these counts, each metric is read by one query.
   const large = largeMetricsOf(await statusOf(source, "tsdb").catch(() => ({})));
   series.cadences = new Cadences(async (query) => {

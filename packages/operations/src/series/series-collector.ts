@@ -31,6 +31,8 @@ export class SeriesCollector {
   readonly selector: SeriesSelector | undefined;
   /** Measures scrape intervals. Only a Prometheus source sets it. */
   cadences: Cadences | undefined;
+  /** The names of the external labels. Only a Prometheus source sets them. */
+  externalLabels: readonly string[] = [];
   readonly #limit: number;
   readonly #limitAdvice: string;
   readonly #visit: SeriesVisitor;

@@ -36,6 +36,8 @@ export interface SeriesSummary {
   readonly count: number;
   /** All metadata, including any that arrived after the series that it describes. */
   readonly types: FamilyTypes;
+  /** The names of the external labels of a Prometheus source. */
+  readonly externalLabels: readonly string[];
   /** Sentences that say why series are missing. Empty if the list is complete. */
   readonly gaps: readonly string[];
   /**
@@ -99,7 +101,8 @@ export async function streamSeries(
       clearInterval(timer);
     }
   };
-  return { count: series.count, types: series.types, gaps, cadencesOf };
+  const { count, types, externalLabels } = series;
+  return { count, types, externalLabels, gaps, cadencesOf };
 }
 
 async function readSources(sources: SeriesSources, series: SeriesCollector): Promise<void> {

@@ -64,7 +64,10 @@ const rateTolerance = 0.1;
  * Explains why an expression's value changes, as a phrase to follow the selector; undefined if it
  * stays the same.
  */
-export function whyValueChanges(use: Use, replacement: Replacement): string | undefined {
+export function whyValueChanges(use: Use, given: Replacement): string | undefined {
+  // A receiver removes this label when it deduplicates, so no reader sees it on the inputs either.
+  const removedLabels = given.removedLabels.filter((label) => label !== "__replica__");
+  const replacement = { ...given, removedLabels };
   return (
     whyLabelsDiffer(use, replacement) ??
     (use.merge === "presence" ? undefined : whyValuesDiffer(use, replacement)) ??

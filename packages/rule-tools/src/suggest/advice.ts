@@ -16,6 +16,8 @@ export interface SuggestInput {
   readonly covered: ReadonlyMap<string, string>;
   /** The names of the stored rules, which a suggested rule must not take. @default none */
   readonly ruleNames?: ReadonlySet<string>;
+  /** The names of the labels that a Prometheus adds to all that it sends. @default none is known */
+  readonly externalLabels?: readonly string[];
   /** The timing of samples, keyed by metric name. @default none is known */
   readonly cadences?: ReadonlyMap<string, readonly Cadence[]>;
   /**
@@ -38,7 +40,7 @@ export interface SuggestOptions {
   readonly latenessMillis: number;
   /** Prometheus' `rule_query_offset`. @default 0 */
   readonly queryOffsetMillis?: number | undefined;
-  /** Labels that must never be removed, in addition to `le` and the replica labels of HA pairs. */
+  /** Labels that must never be removed, in addition to `le` and those that tell senders apart. */
   readonly keptLabels: readonly string[];
   /** The fewest series that a rule must save to be suggested. */
   readonly leastSaving: number;

@@ -17,6 +17,7 @@ import {
   parseRules,
   sameName,
 } from "@quorate/rules";
+import { usualReplicaLabels } from "@quorate/rules/internal";
 import { hasLabel } from "../expressions/label-set.ts";
 import {
   type Cadence,
@@ -31,6 +32,7 @@ import { type Family, valuesOf } from "./families.ts";
 import type { Candidate } from "./intervals.ts";
 import { jobOf, ownMetric } from "./parts.ts";
 import type { Reader } from "./readers.ts";
+import { doubtfulReplicaLabel, senderLabel } from "./sender-labels.ts";
 
 interface Refusal extends Pick<LeftAlone, "cause" | "reason"> {
   /** The place of the expression whose value a rule would change. */
@@ -46,8 +48,13 @@ export type Draft = Search & Candidate & Pick<Suggestion, "seriesAfter" | "readB
 /** A metric to drop. */
 type Drop = Pick<Suggestion, "names" | "caveats"> & { readonly isDropped: true };
 export type Verdict = Draft | Drop | Refusal;
-/** The input of the advice, with the jobs that scrape Quorate's own programs. */
-export type Known = SuggestInput & { readonly ownJobs: ReadonlySet<string> };
+/** The input of the advice, and what all its series together show. */
+export interface Known extends SuggestInput {
+  /** The jobs that scrape Quorate's own programs. */
+  readonly ownJobs: ReadonlySet<string>;
+  /** The labels that tell the scrapers of an HA pair apart. */
+  readonly replicaLabels: readonly string[];
+}
 type Method = Pick<Replacement, "output" | "over">;
 
 /** The smallest share of a metric's series that a rule must save to be worth losing labels. */
@@ -133,7 +140,11 @@ export function adviseOn(
     (input.ownJobs.size > 0 && valuesOf(family, "job").every((job) => input.ownJobs.has(job)));
   const { removed, count, free } = removalOf(family, labels, readers, {
     ...options,
-    keptLabels: [...options.keptLabels, ...(isOwn ? ["instance"] : [])],
+    keptLabels: [
+      ...options.keptLabels,
+      ...(input.externalLabels ?? []),
+      ...(isOwn ? ["instance"] : []),
+    ],
   });
   const shortfall = whySavesLittle(family.count, count, options);
   if (shortfall !== undefined) return refusalOf(family, free, readers, shortfall, options);
@@ -141,16 +152,23 @@ export function adviseOn(
     const saving = `without ${removed.join(", ")} it would have ${count}`;
     return { cause: "unread", reason: `nothing known reads it; ${saving}` };
   }
-  const keptLabels = labels.filter((label) => !removed.includes(label));
+  // A rule counts the two scrapers of an HA pair once, and its results lose their label.
+  const replicas = labels.filter((label) => input.replicaLabels.includes(label));
+  const wanted = replicas.find((label) => options.keptLabels.includes(label));
+  if (wanted !== undefined)
+    return { cause: "type", reason: `its results would lose ${wanted}, which is to be kept` };
+  const removedLabels = [...removed, ...replicas];
+  const keptLabels = labels.filter((label) => !removedLabels.includes(label));
   const cadences = cadencesOf(family, input);
   const late = whyTooLate({ cadences, latenessMillis: options.latenessMillis });
   if (late !== undefined) return { cause: "type", reason: `it ${late}` };
-  const base = { removedLabels: removed, keptLabels, type, cadences };
+  const base = { removedLabels, keptLabels, type, cadences };
   const found = search(family, readers, base, options);
   if ("cause" in found) return found;
   const readBy = [...new Set(readers.map(({ place }) => place))];
-  const caveats = caveatsOf(family, readers, cadences.length > 0, options);
-  const draft = { ...found, seriesAfter: count, names, matchers: family.matchers, readBy };
+  const caveats = caveatsOf(family, readers, base, options);
+  const seriesAfter = replicas.length === 0 ? count : countWithout(family, new Set(removedLabels));
+  const draft = { ...found, seriesAfter, names, matchers: family.matchers, readBy };
   return { ...draft, ...(caveats.length > 0 && { caveats }) };
 }
 
@@ -174,10 +192,15 @@ export function labelsOf({ members }: Family): readonly string[] {
   return [...new Set(members.flatMap((each) => [...each.labels().keys()]))];
 }
 
+/** The number of series that a family has without some labels. */
+function countWithout({ members }: Family, labels: ReadonlySet<string>): number {
+  return members.reduce((sum, each) => sum + each.groupsWithout(labels).count, 0);
+}
+
 function caveatsOf(
   { role, fold }: Family,
   readers: readonly Reader[],
-  areScrapesMeasured: boolean,
+  { keptLabels, cadences = [] }: Pick<Replacement, "keptLabels" | "cadences">,
   { scrapeIntervalMillis, latenessMillis }: SuggestOptions,
 ): readonly string[] {
   const hasIrate = readers.some(({ use }) => use.reading.function === "irate");
@@ -189,8 +212,10 @@ function caveatsOf(
     readers.some(({ use }) => waitsForResults(use, latenessMillis)) &&
       "A selector with an offset reads the last result before that time, which can be an interval older.",
     hasIrate &&
-      !areScrapesMeasured &&
+      cadences.length === 0 &&
       `irate() keeps its value only if the metric is scraped every ${scrapeIntervalMillis / 1000}s.`,
+    keptLabels.includes(doubtfulReplicaLabel) &&
+      'If the label replica names the scrapers of an HA pair, add "replicaLabel: replica".',
     role === "native-histogram" &&
       "A sum of native histograms is as coarse as its coarsest input, as with sum() in PromQL.",
   ].filter((each) => each !== false);
@@ -210,7 +235,9 @@ function typeOf(
   const fitsCounter = ({ use }: Reader): boolean =>
     use.merge === "presence" || /^(?:i?rate|increase)$/.test(use.reading.function ?? "");
   if (name.endsWith("_total") && readers.every(fitsCounter)) return "counter";
-  return refusal("no metadata says whether it is a counter or a gauge");
+  return refusal(
+    'no metadata says whether it is a counter or a gauge; a rule for it needs "type: counter" or "type: gauge"',
+  );
 }
 
 /**
@@ -231,22 +258,19 @@ function removalOf(
   // the scope.
   const unfolded = matchers.filter(({ label }) => label !== fold?.label);
   const scoped = [...(scope?.alternatives.flat() ?? []), ...unfolded].map(({ label }) => label);
-  // Keep the labels of HA pairs, so that the receiver can deduplicate. Summing both replicas
-  // doubles the value.
-  const pair = [
-    "replica",
-    "prometheus_replica",
-    ...(labels.includes("__replica__") ? ["cluster"] : []),
-  ];
+  // The copies of an HA pair are no saving: a receiver would deduplicate them too.
+  const pair = [doubtfulReplicaLabel, ...usualReplicaLabels];
   const kept = new Set(["le", ...pair, ...keptLabels, ...scoped]);
-  const free = labels.filter((label) => !kept.has(label) && !label.startsWith("__"));
+  const free = labels.filter(
+    (label) => !kept.has(label) && !senderLabel.test(label) && !label.startsWith("__"),
+  );
   const candidates = free.filter((label) =>
     readers.length === 0
       ? processLabel.test(label) || label === fold?.label
       : !readers.some(({ use }) => hasLabel(use.labels, label)),
   );
   const aggregate = aggregateOf({ removedLabels: candidates, output: "sum", intervalMillis: 0 });
-  const lost = new Set(labels.filter((label) => !keepsLabel(aggregate, label)));
+  const lost = new Set(labels.filter((label) => !kept.has(label) && !keepsLabel(aggregate, label)));
   const worthRemoving = new Set(readers.flatMap(({ use }) => use.overwrittenLabels));
   let count = 0;
   for (const series of members) {
@@ -278,7 +302,7 @@ function whySavesLittle(
  * the most combinations of values.
  */
 function refusalOf(
-  { members, count }: Family,
+  family: Family,
   free: readonly string[],
   readers: readonly Reader[],
   shortfall: string,
@@ -286,10 +310,9 @@ function refusalOf(
 ): Refusal {
   if (readers.length === 0)
     return { cause: "unread", reason: `nothing known reads it; ${shortfall}` };
-  const least = members.reduce((sum, each) => sum + each.groupsWithout(new Set(free)).count, 0);
-  if (whySavesLittle(count, least, options) !== undefined)
+  if (whySavesLittle(family.count, countWithout(family, new Set(free)), options) !== undefined)
     return { cause: "small", reason: shortfall };
-  const values = new Map(members.flatMap((each) => [...each.labels()]));
+  const values = new Map(family.members.flatMap((each) => [...each.labels()]));
   const costliest = free.toSorted(
     (one, other) => (values.get(other) ?? 0) - (values.get(one) ?? 0),
   );
@@ -376,17 +399,19 @@ export function ruleOf(
   replacement: Replacement,
   options: SuggestOptions,
 ): AggregationDefinition {
-  const aggregate = aggregateOf(replacement);
-  // Set the type unless the name implies it: until metadata arrives, the aggregator guesses from
-  // the name.
-  const isAsNamed = family.members.every(
-    ({ name }) => /_(?:total|sum|count|bucket)$/.test(name) === (replacement.type === "counter"),
+  const isPair = replacement.removedLabels.includes(doubtfulReplicaLabel);
+  const removedLabels = replacement.removedLabels.filter(
+    (label) => label !== doubtfulReplicaLabel && !usualReplicaLabels.includes(label),
   );
   return {
     ...selectionOf(family, options),
     tags: family.fold ? [{ name: family.fold.label, value: family.fold.route }] : [],
-    aggregate,
-    ...(!isAsNamed && { options: { inputType: replacement.type } }),
+    aggregate: {
+      ...aggregateOf({ ...replacement, removedLabels }),
+      ...(isPair && { replicaLabel: doubtfulReplicaLabel }),
+    },
+    // With its type, the rule does not depend on a sender's metadata.
+    options: { inputType: replacement.type },
   };
 }
 

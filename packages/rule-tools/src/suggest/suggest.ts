@@ -26,13 +26,18 @@ import { advise, splitByNarrowReaders } from "./narrow-readers.ts";
 import { ownJobs, slowJobs, splitJobs, splitUnreadBuckets } from "./parts.ts";
 import { findCostlyReaders } from "./reader-costs.ts";
 import { splitByRoutes } from "./route-parts.ts";
+import { replicaLabelsIn } from "./sender-labels.ts";
 
 /**
  * Suggests an aggregation rule for each metric where one saves enough series and breaks no known
  * expression.
  */
 export function suggestRules(given: SuggestInput, options: SuggestOptions): Advice {
-  const input = { ...given, ownJobs: ownJobs(given.table) };
+  const input = {
+    ...given,
+    ownJobs: ownJobs(given.table),
+    replicaLabels: replicaLabelsIn(given),
+  };
   const { queryOffsetMillis = 0 } = options;
   const choose = (
     some: readonly Advised[],
