@@ -264,16 +264,50 @@ describe("dry-run", () => {
   });
 
   test("warns of sums of an HA pair's copies, and of quantiles", async () => {
-    const given = ["--series", file('a{replica="1"}\na{replica="2"}\nq{quantile="0.5",pod="1"}')];
+    const given = [
+      "--series",
+      file(`# TYPE a gauge
+a{replica="1"}
+a{replica="2"}
+# TYPE b gauge
+b{prometheus_replica="1"}
+b{prometheus_replica="2"}
+# TYPE q summary
+q{quantile="0.5",pod="1"}`),
+    ];
     for (const [text, warning] of [
       ["match: a, by: [job]", /^Rule "r" adds up series that differ in replica\..*replica"\.$/],
       ["match: a, by: [job], replicaLabel: replica", /^$/],
       ["match: a, by: [job], outputs: [max]", /^$/],
       ["match: a, without: [pod]", /^$/],
-      ["match: q, without: [pod]", /^Rule "r" adds up the quantiles of q,/],
+      ["match: b, by: [job]", /^$/],
+      ["match: q, without: [pod], record: s", /^Rule "r" adds up the quantiles of q,/],
       ["match: q, without: [pod], outputs: [max]", /^$/],
     ] as const)
       assert.match((await dryRun(rule(text), given)).warnings.join(), warning, text);
+  });
+
+  test("says which series a rule leaves alone, and what to add", async () => {
+    const text = `# TYPE q summary
+q{quantile="0.5",pod="1"}
+q_count{pod="1"}
+threads_count{pod="1"}
+threads_count{pod="2"}`;
+    const all = "match: '{__name__=~\"q.*|threads.*\"}', by: []";
+    const { warnings, appearing } = await dryRun(rule(all), ["--series", file(text)]);
+    assert.deepEqual(appearing, ["q_count"]);
+    assert.equal(warnings.length, 2);
+    assert.match(warnings[0] ?? "", /^Rule "r" leaves 1 series of q alone: .* Add quantile=""/);
+    assert.match(warnings[1] ?? "", /^Rule "r" leaves 2 series of threads_count .*"type: gauge"/);
+  });
+
+  test("takes the copies of an HA pair for one series, which breaks no sum", async () => {
+    const pair = ["a", "b"].map((each) => `y_total{pod="1",prometheus_replica="${each}"}`);
+    const { appearing, expressions } = await dryRun(rule("match: y_total, without: [pod]"), [
+      ...["--series", file(pair.join("\n"))],
+      ...["--expressions", file("expr: sum(rate(y_total[5m]))")],
+    ]);
+    assert.deepEqual([appearing, expressions.broken], [["y_total"], []]);
   });
 
   test("checks the rules that --prometheus has loaded", async (t) => {

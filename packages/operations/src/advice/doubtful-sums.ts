@@ -2,30 +2,32 @@ import type { Prediction } from "@quorate/planner";
 import { keepsLabel, type Metric } from "@quorate/rules";
 import type { DryRunWarning } from "./warning.ts";
 
-/** Labels that usually tell an HA pair apart. */
-const replicaLabels = new Set(["replica", "prometheus_replica", "__replica__"]);
+/** It may tell an HA pair apart, but is too common for the aggregator to assume that. */
+const replicaLabel = "replica";
 /** Outputs that add up their inputs, and so count a duplicated series twice. */
 const adding = /^(sum|count|total|increase|rate_sum|histogram_bucket)/;
 
 /**
- * Finds aggregation rules that add up what must not be added: copies of a series, and quantiles.
+ * Finds the doubtful sums that the aggregator computes as it is told: of what may be copies of a
+ * series, and of quantiles under a new name.
  */
 export class DoubtfulSums {
   /** The warnings by their messages, so that each appears once. */
   readonly warnings: Map<string, DryRunWarning> = new Map();
-  /** The first value of each replica label that each rule removes. */
+  /** The first value of the replica label that each rule removes. */
   readonly #replicas = new Map<string, string>();
 
-  add({ name: metric, labels }: Metric, { aggregations }: Prediction): void {
+  add({ name: metric, labels }: Metric, { aggregations, passedDespite }: Prediction): void {
     for (const { uuid, snapshot } of aggregations) {
       const { aggregate, name: rule } = snapshot;
+      if (passedDespite.some((each) => each.rule === rule)) continue;
       if (!aggregate.outputs.some(({ type }) => adding.test(type))) continue;
       const removed = labels.filter(
         ({ name }) => name !== aggregate.replicaLabel && !keepsLabel(aggregate, name),
       );
-      for (const { name, value } of removed.filter((label) => replicaLabels.has(label.name))) {
-        const first = this.#replicas.get(`${uuid} ${name}`) ?? value;
-        this.#replicas.set(`${uuid} ${name}`, first);
+      for (const { name, value } of removed.filter((label) => label.name === replicaLabel)) {
+        const first = this.#replicas.get(uuid) ?? value;
+        this.#replicas.set(uuid, first);
         if (first === value) continue;
         this.#warn(
           { kind: "sums-replicas", rule },

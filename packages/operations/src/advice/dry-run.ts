@@ -3,6 +3,7 @@
  * them.
  */
 import { predict, type Prediction, type PredictOptions, type SeriesType } from "@quorate/planner";
+import { typeOfName } from "@quorate/planner/internal";
 import {
   EffectTally,
   ExpressionCheck,
@@ -29,6 +30,7 @@ import type { AggregatorSettings } from "./aggregator-settings.ts";
 import { withConcernedAlerts } from "./concerned-alerts.ts";
 import { DoubtfulSums } from "./doubtful-sums.ts";
 import { loadedQueryOffset, loadedRules } from "./loaded-rules.ts";
+import { PassedSeries } from "./passed-series.ts";
 import type { FoundExpressions } from "./read-expressions.ts";
 import { type Namespaces, type RuleCount, RuleCounts, type RuleName } from "./rule-counts.ts";
 import { compileStored } from "./rule-source.ts";
@@ -129,6 +131,7 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
   const check = all && new ExpressionCheck(all, checkOptions);
   const tally = new EffectTally(request.maxIds);
   const counts = new RuleCounts(before, after, options);
+  const passed = new PassedSeries();
   const doubts = new DoubtfulSums();
   const bucketed = new Set<string>();
   const withCompanions = new Set<string>();
@@ -139,6 +142,7 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
     tally.add(metric, old, current);
     for (const rule of counts.add(metric, type, old, current))
       request.onMatch?.(rule, metric, current);
+    passed.add(metric, current);
     doubts.add(metric, current);
     check?.add(metric, old, current);
     inputs.add(metric, current);
@@ -152,8 +156,8 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
   const report = check?.report({
     ...effect,
     cadences,
-    predict: (metric) => {
-      const type = summary.types.typeOf(metric.name);
+    predict: (metric, readAs) => {
+      const type = summary.types.typeOf(metric.name) ?? typeOfName(metric.name) ?? readAs;
       return [predict(before, metric, options, type), predict(after, metric, options, type)];
     },
   });
@@ -178,6 +182,7 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
     bucketed: [...bucketed],
     withCompanions: [...withCompanions],
     warnings: [
+      ...passed.warnings,
       ...doubts.warnings.values(),
       ...late,
       ...[...ruler.warnings, ...(found?.warnings ?? [])].map(unreadWarning),
@@ -246,8 +251,8 @@ function rulesOf(request: DryRunRequest): {
 }
 
 /**
- * Visits each series with its type. In live traffic the metadata can arrive after a series, so an
- * aggregated series of unknown type is visited last.
+ * Visits each series with its type. In live traffic the metadata can arrive after a series, so a
+ * series of unknown type that a rule matches is visited last.
  */
 async function visitSeries(
   sources: SeriesSources,
@@ -263,9 +268,11 @@ async function visitSeries(
       given.scheme.kind === "m3"
         ? prometheusMetric([{ name: "__name__", value: given.name }, ...given.labels])
         : given;
-    const isAggregated = (rules: Namespaces): boolean =>
-      predict(rules, metric, options).results.length > 0;
-    if (isTraffic && type === undefined && namespaces.some(isAggregated))
+    const isMatched = (rules: Namespaces): boolean => {
+      const { results, passedDespite } = predict(rules, metric, options);
+      return results.length + passedDespite.length > 0;
+    };
+    if (isTraffic && type === undefined && namespaces.some(isMatched))
       waiting.push(Buffer.from(metric.id));
     else visit(metric, type);
   });

@@ -77,8 +77,14 @@ export interface CheckOptions extends Pick<Replacement, "scrapeIntervalMillis"> 
 export interface Findings extends Pick<Effect, "before" | "after"> {
   /** The timing of the input series' samples, keyed by metric name. */
   readonly cadences: ReadonlyMap<string, readonly Cadence[]>;
-  /** Predicts what the aggregator sends for any series, including a hypothetical one. */
-  readonly predict: (input: Metric) => readonly [before: Sent, after: Sent];
+  /**
+   * Predicts what the aggregator sends for a hypothetical series. Its metadata will come with it,
+   * so `readAs`, the type that its reader expects, stands in where nothing else tells the type.
+   */
+  readonly predict: (
+    input: Metric,
+    readAs: "counter" | "gauge",
+  ) => readonly [before: Sent, after: Sent];
 }
 
 /**
@@ -231,6 +237,9 @@ export class ExpressionCheck {
   #suppose({ matchers }: Selection, use: Use, predict: Findings["predict"]): Selection {
     const selection = selectionOf(use, new Map());
     const labels = use.labels.kind === "only" ? [...use.labels.names] : [];
+    const type = /^(?:i?rate|increase|resets)$/.test(use.reading.function ?? "")
+      ? "counter"
+      : "gauge";
     for (const input of this.#supposed.of({ matchers, labels })) {
       // If no value could be guessed for a label's matcher, the input's placeholder value counts as
       // a match.
@@ -239,7 +248,7 @@ export class ExpressionCheck {
           const value = labelOf(metric, each.label);
           return each.matches(value) || (value !== "" && value === labelOf(input, each.label));
         });
-      const items = this.#itemsOf(input, ...predict(input));
+      const items = this.#itemsOf(input, ...predict(input, type));
       const own = items.filter(isSelected);
       if (own.length > 0) this.#compare(selection, input, own, items);
     }

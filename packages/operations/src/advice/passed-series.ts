@@ -1,0 +1,47 @@
+import type { Prediction } from "@quorate/planner";
+import type { PassCause } from "@quorate/planner/internal";
+import type { Metric } from "@quorate/rules";
+import { firstOf } from "../text/index.ts";
+import type { DryRunWarning } from "./warning.ts";
+
+interface Tally {
+  readonly rule: string;
+  readonly cause: PassCause;
+  series: number;
+  readonly metrics: Set<string>;
+}
+
+const shownMetrics = 3;
+
+/** Why a rule leaves series alone, and what to write in it. */
+const explanations: Readonly<Record<PassCause, string>> = {
+  unknown_type:
+    'nothing says whether they are counters or gauges. Add "type: counter" or "type: gauge". ' +
+    "If their sender has metadata that this run lacks, they will be summed, which is not checked here.",
+  quantile: 'a sum of quantiles is no quantile. Add quantile="" to its selector.',
+  unfit_histogram: 'its output is not defined for native histograms. Write "outputs: [sum]".',
+  series_limit: "the aggregator has no room for them. Raise --max-series.",
+};
+
+/** Counts the series that pass through although a rule matches them, by rule and cause. */
+export class PassedSeries {
+  readonly #tallies = new Map<string, Tally>();
+
+  add({ name }: Metric, { passedDespite }: Prediction): void {
+    for (const { rule, cause } of passedDespite) {
+      const key = `${cause} ${rule}`;
+      const tally = this.#tallies.get(key) ?? { rule, cause, series: 0, metrics: new Set() };
+      this.#tallies.set(key, tally);
+      tally.series += 1;
+      tally.metrics.add(name);
+    }
+  }
+
+  get warnings(): readonly DryRunWarning[] {
+    return [...this.#tallies.values()].map(({ rule, cause, series, metrics }) => {
+      const names = firstOf([...metrics], shownMetrics).join(", ");
+      const message = `Rule "${rule}" leaves ${series} series of ${names} alone: ${explanations[cause]}`;
+      return { kind: "passes-through", rule, cause, series, message };
+    });
+  }
+}
