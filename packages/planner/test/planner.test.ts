@@ -117,7 +117,7 @@ class Scenario {
       atMillis: millisOf(args, "at") ?? laterMillis,
       ...(namespace !== undefined && { namespace }),
     };
-    const { isPassedOn, results } = predict(this.#namespaces, metric, options, type);
+    const { isPassedOn, results, passedDespite } = predict(this.#namespaces, metric, options, type);
     const lines = results.map(({ metric: { id }, meaning: { text, simple }, cap, hasBuckets }) =>
       [
         `${id}: ${text}`,
@@ -128,7 +128,8 @@ class Scenario {
         .filter(Boolean)
         .join("; "),
     );
-    return [isPassedOn ? "passes through" : "does not pass through", ...lines];
+    const causes = passedDespite.map(({ rule, cause }) => `left alone by ${rule}: ${cause}`);
+    return [isPassedOn ? "passes through" : "does not pass through", ...causes, ...lines];
   }
 }
 

@@ -70,10 +70,15 @@ test("validateRules checks an aggregation rule by itself", () => {
       [`match: '{__name__="http_.*"}'`, 'warning rules[0].match __name__="http_.*" compares with'],
       [`match: 'x{env!="dev|test"}'`, 'warning rules[0].match env!="dev|test" compares with'],
       [`match: 'x{host="a.b"}'`, ""],
-      ["match: x_bucket, by: [job]", 'warning rules[0].by without "le"'],
-      [`match: '{__name__=~".*_bucket"}', by: [job]`, 'warning rules[0].by without "le"'],
-      [`match: 'x_bucket{le="1"}', by: [job]`, ""],
-      ["without: [quantile]", 'warning rules[0].without without "quantile"'],
+      ["match: x_bucket, by: [job]", ""],
+      ["without: [le]", "warning rules[0].without results under the metric's name always keep"],
+      ["match: x_bucket, by: [job], record: r", 'warning rules[0].by without "le"'],
+      [
+        `match: '{__name__=~".*_bucket"}', by: [job], record: r`,
+        'warning rules[0].by without "le"',
+      ],
+      [`match: 'x_bucket{le="1"}', by: [job], record: r`, ""],
+      ["without: [quantile], record: r", 'warning rules[0].without without "quantile"'],
       ["type: gauge, outputs: [total]", "warning rules[0].type total takes each fall"],
       ["over: rate(5m)", "warning rules[0].outputs queries of the metric will get its rate(5m)"],
     ],
@@ -86,18 +91,32 @@ const pair = (text: string): string =>
     .map((keys, index) => `{ name: r${index}, ${keys} }`)
     .join()}]`;
 
-test("validateRules finds two rules that keep the name of one series", () => {
-  const certain = "error rules[1].match";
-  const possible = "warning rules[1].match";
+test("validateRules lets rules that keep the name overlap, unless one gets no series", () => {
+  const never = "error rules[1].match it never applies to these series, since the earlier";
+  expect(pair, [
+    ["match: x, by: [a] & match: x, by: [b]", `${never} aggregation rule "r0"`],
+    [`match: x, by: [a] & match: 'x{a="1"}', by: [a, b]`, never],
+    [`match: '{__name__=~"app_.*"}' & match: '{__name__=~"app_x.+"}'`, never],
+    [`match: 'x{a="1"}', by: [a, b] & match: x, by: [a]`, ""],
+    [`match: '{__name__=~"app_.*"}', by: [a] & match: app_x, by: [a], interval: 5m`, ""],
+    [`match: '{job="api"}', without: [pod] & match: x, without: [path]`, ""],
+    // Both make the one series x, from different inputs.
+    [`match: 'x{a="1"}', by: [] & match: x, by: [], interval: 5m`, "error rules[1].record"],
+  ]);
+});
+
+test("validateRules finds two rules whose selectors overlap, if their results have one name", () => {
+  const certain = "error rules[1].record";
+  const possible = "warning rules[1].record";
   const sets = (text: string): string =>
     pair(
       text
         .split(" & ")
-        .map((match, index) => `match: '${match}', by: [a, b], labels: { n: ${index} }`)
+        .map((match) => `match: '${match}', by: [a, b], record: '\${name}:r'`)
         .join(" & "),
     );
   expect(sets, [
-    ["x & x", `${certain} aggregation rule "r0" also keeps the name of these series`],
+    ["x & x", `${certain} aggregation rule "r0" makes the same series`],
     ['x{a="1"} & y or x', certain],
     ['{__name__=~"app_.*"} & app_x', certain],
     ['{__name__=~"app_.*"} & {__name__=~"app_x.+"}', certain],
@@ -187,7 +206,7 @@ test("validateBesideDefault compares a namespace with the aggregation rules of d
       .join("\n");
   assert.match(
     beside("x"),
-    /^warning rules\[0\]\.match aggregation rule "c" of "default" also keeps/,
+    /^warning rules\[0\]\.match it never applies .* rule "c" of "default" keeps/,
   );
   assert.match(beside("y"), /^warning mappingRules\[0\]\.dropPolicy M3 .* would drop/);
   assert.equal(beside('{namespace!="shop"}'), "");
