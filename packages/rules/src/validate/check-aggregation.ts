@@ -6,7 +6,7 @@ import {
   operators,
   sameName,
 } from "../aggregation/aggregate.ts";
-import { keepsLabel, resultName } from "../aggregation/result-labels.ts";
+import { keepsLabel, partLabels, resultName } from "../aggregation/result-labels.ts";
 import { nameLabel, parseSelector } from "../aggregation/series-selector.ts";
 import type { AggregationDefinition } from "../change/rule-definition.ts";
 import {
@@ -233,11 +233,20 @@ function checkLabels({ aggregate, tags }: AggregationDefinition, check: RuleChec
   }
   if (grouping === "by" && replicaLabel !== undefined && labels.includes(replicaLabel))
     check.error("by", `results never have the replica label "${replicaLabel}"; remove it here`);
+  const part = labels.find((label) => partLabels.includes(label));
+  if (grouping === "without" && record === sameName && part !== undefined)
+    check.warn(
+      grouping,
+      `results under the metric's name always keep "${part}"; remove it here, or give them a "record"`,
+    );
   const lost = requiredRollupTags.filter((tag) => !keepsLabel(aggregate, tag));
   if (lost.length > 0) check.error(grouping, `every rule must keep ${lost.join(", ")}`);
 }
 
-/** Buckets and quantiles are parts of one value, and mean nothing when they are added up. */
+/**
+ * Buckets and quantiles are parts of one value, and mean nothing when they are added up. Only a
+ * rule that renames its results can do that.
+ */
 function warnOfMixedParts(
   aggregate: Aggregate,
   sets: readonly SeriesSet[],

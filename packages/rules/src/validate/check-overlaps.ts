@@ -45,8 +45,8 @@ class Findings {
 }
 
 /**
- * Finds rules of `own` that double or overwrite the results of earlier ones among `others`, or read
- * any.
+ * Finds rules of `own` that earlier ones among `others` leave no series, or that overwrite or read
+ * their results.
  */
 export function checkResults(
   own: readonly Aggregating[],
@@ -54,26 +54,21 @@ export function checkResults(
   search: OverlapSearch,
 ): void {
   const findings = new Findings();
-  const keepers = (all: readonly Aggregating[]) =>
-    all.filter(
-      ({ rule: { aggregate } }) => aggregate.record === sameName && aggregate.outputs.length > 0,
-    );
-  for (const [a, b] of search.pairs(keepers(own), keepers(others))) {
-    if (a.order <= b.order) continue;
-    const isCertain = isNested(a.set, b.set);
+  for (const [a, b] of search.pairs(own.filter(keepsName), others.filter(keepsName))) {
+    if (a.order <= b.order || winnerOf(a, b) !== b || !covers(b.set, a.set)) continue;
     findings.add(
       a.check,
-      isCertain,
+      true,
       "match",
       () =>
-        `${b.check.rule} also keeps the name of ${isCertain ? "these series" : "any series that both match"}, ` +
-        'so sums count them twice; narrow a selector, or give one rule a "record"',
+        `it never applies to these series, since the earlier ${b.check.rule} keeps their name too ` +
+        '(stored rules keep their order); narrow that selector, or give one rule a "record"',
     );
   }
   const ownResults = own.flatMap(resultsOf);
   const otherResults = others.flatMap(resultsOf);
   for (const [a, b] of search.pairs(ownResults, otherResults)) {
-    if (a.from.order <= b.from.order || !mayBeSame(a, b)) continue;
+    if (a.from.order <= b.from.order || !mayBeSame(a, b) || areToldApart(a.from, b.from)) continue;
     const isCertain = areSame(a, b);
     findings.add(
       a.from.check,
@@ -95,6 +90,27 @@ export function checkResults(
     );
   }
   findings.report();
+}
+
+function keepsName({ rule: { aggregate } }: Aggregating): boolean {
+  return aggregate.record === sameName && aggregate.outputs.length > 0;
+}
+
+/** Of two rules that keep the name, the one that counts the series that both match. */
+function winnerOf(later: Aggregating, earlier: Aggregating): Aggregating {
+  const namesMetric = ({ set }: Aggregating): boolean =>
+    set.some(({ label, values }) => label === nameLabel && values !== undefined);
+  return namesMetric(later) && !namesMetric(earlier) ? later : earlier;
+}
+
+/** Whether two rules keep the name, and every label that decides which of them counts a series. */
+function areToldApart(later: Aggregating, earlier: Aggregating): boolean {
+  if (!keepsName(later) || !keepsName(earlier)) return false;
+  const keeps = ({ rule: { aggregate, tags } }: Aggregating, label: string): boolean =>
+    keepsLabel(aggregate, label) && !tags.some(({ name }) => name === label);
+  return winnerOf(later, earlier).set.every(
+    ({ label }) => label === nameLabel || (keeps(later, label) && keeps(earlier, label)),
+  );
 }
 
 /**
