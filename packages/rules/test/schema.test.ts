@@ -48,6 +48,8 @@ function accepts(value: unknown, wanted: Schema): boolean {
         return typeof value !== "string" || new RegExp(String(argument), "u").test(value);
       case "minimum":
         return typeof value !== "number" || value >= Number(argument);
+      case "maxItems":
+        return !Array.isArray(value) || value.length <= Number(argument);
       case "items":
         return !Array.isArray(value) || value.every((item) => accepts(item, argument as Schema));
       case "required":
@@ -71,9 +73,9 @@ const written = `$schema: rules.schema.json
 x-short: &short 10s:2d, 1m@1s:40d
 namespace: 12
 rules:
-  - { match: [a, b], without: pod, keepName: no, outputs: [max, quantiles(0.5, 0.9, 0.99)] }
+  - { match: [a, b], without: pod, keepName: no, interval: 1m, outputs: [max, quantiles(0.5, 0.9, 0.99)] }
   - { match: a, by: [job], interval: 30s, over: rate(5m), record: b, dropInputs: true, name: 1, id: 2 }
-  - { match: a, labels: { a: 1 }, replicaLabel: r, dedupInterval: 15s, maxSeries: 10, lateness: 1m }
+  - { match: a, interval: 1m, labels: { a: 1 }, replicaLabel: r, dedupInterval: 15s, maxSeries: 10, lateness: 1m }
 mappingRules:
   - { name: 404, filter: yes, storagePolicies: *short, aggregation: p99, id: 1, type: gauge }
   - { name: a, filter: "a:b", dropPolicy: drop_must, storagePolicies: }
@@ -105,14 +107,28 @@ test("the schema accepts what parseRules accepts", () => {
   for (const text of [
     written,
     "rollupRules: []",
-    `rules: [{ match: a, type: gauge, outputs: [${[...operators, ...streamOutputs].join()}] }]`,
-    ...rangeFunctions.map((name) => `rules: [{ match: a, over: ${name}(1h) }]`),
+    `rules: [{ match: a, interval: 1m, type: gauge, outputs: [${[...operators, ...streamOutputs].join()}] }]`,
+    ...rangeFunctions.map((name) => `rules: [{ match: a, interval: 1m, over: ${name}(1h) }]`),
     "mappingRules:\n",
     ...stored.map((ruleSet) => formatRules(definitionsOf(ruleSet), { ids: true })),
     ...stored.map((ruleSet) => JSON.stringify(toR2RuleSet(ruleSet, 1))),
   ]) {
     parseRules(text);
     assert.ok(accepts(parse(text), schema), text);
+  }
+});
+
+test("the schema asks for an interval where a file must have one", () => {
+  for (const [rule, isComplete] of [
+    ["match: a_total", false],
+    ["match: a_total, interval: null", false],
+    ["match: a_total, outputs: [max]", false],
+    ["match: a_total, interval: 1m", true],
+    ["match: a_total, outputs: []", true],
+  ] as const) {
+    const text = `rules: [{ ${rule} }]`;
+    assert.equal(accepts(parse(text), schema), isComplete, text);
+    assert.equal(parseRules(text)[0]?.omissions === undefined, isComplete, text);
   }
 });
 

@@ -41,5 +41,6 @@ export function joinDocuments(documents: readonly ParsedRules[]): ParsedRules {
     ...(has("rollupRules") && { rollupRules: documents.flatMap((each) => each.rollupRules ?? []) }),
     ...(has("budgets") && { budgets: documents.flatMap((each) => each.budgets ?? []) }),
     locate: (problems) => problems.flatMap(locate),
+    ...(has("omissions") && { omissions: documents.flatMap((each) => each.omissions ?? []) }),
   };
 }

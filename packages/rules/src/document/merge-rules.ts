@@ -2,6 +2,7 @@ import { isMap, isScalar, isSeq, visit, type Document, type Node, type Pair } fr
 
 import { allRules } from "../change/all-rules.ts";
 import { type RuleDocument } from "../change/rule-definition.ts";
+import { formatMillis } from "../text/duration.ts";
 import { cleanText } from "./decode-text.ts";
 import { diffRules } from "./diff-rules.ts";
 import { formatRules, styleNodes, yamlOptions } from "./format-rules.ts";
@@ -61,6 +62,7 @@ function merge(
   if (isWithoutAliases) inlineAliases(document);
   const before = plainRules(previous, { ids });
   const after = plainRules(rules, { ids });
+  addIntervals(document, previous);
   mergeNode(document, document.contents, before, after);
   const indentSeq = !/^\w+:[^\n]*\n- /m.test(clean);
   const flowCollectionPadding = clean.includes("[ ");
@@ -76,6 +78,21 @@ function merge(
     });
   } catch {
     return undefined;
+  }
+}
+
+/** Spells out the intervals that a stored text left to the default, so that it can be applied. */
+function addIntervals(
+  document: Document,
+  { aggregationRules = [], omissions = [] }: ParsedRules,
+): void {
+  const paths = new Set(
+    omissions.filter(({ severity }) => severity === "error").map(({ path }) => path),
+  );
+  for (const [index, { aggregate }] of aggregationRules.entries()) {
+    const node = document.getIn(["rules", index]);
+    if (paths.has(`rules[${index}]`) && isMap(node))
+      mergeEntry(document, node, "interval", undefined, formatMillis(aggregate.intervalMillis));
   }
 }
 

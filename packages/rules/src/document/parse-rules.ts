@@ -5,6 +5,7 @@ import { readBudget } from "./budget.ts";
 import { cleanText, decodeText, findForeignLine, findMixedTabs } from "./decode-text.ts";
 import { documentLimits } from "./limits.ts";
 import { ObjectReader, type Report } from "./object-reader.ts";
+import { omissionsOf } from "./omissions.ts";
 import { readMappingRule, readRollupRule } from "./read-rules.ts";
 import { type SyntaxProblem } from "./parse-yaml.ts";
 import { readTrees, type TreeDocument } from "./read-trees.ts";
@@ -36,6 +37,12 @@ export class RuleDocumentError extends Error {
 export interface ParsedRules extends RuleDocument {
   /** Adds line and column to problems that were found in these rules later. */
   readonly locate: (problems: readonly RuleProblem[]) => RuleProblem[];
+  /**
+   * The keys that the text leaves out: an error for a missing `interval`, for which `1m` is filled
+   * in, and a warning for a missing `type`. Whoever takes a file from a user must report them.
+   * Absent if there are none.
+   */
+  readonly omissions?: readonly RuleProblem[];
 }
 
 /**
@@ -53,7 +60,11 @@ export interface ParsedRules extends RuleDocument {
  * @throws {@link RuleDocumentError} with every problem, up to 100.
  */
 export function parseRules(given: string | Uint8Array): ParsedRules[] {
-  return parseText(given, (tree, report) => readDocument(tree, report));
+  const documents = parseText(given, (tree, report) => ({ ...readDocument(tree, report), tree }));
+  return documents.map(({ tree, ...rules }) => {
+    const omissions = rules.locate(omissionsOf(tree, rules.aggregationRules ?? []));
+    return omissions.length === 0 ? rules : { ...rules, omissions };
+  });
 }
 
 /**
