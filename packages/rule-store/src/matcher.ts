@@ -36,8 +36,8 @@ export interface MatcherOptions {
 /** The result of matching a metric against the rules. */
 export interface Match extends MatchResult {
   /**
-   * The names of the matching aggregation rules, if any. {@link Matcher.predict} returns their
-   * outputs.
+   * The names of the matching aggregation rules, if any. {@link Matcher.predict} tells which of
+   * them apply, and returns their outputs.
    */
   readonly aggregationRules?: readonly string[];
 }

@@ -1,3 +1,5 @@
+import type { Matched, Prediction } from "@quorate/planner";
+import type { PassCause } from "@quorate/planner/internal";
 import {
   prometheusMetric,
   resultLabels,
@@ -11,13 +13,27 @@ export type RuleVerdict = Omit<ExplainedRule, "kind" | "uuid" | "pipelines"> & {
   readonly kind: ExplainedRule["kind"] | "aggregation";
 };
 
+/** What the planner has decided of the rules that match a series now. */
+export type Applied = Required<Pick<Matched, "outranked">> & Pick<Prediction, "passedDespite">;
+
+const causes: Readonly<Record<PassCause, string>> = {
+  unknown_type:
+    "it is summed only once its sender says what type it is, " +
+    'or the rule does with "type: gauge" or "type: counter"',
+  quantile: "quantiles are not summed",
+  unfit_histogram: "an output is not defined for native histograms",
+  series_limit: "the aggregator has no room for it",
+};
+
 /** Lists the aggregation rules that match a series or fail in one condition, now and later. */
 export function explainAggregations(
   { aggregations }: CompiledRules,
   metric: Metric,
   atMillis: number,
+  { outranked, passedDespite }: Applied,
 ): readonly RuleVerdict[] {
-  return aggregations.versions.flatMap(({ snapshot, selector, fromMillis, untilMillis }) => {
+  return aggregations.versions.flatMap((version) => {
+    const { snapshot, selector, fromMillis, untilMillis } = version;
     if (untilMillis <= atMillis) return [];
     const checked = selector.alternatives.map((matchers) =>
       matchers.map((matcher) => {
@@ -36,13 +52,22 @@ export function explainAggregations(
       .map(({ tag, pattern, value }) =>
         value === undefined ? `label ${tag} is absent` : `value ${value} does not fit ${pattern}`,
       );
+    const lost = outranked.find((each) => each.version === version);
+    if (lost !== undefined) {
+      const why = lost.reason === "named" ? "names the metric" : "is earlier";
+      reasons.push(`only one rule may keep its name, and "${lost.by.snapshot.name}" ${why}`);
+    }
+    const applies = reasons.length === 0;
+    const passed = passedDespite.find(({ rule }) => rule === snapshot.name);
+    if (applies && passed !== undefined && fromMillis <= atMillis)
+      reasons.push(causes[passed.cause]);
     return {
       kind: "aggregation",
       name: snapshot.name,
       filter: snapshot.filter,
       fromMillis,
       state: fromMillis > atMillis ? "future" : "live",
-      outcome: reasons.length === 0 ? "matches" : "almost",
+      outcome: applies ? "matches" : "almost",
       clauses,
       newIds: (reasons.length === 0 ? snapshot.aggregate.outputs : []).map(
         (output) => prometheusMetric(resultLabels(snapshot, metric, output)).id,

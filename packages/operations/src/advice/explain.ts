@@ -2,7 +2,7 @@
  * Explains which rules match a series, which almost match, and what the aggregator or M3 makes of
  * it.
  */
-import { predict, type PlanOptions, type Prediction } from "@quorate/planner";
+import { matchSeries, predict, type PlanOptions, type Prediction } from "@quorate/planner";
 import {
   type AppliedPipeline,
   CompiledRules,
@@ -16,7 +16,7 @@ import {
 } from "@quorate/rules";
 import { describeOptions } from "../rules/describe-rule.ts";
 import { emptyRuleSet } from "../rules/planned-change.ts";
-import { explainAggregations, type RuleVerdict } from "./explain-aggregations.ts";
+import { type Applied, explainAggregations, type RuleVerdict } from "./explain-aggregations.ts";
 import type { RuleSource } from "./rule-source.ts";
 
 /** The input of {@link explainSeries}. */
@@ -72,8 +72,14 @@ export function explainSeries(source: RuleSource, request: ExplainRequest): Seri
   const rulesOf = (name: string): CompiledRules =>
     source.rules.get(name) ?? new CompiledRules(emptyRuleSet(name));
   const { result, rules: ofM3 } = rulesOf(namespace).explain(metric, atMillis);
+  const prediction =
+    settings && predict(source.rules, metric, { ...settings, atMillis, namespace });
+  const applied: Applied = {
+    outranked: matchSeries(source.rules, metric, atMillis, namespace).outranked ?? [],
+    passedDespite: prediction?.passedDespite ?? [],
+  };
   const aggregations = [...new Set(settings ? [defaultNamespace, namespace] : [])].flatMap((name) =>
-    explainAggregations(rulesOf(name), metric, atMillis),
+    explainAggregations(rulesOf(name), metric, atMillis, applied),
   );
   const rules = [...aggregations, ...ofM3].filter((rule) => !isForOtherMetric(rule, metric));
   const version = source.versions.get(namespace) ?? 0;
@@ -85,8 +91,7 @@ export function explainSeries(source: RuleSource, request: ExplainRequest): Seri
     atMillis,
     expiresMillis: result.expiresMillis,
     rules,
-    aggregator:
-      settings && outputsOf(predict(source.rules, metric, { ...settings, atMillis, namespace })),
+    aggregator: prediction && outputsOf(prediction),
     m3: { match, ...pipelinesOf(result) },
   };
 }
