@@ -124,6 +124,7 @@ export interface SavedOutput extends OutputTotals {
   /** The increases that 0.4.0 and 0.5.0 had yet to spread. They are read, and never written. */
   readonly debts?: readonly Debt[] | undefined;
   readonly inheritedMillis?: number | undefined;
+  readonly markerMillis?: number | undefined;
   readonly feeder?: unknown;
 }
 
@@ -502,6 +503,7 @@ export class Output {
     this.#companionEnds = saved.companionEnds;
     this.#sent = saved.sent;
     this.inheritedMillis = saved.inheritedMillis;
+    this.#markerMillis = saved.markerMillis;
     this.feeder = feederOf(this.plan, saved.feeder);
     for (const { increase, histogram, row, series } of saved.debts ?? [])
       this.countLate(histogram ?? increase, row, series);
@@ -538,6 +540,7 @@ export class Output {
       companionEnds: this.#companionEnds,
       sent: this.#sent,
       inheritedMillis: this.inheritedMillis,
+      markerMillis: this.#markerMillis,
       feeder: this.feeder?.save(),
     };
   }

@@ -255,6 +255,7 @@ const output = record<SavedOutput>({
     ),
   ],
   inheritedMillis: ["inheritedMillis", optional(number)],
+  markerMillis: ["markerMillis", optional(number)],
   feeder: ["feeder", optional(checkedLater)],
 });
 
