@@ -352,12 +352,20 @@ test("a total continues, in order, when only the lateness of its rule changes", 
   assert.deepEqual(totals, [[0.001, 0], ...expected]);
 });
 
-test("a total restarts from 0 when its rule comes back after another version", () => {
+test("a total goes on through another interval and back", () => {
   const totals = totalsUnder([240, rollup().replace("1m:", "2m:")], [360, rollup()]);
+  assert.deepEqual(
+    totals.filter(([seconds]) => seconds >= 240 && seconds <= 420),
+    [240, 360, 420].map((seconds) => [seconds, seconds - 15]),
+  );
+});
+
+test("a total restarts from 0 when its rule comes back after another version", () => {
+  const totals = totalsUnder([240, rollup({ aggregation: "[Count]" })], [360, rollup()]);
   const expected = [
     [240, 225],
-    [240.001, 0],
-    [360, 120],
+    [300, 4],
+    [360, 4],
     [360.001, 0],
     [420, 60],
   ];
