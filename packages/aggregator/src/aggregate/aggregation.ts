@@ -27,8 +27,9 @@ import { admit } from "./feeds/cap-feeder.ts";
 import type { HistogramAdjustment } from "./histogram-total.ts";
 import { acceptedMillis } from "../model/times.ts";
 import { findLags } from "./lags.ts";
-import type { Output, Results, WindowGroup } from "./output.ts";
+import type { Output, WindowGroup } from "./output.ts";
 import { endWith, OutputSet } from "./output-set.ts";
+import type { Results } from "./results.ts";
 import { Tracker, type TrackerOptions } from "./tracker.ts";
 
 export interface AggregationOptions extends BinderOptions, TrackerOptions {
@@ -284,10 +285,14 @@ export class Aggregation {
 
   #resultsOf(level: number, emit: Emit, end: Results["end"], hasCompanions: boolean): Results {
     const { ownership, seriesTtlMillis } = this.options;
-    // A window that began before the first sample ever ingested is not sent, since its result would
-    // be partial.
-    const wants = ({ lastKey }: Output, startMillis: number): boolean =>
-      startMillis >= this.tracker.beganMillis && ownership.owns(lastKey, startMillis);
+    // The window in which the first sample was ingested is not sent, since its result would be
+    // partial. That does not concern an output whose late inputs have begun in an earlier one.
+    const wants = (output: Output, startMillis: number): boolean => {
+      const { beganMillis } = this.tracker;
+      const isFirst =
+        startMillis < beganMillis && beganMillis < startMillis + output.plan.windowMillis;
+      return (!isFirst || output.hasResults) && ownership.owns(output.lastKey, startMillis);
+    };
     return {
       ttlMillis: seriesTtlMillis,
       wants,
@@ -316,7 +321,7 @@ export class Aggregation {
           this.outputs
             .feeding(output)
             .flatMap((other) => (other.closedMillis >= closedMillis && other.feeder) || []),
-        hasAllSince: (millis) => wants(output, millis),
+        hasAllSince: (millis) => millis >= this.tracker.beganMillis && wants(output, millis),
         isSettled: (atMillis, sinceMillis) => this.tracker.isSettled(atMillis, sinceMillis),
       }),
     };

@@ -17,6 +17,9 @@
  * at different speeds. A sample that is on time ends the lag at once. So does a cut-over after
  * which the series belong to another output.
  *
+ * An output without results begins with a lag if its first sample is late. So a series that is
+ * always late, as from an exporter of a cloud's metrics, has results at its own timestamps.
+ *
  * OTLP deltas are silent in an outage and while nothing happens. Their output waits in both cases,
  * and its next delta shows whether the total was flat meanwhile.
  */
@@ -26,7 +29,7 @@ import { seriesFlags, SeriesState } from "../series/series-state.ts";
 import type { SeriesTable } from "../series/series-table.ts";
 import { lookbackMillis } from "./counter.ts";
 import type { Binder } from "./matching/binder.ts";
-import type { BindingTable } from "./matching/binding.ts";
+import type { Binding, BindingTable } from "./matching/binding.ts";
 import type { CatchUp, Output, WindowGroup } from "./output.ts";
 import type { OutputSet } from "./output-set.ts";
 import { deltaIdMin, rowsPerStep, type Tracker, wasSilentAt } from "./tracker.ts";
@@ -50,6 +53,39 @@ interface Aggregation {
  * closing window.
  */
 const onTimeShare = 2 / 3;
+
+/**
+ * Opens the closed window of a late sample in those outputs that have sent nothing since. Call it
+ * before the sample is ingested.
+ */
+export function beginLags(
+  { table, outputs, options }: Aggregation,
+  row: number,
+  binding: Binding,
+  atMillis: number,
+): void {
+  for (const output of binding.outputs) {
+    if (atMillis >= output.closedMillis || !output.canLag) continue;
+    const { windowMillis, closedMillis } = output.group;
+    const startMillis = Math.floor(atMillis / windowMillis) * windowMillis;
+    if (!output.isBlankAfter(startMillis) || atMillis <= table.states.lastMillisAt(row)) continue;
+    if (closedMillis - atMillis > maxAgeOf(options) || binding.untilMillis <= closedMillis)
+      continue;
+    const sender = output.feeder === undefined ? output : outputs.fedBy(output, 0);
+    const writers = [sender, ...outputs.overlapping(sender)];
+    if (!writers.every((each) => each.isBlankAfter(startMillis))) continue;
+    output.reopen(startMillis);
+    if (startMillis < sender.closedMillis) sender.reopen(startMillis);
+  }
+}
+
+/**
+ * How long an output waits for an input. The margin lets the last results be sent before their
+ * series are forgotten or receivers reject them as too old.
+ */
+function maxAgeOf({ seriesTtlMillis }: Aggregation["options"]): number {
+  return 0.75 * Math.min(acceptedMillis, seriesTtlMillis);
+}
 
 /**
  * Finds the outputs that lag or begin to, when a group is about to close the window that ends at
@@ -86,7 +122,7 @@ export function* findLags(
       found.set(output, {
         fromMillis,
         untilMillis: closedMillis,
-        lag: { closedMillis, frontMillis, mayBeIdle: idle.has(output) },
+        lag: { closedMillis, frontMillis, mayBeIdle: lag?.mayBeIdle === true || idle.has(output) },
       });
     } else if (lag !== undefined)
       found.set(output, { fromMillis, untilMillis: endMillis, lag: undefined });
@@ -126,9 +162,7 @@ function* countSilent(
   const notDue = new Map<Output, number>();
   if (options.ownership.routedSince(endMillis + 1) === endMillis) return { silent, lacking, idle };
   const routedMillis = options.ownership.routedSince(endMillis);
-  // The margin lets the last results be sent before their series are forgotten or receivers reject
-  // them as too old.
-  const maxAgeMillis = 0.75 * Math.min(acceptedMillis, options.seriesTtlMillis);
+  const maxAgeMillis = maxAgeOf(options);
   const state = new SeriesState();
   for (let row = 0, work = 0; row < index.end; row++) {
     row = states.findBehind(row, index.end, endMillis, group.windowMillis, maxAgeMillis);

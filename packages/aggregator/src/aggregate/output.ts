@@ -1,21 +1,16 @@
 import { isAlike, lastKeyOf, type Plan, resultKeysOf } from "@quorate/planner";
 import type { NativeHistogram, SeriesKey } from "@quorate/samples";
 import { limitBuckets } from "@quorate/samples/internal";
-import { type CompanionContext, writeCompanion } from "./companions.ts";
+import { writeCompanion } from "./companions.ts";
 import { emptied } from "./counter.ts";
-import type { FeedContext, Feeder } from "./feeds/feeder.ts";
+import type { Feeder } from "./feeds/feeder.ts";
 import { feederOf } from "./feeds/index.ts";
 import type { Gap } from "./gap-table.ts";
 import { countAtOnce, hasGaps, isInGap } from "./gaps.ts";
-import {
-  addToTotal,
-  type HistogramAdjustment,
-  maxBuckets,
-  needsRestart,
-  windowsBetweenRestarts,
-} from "./histogram-total.ts";
+import { addToTotal, maxBuckets, needsRestart, windowsBetweenRestarts } from "./histogram-total.ts";
 import type { OutputKind, Period, Window } from "./kinds/accumulator.ts";
 import { outputKinds } from "./kinds/index.ts";
+import type { Results } from "./results.ts";
 import {
   isAhead,
   type SentTotal,
@@ -42,36 +37,6 @@ export interface WindowGroup extends Pick<Plan, "windowMillis" | "delayMillis" |
    * cache.
    */
   lastPeriod: Period | undefined;
-}
-
-/** What an output needs from the aggregation while it closes a window, and where its results go. */
-export interface Results {
-  /** A total restarts from 0 if its output had no samples for this long. */
-  readonly ttlMillis: number;
-  /**
-   * Whether this instance sends the results of the window that starts at `startMillis`. If not,
-   * totals restart from 0.
-   */
-  wants(output: Output, startMillis: number): boolean;
-  emit(output: Output, key: SeriesKey, atMillis: number, value: number | NativeHistogram): void;
-  /** Called before an output emits its first result, or its first one after going stale. */
-  begin(output: Output, endMillis: number): void;
-  /** Called when an output series has gone stale. */
-  end(output: Output, key: SeriesKey, endMillis: number): void;
-  /** Emits a staleness marker at once, for a series that no other output continues. */
-  mark(output: Output, key: SeriesKey, atMillis: number): void;
-  /** The output of the next rollup in an M3 pipeline, which receives this output's results. */
-  nextOf(output: Output): Output;
-  /**
-   * The context for the feeder of `output`, while it closes the window that ends at `endMillis`.
-   */
-  contextOf(output: Output, endMillis: number): FeedContext;
-  /** What an output needs to write companions; undefined if a receiver cannot use them. */
-  companionsOf(
-    output: Output,
-  ): Pick<CompanionContext, "earliestMillis" | "keyOf" | "emit"> | undefined;
-  /** Reports that a native histogram is not the plain sum of its inputs. */
-  adjustHistogram(cause: HistogramAdjustment): void;
 }
 
 /** The part of an output's state that its next results continue from. */
@@ -101,7 +66,10 @@ export interface Lag {
    * none.
    */
   readonly frontMillis: number;
-  /** Whether its inputs are deltas, which are also silent while nothing happens. */
+  /**
+   * Whether the lag is no sign of an outage: its inputs are deltas, which are also silent while
+   * nothing happens, or have been late from their start.
+   */
   readonly mayBeIdle?: boolean | undefined;
 }
 
@@ -271,6 +239,11 @@ export class Output {
     return this.#activeMillis;
   }
 
+  /** Whether it has had a result that the next one continues. */
+  get hasResults(): boolean {
+    return this.#resultMillis > -Infinity;
+  }
+
   /** How many input series were not stale at the end of its last closed window. */
   get liveSeries(): number {
     return this.#liveSeries;
@@ -361,6 +334,19 @@ export class Output {
     return !this.isActive && this.#windows.length === 0 && this.#activeMillis <= millis;
   }
 
+  /** Whether neither a result nor a marker of it lies after `millis`, or is due. */
+  isBlankAfter(millis: number): boolean {
+    const isRunning = this.#isLive || this.#openResults !== 0 || this.feeder?.isActive === true;
+    if (isRunning || (this.lag === undefined && this.#windows.length > 0)) return false;
+    return this.#activeMillis + this.plan.windowMillis <= millis;
+  }
+
+  /** Opens its windows from `startMillis` on again. It must be blank after that time. */
+  reopen(startMillis: number): void {
+    if (this.#unsaved === true) this.#unsaved = this.#save();
+    this.lag = { closedMillis: startMillis, frontMillis: startMillis, mayBeIdle: true };
+  }
+
   /**
    * Whether both times lie in the window that was used last. `fromMillis` must be the earlier one.
    */
@@ -439,7 +425,8 @@ export class Output {
     if (other.#activeMillis <= this.#activeMillis) return;
     const startMillis = endMillis - this.plan.windowMillis;
     // A cut-over within a window makes windows of different lengths overlap.
-    const isDone = Math.max(other.#activeMillis, other.lastEndMillis) <= startMillis;
+    const nextMillis = other.firstEndMillis - other.plan.windowMillis;
+    const isDone = other.#activeMillis <= startMillis && nextMillis >= endMillis;
     const fits = isDone || other.plan.windowMillis === this.plan.windowMillis;
     const goesOn = fits && isAlike(other.plan, this.plan);
     this.#memories = goesOn ? structuredClone(other.#memories) : [];
@@ -449,7 +436,7 @@ export class Output {
     this.#companionEnds = other.#companionEnds;
     this.totalStartMillis = goesOn ? other.totalStartMillis : 0;
     this.#resultMillis = goesOn ? other.#resultMillis : -Infinity;
-    const isSeamless = goesOn && other.#activeMillis === startMillis;
+    const isSeamless = goesOn && other.#resultMillis === startMillis;
     if (isSeamless) this.#openResults = ~(-1 << this.keys.length);
   }
 
