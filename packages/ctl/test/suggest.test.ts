@@ -42,7 +42,7 @@ test("rules suggest prints a file that applies, and then leaves the metric alone
   const { stdout: input } = await quoratectl(["rules", "suggest", series, alerts, ...flags]);
   assert.match(
     input,
-    /^# 1 rule would save 19 of 20 series .*--originals send.*without: \[instance, pod\]/s,
+    /^# 1 rule would save 19 of 20 series .*without: \[instance, pod\].*type: gauge/s,
   );
   const applied = await quoratectl(["rules", "apply", "-f", "-", ...flags], { input });
   assert.equal(applied.code, 0, applied.stderr);

@@ -49,6 +49,8 @@ interface Found {
 }
 
 const series = file(`# TYPE keys_total gauge
+# TYPE x gauge
+# TYPE up gauge
 x{job="a",pod="1",namespace="shop"}
 x{job="a",pod="2",namespace="shop"}
 x{job="b",pod="3"}
@@ -87,7 +89,9 @@ test("dry-run names an alert that would misfire, unless the query offset mends i
 });
 
 test("dry-run lets a panel lose the lines of ids, but not those of other paths", async () => {
-  const text = rule(`match: 'y{path=~".+"}', without: [path], labels: { path: other }`);
+  const text = rule(
+    `match: 'y{path=~".+"}', without: [path], labels: { path: other }, type: gauge`,
+  );
   const panel = file(JSON.stringify({ expr: "sum by (path) (y)" }));
   for (const [paths, count] of [
     [["/users/1", "/users/2"], 0],
@@ -301,6 +305,19 @@ threads_count{pod="2"}`;
     assert.match(warnings[1] ?? "", /^Rule "r" leaves 2 series of threads_count .*"type: gauge"/);
   });
 
+  test("does not pass a sum that it cannot check for lack of metadata", async () => {
+    const given = ["--series", file('x{pod="1"}'), "--expressions", file("expr: x > 0")];
+    const { code, stderr } = await rules([
+      "dry-run",
+      "-f",
+      file(rule(byJob)),
+      ...given,
+      "--exit-code",
+    ]);
+    assert.equal(code, 1);
+    assert.match(stderr, /came without metadata/);
+  });
+
   test("takes the copies of an HA pair for one series, which breaks no sum", async () => {
     const pair = ["a", "b"].map((each) => `y_total{pod="1",prometheus_replica="${each}"}`);
     const { appearing, expressions } = await dryRun(rule("match: y_total, without: [pod]"), [
@@ -368,7 +385,7 @@ threads_count{pod="2"}`;
   test("asks the aggregator for its settings, and predicts what it sends", async () => {
     const stored = {
       rules: [
-        { match: "x", without: ["pod"], interval: "1s", maxSeries: 2 },
+        { match: "x", without: ["pod"], interval: "1s", type: "gauge", maxSeries: 2 },
         { match: "x", by: [], interval: "1s", outputs: ["max", "quantiles(0.5, 0.9)"] },
       ],
     };
