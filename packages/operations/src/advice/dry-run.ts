@@ -110,6 +110,13 @@ export interface Unchecked {
   readonly message: string;
 }
 
+/** The aggregator may get metadata that the source lacks, and then sums what passes here. */
+const noMetadata: Unchecked = {
+  kind: "missing-series",
+  message:
+    'The series came without metadata, so the readers of a sum without "type" were not checked.',
+};
+
 /**
  * Runs every input series through the stored rules and through the changed rules, and compares the
  * outputs.
@@ -189,7 +196,10 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
     ],
     cutOverEffects: all ? withConcernedAlerts(effects, all) : effects,
     ...(report && { expressions: report }),
-    unchecked: uncheckedOf(summary, found, report, ruler),
+    unchecked: [
+      ...uncheckedOf(summary, found, report, ruler),
+      ...(passed.lacksTypes && summary.types.size === 0 ? [noMetadata] : []),
+    ],
   };
 }
 

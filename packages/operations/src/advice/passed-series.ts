@@ -16,8 +16,7 @@ const shownMetrics = 3;
 /** Why a rule leaves series alone, and what to write in it. */
 const explanations: Readonly<Record<PassCause, string>> = {
   unknown_type:
-    'nothing says whether they are counters or gauges. Add "type: counter" or "type: gauge". ' +
-    "If their sender has metadata that this run lacks, they will be summed, which is not checked here.",
+    'nothing says whether they are counters or gauges. Add "type: counter" or "type: gauge".',
   quantile: 'a sum of quantiles is no quantile. Add quantile="" to its selector.',
   unfit_histogram: 'its output is not defined for native histograms. Write "outputs: [sum]".',
   series_limit: "the aggregator has no room for them. Raise --max-series.",
@@ -35,6 +34,11 @@ export class PassedSeries {
       tally.series += 1;
       tally.metrics.add(name);
     }
+  }
+
+  /** Whether a rule would sum more series if their types were known. */
+  get lacksTypes(): boolean {
+    return this.#tallies.values().some(({ cause }) => cause === "unknown_type");
   }
 
   get warnings(): readonly DryRunWarning[] {
