@@ -188,6 +188,38 @@ tests:
           - { labels: '{alertname="QuorateAggregatorRulesLost", instance="a2"}', value: 1 }
           - { labels: '{alertname="QuorateAggregatorRulesLate", instance="a2"}', value: 1 }
 
+  - name: series that a rule leaves alone alert with the remedy, unless that is right or brief
+    interval: 1m
+    input_series:
+      - series: 'quorate_aggregator_unaggregated_series{instance="a1", rule="open", cause="unknown_type"}'
+        values: "3x20"
+      - series: 'quorate_aggregator_unaggregated_series{instance="b1", rule="open", cause="unknown_type"}'
+        values: "4x20"
+      - series: 'quorate_aggregator_unaggregated_series{instance="a1", rule="wide", cause="series_limit"}'
+        values: "9x20"
+      - series: 'quorate_aggregator_unaggregated_series{instance="a1", rule="new", cause="unknown_type"}'
+        values: "_x10 5x10"
+      - series: 'quorate_aggregator_unaggregated_series{instance="a1", rule="wide", cause="quantile"}'
+        values: "50x20"
+      - series: 'quorate_aggregator_unaggregated_series{instance="a1", rule="wide", cause="unfit_histogram"}'
+        values: "50x20"
+    alert_rule_test:
+      - alertname: QuorateAggregatorSeriesNotAggregated
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, rule: open, cause: unknown_type }
+            exp_annotations:
+              summary: "The rule open leaves 7 series alone: unknown_type"
+              description: >-
+                Add "type: gauge" or "type: counter" to the rule.
+                Until then they pass through, and averages and results with a name of their own lack them.
+          - exp_labels: { severity: warning, rule: wide, cause: series_limit }
+            exp_annotations:
+              summary: "The rule wide leaves 9 series alone: series_limit"
+              description: >-
+                Raise --max-series, or narrow the rules.
+                Until then they pass through, and averages and results with a name of their own lack them.
+
   - name: overdue samples alert within a minute, but a short delay and an idle kind do not
     interval: 15s
     input_series:

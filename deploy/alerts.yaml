@@ -198,6 +198,16 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} leaves out {{ $value | humanize }} samples a second: {{ $labels.cause }}"
           description: Results lack them. Senders are too slow, their clocks are wrong, or there are too many series.
+      # Quantiles and native histograms that a rule leaves alone are right as they are.
+      - alert: QuorateAggregatorSeriesNotAggregated
+        expr: sum by (job, rule, cause) (quorate_aggregator_unaggregated_series{cause=~"unknown_type|series_limit"}) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The rule {{ $labels.rule }} leaves {{ $value | humanize }} series alone: {{ $labels.cause }}"
+          description: >-
+            {{ if eq $labels.cause "unknown_type" }}Add "type: gauge" or "type: counter" to the rule.{{ else }}Raise --max-series, or narrow the rules.{{ end }}
+            Until then they pass through, and averages and results with a name of their own lack them.
       - alert: QuorateBudgetExceeded
         expr: max by (job, budget, pool, metric, label) (quorate_aggregator_budget_exceeded) > 0
         labels: { severity: warning }

@@ -38,6 +38,11 @@ export const aggregatorCatalogue = {
     type: "gauge",
     help: "Input series that rules aggregate. Other series use no memory, and do not count against --max-series.",
   },
+  quorate_aggregator_unaggregated_series: {
+    type: "gauge",
+    help: "Series of the last five to ten minutes that pass through although a rule matches them, by cause: their type is unknown, they are beyond --max-series, or they are quantiles or native histograms that the rule cannot aggregate. Only the leader reports it.",
+    labels: { rule: "text", cause: "text" },
+  },
   quorate_aggregator_active_series: {
     type: "gauge",
     help: "Series that senders have written within --count-window, before rules and budgets. All instances report the count of the whole cluster.",

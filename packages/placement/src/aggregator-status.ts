@@ -56,6 +56,8 @@ export interface AggregatorStatus {
   /** Number of output series. */
   readonly outputs?: number;
   readonly capacity?: CapacityStatus | undefined;
+  /** The series that rules match, but do not aggregate. Only the leader has it. */
+  readonly passed?: readonly PassedStatus[] | undefined;
   /** Number of samples ingested. */
   readonly samples?: number | undefined;
   /** Number of samples that the instance has rejected, by cause. */
@@ -99,6 +101,17 @@ export interface CapacityStatus {
   readonly series: number;
   /** An estimate of the instance's series that have ended, if this limit makes them give way. */
   readonly endedSeries?: number;
+}
+
+/** The series that one rule has lately matched and left alone for one cause, in one shard set. */
+export interface PassedStatus {
+  readonly rule: string;
+  /** `unknown_type`, `series_limit`, `quantile` or `unfit_histogram`. Releases may add causes. */
+  readonly cause: string;
+  /** An estimate, unless they are few. */
+  readonly series: number;
+  /** Whether results lack them, and passing them through cannot make up for that. */
+  readonly isMissing: boolean;
 }
 
 /** One pool of a budget, in one shard set. */

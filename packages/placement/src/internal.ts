@@ -6,6 +6,7 @@ export type {
   FreshnessStatus,
   LayoutStatus,
   LoopStatus,
+  PassedStatus,
   PoolStatus,
   ReceiverStatus,
 } from "./aggregator-status.ts";

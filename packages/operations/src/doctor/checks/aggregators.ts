@@ -13,6 +13,7 @@ import type { Facts } from "../facts/gather.ts";
 import { type Finding, step, findingIfAny } from "../finding.ts";
 import { roughDuration, timeOf } from "../wording.ts";
 import { checkCapacity } from "./capacity.ts";
+import { checkPassedSeries } from "./passed-series.ts";
 import { checkReplicas, recentMillis } from "./replicas.ts";
 
 /** The alert `QuorateAggregatorReceiverStale` has the same threshold. */
@@ -45,6 +46,7 @@ export function checkAggregators({ aggregators, nowMillis }: Facts): readonly Fi
     ...checkReceivers(leaders, nowMillis),
     ...checkReplicas(all, nowMillis),
     ...checkCapacity(all),
+    ...checkPassedSeries(leaders),
     ...findingIfAny(
       [...leaders.flatMap((each) => overdueOf(each, nowMillis)), ...leaders.flatMap(lagOf)],
       {

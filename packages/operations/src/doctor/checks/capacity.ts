@@ -45,7 +45,7 @@ export function checkCapacity(all: readonly AggregatorStatus[]): readonly Findin
         code: "aggregator-nearly-full",
         severity: "warning",
         summary:
-          "Aggregators are near their limit of series. Beyond it, they reject new series or run out of memory.",
+          "Aggregators are near their limit of series. Beyond it, they aggregate no new series, or run out of memory.",
       },
     ),
     ...findingOf(
