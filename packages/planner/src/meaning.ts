@@ -89,7 +89,9 @@ export function meaningOf(
   ].join(", ");
   const output = outputs.get(statisticOf(main));
   let simple: Meaning["simple"];
-  if (output === undefined || replica !== undefined) simple = undefined;
+  // Readers see one copy of an HA pair anyway, but all series that another label tells apart.
+  const mergesOthers = replica !== undefined && !replica.includes("replica");
+  if (output === undefined || mergesOthers) simple = undefined;
   else if (isTotal && output === "sum") simple = { output, over: "values", type: "counter" };
   else if (first.steps.length === 0 && (quantity === "values" || quantity === "samples"))
     simple = { output, over: quantity, type: "gauge" };
