@@ -205,12 +205,15 @@ describe("quoratectl rules", () => {
       assert.equal(code, 0, stderr);
       return stderr;
     };
-    const plain = file("plain.yaml", "rules: [{ match: y, by: [job], interval: 1m }]\n");
+    const plain = file(
+      "plain.yaml",
+      "rules: [{ match: y, by: [job], interval: 1m, type: gauge }]\n",
+    );
     assert.equal(await notes("validate", plain), "");
     assert.doesNotMatch(await notes("apply", "-f", plain, "--dry-run"), /M3/);
     const both = file(
       "both.yaml",
-      `${connections}rules: [{ match: x, by: [job], interval: 1m }]\n`,
+      `${connections}rules: [{ match: x, by: [job], interval: 1m, type: gauge }]\n`,
     );
     const ignored = `Only for Quorate's aggregator; M3 would ignore aggregation rule "x".\n`;
     assert.equal(await notes("validate", both), ignored);
@@ -224,7 +227,7 @@ describe("quoratectl rules", () => {
     );
     assert.match(await notes("apply", "-f", shop, "--dry-run"), stops);
     assert.match(await notes("create", "shop"), stops);
-    assert.match(await notes("apply", "-f", shop), /"shop": warning: .* of "default" also keeps/);
+    assert.match(await notes("apply", "-f", shop), /"shop": warning: .* of "default" keeps their/);
     const drop = (filter: string) =>
       file("drop.yaml", `mappingRules: [{ name: d, filter: '${filter}', dropPolicy: drop_must }]`);
     assert.match(await notes("apply", "-f", drop("env:dev")), /"default": warning: .* may drop/);
@@ -397,7 +400,7 @@ describe("quoratectl rules", () => {
       "rules: [{ match: x, by: [a], interval: 1m }]\n---\nnamespace: shop\nrules: [{ match: x, by: [b], interval: 1m }]\n";
     assert.match(
       await output(["validate", file("two.yaml", text)]),
-      /two\.yaml:4:\d+: warning: .* of "default" also keeps the name/,
+      /two\.yaml:4:\d+: warning: .* of "default" keeps their name/,
     );
   });
 

@@ -144,7 +144,9 @@ test("a matcher counts aggregation rules from their cut-over on, those of defaul
 test("a matcher names the aggregation rules of a series, and predicts their results", async () => {
   const { world, apply } = await start();
   const matcher = new Matcher(world.connect());
-  const { ruleSet } = await apply("{ match: a, by: [job], interval: 20s, name: jobs }");
+  const { ruleSet } = await apply(
+    "{ match: a, by: [job], interval: 20s, type: gauge, name: jobs }",
+  );
   await world.scheduler.advanceAndDrain(50);
   const series = 'a{job="j",pod="p"}';
   const atMillis = Number(ruleSet.cutoverNanos / 1_000_000n);
