@@ -271,8 +271,13 @@ describe("RemoteWriter", () => {
       "too old",
     ];
     words.push("request too large", "native histograms are disabled", "none of these");
-    for (const status of [400, 403, 500]) {
-      for (const text of words.flatMap((word) => [word, `limit for series {reason="${word}"}`])) {
+    const blaming = ["out of bounds", "out of order", "too old", "request too large"];
+    blaming.push("native histograms are disabled", 'label name "a" is not unique: invalid sample');
+    for (const [status, texts] of [
+      [400, words.flatMap((word) => [word, `limit for series {reason="${word}"}`])],
+      [500, blaming],
+    ] as const) {
+      for (const text of texts) {
         let nowMillis = 0;
         const clock = { wallMillis: Date.now, monotonicMillis: () => (nowMillis += 1_000) };
         const writer = new RemoteWriter({ url }, { ...dependencies(), clock });
@@ -300,6 +305,22 @@ describe("RemoteWriter", () => {
           ? [status, 'cannot store {reason="too old, request too large"}']
           : undefined;
       assert.equal((await writer.send(flushOf(end, values(20)), never)).accepted, 20);
+      writer.close();
+    }
+  });
+
+  test("nothing is dropped while the receiver fails for some series only", async () => {
+    for (const status of [403, 500, 503]) {
+      let nowMillis = 0;
+      const clock = { wallMillis: () => end, monotonicMillis: () => nowMillis };
+      const writer = new RemoteWriter({ url }, { ...dependencies(), clock });
+      receiver.series.clear();
+      receiver.judge = (rows) =>
+        rows.some(([series]) => series === key("m7")) && (nowMillis += 30_000) < 900_000
+          ? [status, "the ingester is down"]
+          : undefined;
+      const { accepted } = await writer.send(flushOf(end, values(200)), never);
+      assert.deepEqual([accepted, receiver.series.size], [200, 200], String(status));
       writer.close();
     }
   });
