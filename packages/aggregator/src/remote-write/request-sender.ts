@@ -100,8 +100,6 @@ export class RequestSender {
   readonly #protocol: ProtocolChoice;
   /** The last request with samples that was accepted. */
   #accepted: Outgoing | undefined;
-  /** The monotonic time at which a request last turned out to fail because of its own series. */
-  #badSeriesMillis = -Infinity;
   #retries = 0;
   #lastSuccessMillis: number | undefined;
   #lastError: ReceiverHealth["lastError"];
@@ -158,18 +156,17 @@ export class RequestSender {
           outcome = { kind: "failed", status: undefined, reason, waitMillis: 0 };
         } else if (!isPart && outcome.cause === "other" && storedOf(request, outcome) === 0)
           outcome = await this.#unlessAllFail(request, outcome, signal);
-      } else if (outcome.kind !== "accepted") {
-        const failingMillis = clock.monotonicMillis() - beganMillis;
-        outcome = await this.#examine(request, outcome, failingMillis, signal);
+      } else if (outcome.kind === "failed" && outcome.suspected !== undefined) {
+        // The text blames the data. That is believed unless an empty request fails too.
+        const empty = await this.#probe(request.tenant, signal);
+        if (empty.kind === "accepted") outcome = outcome.suspected;
       }
       this.#note(request, outcome);
       if (outcome.kind === "accepted")
         return { protocol, rejected: undefined, isCopy: outcome.isCopy };
       if (outcome.kind === "rejected") return { protocol, rejected: outcome };
       this.#retries += 1;
-      // A 500 has been examined already.
-      const isSuspect =
-        outcome.kind === "failed" && outcome.status !== 500 && !isPart && !isInTheWay?.();
+      const isSuspect = outcome.kind === "failed" && !isPart && !isInTheWay?.();
       if (isSuspect && clock.monotonicMillis() - beganMillis >= stuckMillis)
         overtaken = (await this.#isOvertaken(request, signal)) ? overtaken + 1 : 0;
       const atLeast = outcome.kind === "failed" ? outcome.waitMillis : 0;
@@ -249,43 +246,6 @@ export class RequestSender {
     // Some receivers take an empty request for a mistake.
     if (empty.kind === "accepted" || (await this.#acceptsOthers(request, signal))) return rejected;
     return empty.kind === "rejected" ? { ...rejected, kind: "misconfigured" } : empty;
-  }
-
-  /**
-   * Finds out whether a failure lies with the request's own series, as when a receiver responds
-   * with 500 to a histogram, or a firewall with 403 to a label. That would block all other series
-   * for ever.
-   *
-   * @returns A rejection if so, and otherwise the outcome to go by.
-   */
-  async #examine(
-    request: Outgoing,
-    failure: Exclude<Outcome, Rejected | { kind: "accepted" }>,
-    failingMillis: number,
-    signal: AbortSignal,
-  ): Promise<Outcome> {
-    const { clock } = this.#dependencies;
-    const { status = 0, reason } = failure;
-    const acceptsEmpty = async (): Promise<boolean> =>
-      (await this.#probe(request.tenant, signal)).kind === "accepted";
-    if (failure.kind === "failed" && failure.suspected !== undefined)
-      return (await acceptsEmpty()) ? failure.suspected : failure;
-    // All other statuses of failures speak of the receiver or the path to it.
-    if (failure.kind === "failed" ? status !== 500 : status < 400) return failure;
-    const isExpected = clock.monotonicMillis() - this.#badSeriesMillis < badSeriesMillis;
-    if (failingMillis < patienceMillis && !isExpected) return failure;
-    // An empty request is weak evidence: Mimir accepts one while its ingesters are down.
-    const hasNoOther =
-      this.#accepted?.tenant !== request.tenant && request.oneSeries(0) === undefined;
-    const works = hasNoOther
-      ? failingMillis >= weakEvidenceMillis && (await acceptsEmpty())
-      : await this.#acceptsOthers(request, signal);
-    if (!works) return failure;
-    // The request goes last, in case the receiver has only just recovered.
-    const [again] = await this.#attempt(request, 0, signal, false);
-    if (again.kind !== failure.kind || again.status !== status) return again;
-    this.#badSeriesMillis = clock.monotonicMillis();
-    return { kind: "rejected", cause: "other", status, reason };
   }
 
   /**
@@ -473,8 +433,6 @@ const version2Attempts = 3;
 const aheadMillis = 590_000;
 /** How far a sender's clock may be ahead of ours, for its samples to be worth waiting for. */
 const skewMillis = 60_000;
-/** After a series has made requests fail, further failures are examined at once for this long. */
-const badSeriesMillis = 600_000;
 
 /** An empty request, compressed with Snappy. */
 const emptyBody = Uint8Array.of(0);
@@ -482,12 +440,6 @@ const emptyBody = Uint8Array.of(0);
 const delays = { firstMillis: 100, lastMillis: 10_000 };
 /** The backoff for a misconfigured receiver, which fails until somebody changes a setting. */
 const slowDelays = { firstMillis: 5_000, lastMillis: 60_000 };
-/**
- * How long requests must fail before any is dropped; longer if only an empty request shows that the
- * receiver works.
- */
-const patienceMillis = 60_000;
-const weakEvidenceMillis = 300_000;
 /**
  * A tenant no longer counts as failing after this long without an attempt. It exceeds every
  * backoff.

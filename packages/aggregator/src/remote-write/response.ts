@@ -1,8 +1,8 @@
 /**
  * Interprets a receiver's responses. The status and the headers decide what happens to a request.
- * The text may quote any label, so it only names the cause in statistics, and suggests which
- * experiment to make first. The exception is Mimir's 429, where only the error id distinguishes a
- * series limit from a rate limit.
+ * The text may quote any label, so it mostly just names the cause in statistics. There are two
+ * exceptions: Mimir's 429, where only the error id distinguishes a series limit from a rate limit,
+ * and a 500 whose text blames the data. Every other 5xx is retried without end.
  */
 import { retryAfterMillis } from "@quorate/http/client";
 import { redactUrl } from "@quorate/platform";
@@ -241,7 +241,7 @@ const causes: readonly (readonly [RefusalCause, RegExp])[] = [
   ["too-old", /too[ -]old|too[ -]far[ -]in[ -](the )?past/i],
   ["duplicate", /duplicate sample|sample-duplicate|duplicate[ -]timestamp/i],
   ["out-of-order", /out[ -]of[ -]order(?! labels| exemplar)/i],
-  ["other", /histogram's observation count|histogram has a /i],
+  ["other", /histogram's observation count|histogram (has an?|spans specify) |: invalid sample/i],
 ];
 
 /**
