@@ -1,6 +1,8 @@
 import { readFile } from "node:fs/promises";
 import type * as http from "node:http";
+import { isIP } from "node:net";
 import { unescape } from "node:querystring";
+import type { ConnectionOptions } from "node:tls";
 import { agentFor, readText, send } from "@quorate/http/client";
 import { type Clock, decodeSecret, type Timers } from "@quorate/platform";
 import { checkServerIdentity, trustOptions } from "@quorate/platform/tls";
@@ -135,11 +137,10 @@ export class ReceiverConnection {
       maxSockets: parallelRequests,
       timeout: idleMillis,
       rejectUnauthorized: tls.skipVerify !== true,
-      checkServerIdentity,
+      ...identityOptions(tls.serverName),
       ...trustOptions(ca),
       ...(cert === undefined ? {} : { cert }),
       ...(key === undefined ? {} : { key }),
-      ...(tls.serverName === undefined ? {} : { servername: tls.serverName }),
     };
     const authorization = await authorizationOf(this.#receiver);
     const identity = JSON.stringify(options);
@@ -161,6 +162,18 @@ interface Access {
    */
   readonly identity: string;
   readonly authorization: string | undefined;
+}
+
+/**
+ * The TLS options that expect `name` in the certificate, or else the URL's host. TLS has no way to
+ * announce an address, and Node throws if it is asked to.
+ */
+function identityOptions(name: string | undefined): ConnectionOptions {
+  if (name === undefined) return { checkServerIdentity };
+  return {
+    servername: isIP(name) === 0 ? name : "",
+    checkServerIdentity: (_host, certificate) => checkServerIdentity(name, certificate),
+  };
 }
 
 async function authorizationOf(receiver: Receiver): Promise<string | undefined> {
