@@ -23,6 +23,7 @@ export type Instance = ReturnType<Replicas["launch"]>;
 
 interface Launch {
   readonly url?: string;
+  readonly receiverName?: string;
   readonly files?: SimFileSystem;
   readonly peers?: Partial<Peers>;
   readonly send?: ResultReceiver["send"];
@@ -81,7 +82,12 @@ export class Replicas extends SimulatedStore {
       ...{ client, matcher, logger, files },
       peers: { ...this.#peers(life.signal), ...rest.peers },
       receivers: [
-        { name: "r", send, takesCompanions, ...(rest.hasRoom && { hasRoom: rest.hasRoom }) },
+        {
+          name: rest.receiverName ?? "r",
+          send,
+          takesCompanions,
+          ...(rest.hasRoom && { hasRoom: rest.hasRoom }),
+        },
       ],
     });
     this.#running.set(url, { replica, death: life.signal });

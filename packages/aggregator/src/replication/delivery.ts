@@ -43,7 +43,7 @@ import { GatedQueue } from "./gated-queue.ts";
 import type { Handover } from "./handover.ts";
 import type { SetKeys } from "./in-sync.ts";
 import { type Lane, lanesOf, unsentMillis } from "./lane.ts";
-import { readProgress, writeProgress } from "./progress.ts";
+import { readProgress, storedId, writeProgress } from "./progress.ts";
 
 /** A remote-write receiver, as the leader sees it. */
 export interface ResultReceiver {
@@ -490,7 +490,10 @@ export class Delivery {
         goals.set(name, passThroughProgress());
       }
       const { sent } = keys;
-      const news = [...reached].filter(([id, endMillis]) => endMillis > (sent.get(id) ?? 0));
+      const news = [
+        ...[...sent].filter(([id]) => id !== storedId(id)),
+        ...[...reached].filter(([id, endMillis]) => endMillis > (sent.get(storedId(id)) ?? 0)),
+      ];
       if (news.length === 0) return false;
       await term.committed("synced");
       for (const [id, endMillis] of news) await writeProgress(keys, id, endMillis, term.signal);

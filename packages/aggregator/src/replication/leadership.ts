@@ -21,6 +21,7 @@ import { Inheritance } from "./inheritance.ts";
 import { Leader } from "./leader.ts";
 import type { Peers } from "./peers.ts";
 import type { StoreWatch } from "./store-watch.ts";
+import { storedName } from "./progress.ts";
 
 export interface LeadershipOptions extends CloserOptions, PassThroughDelays {
   /** The prefix of all the aggregator's keys. */
@@ -241,7 +242,9 @@ export class Leadership {
         continue;
       // New totals must not begin in a window that receivers have already.
       if (windowMillis > 0) await this.closer.close({ windowMillis, endMillis });
-      advance(id.slice(id.indexOf("/") + 1), windowMillis, endMillis);
+      const stored = storedName(id.slice(id.indexOf("/") + 1));
+      const receiver = receivers.find(({ name }) => storedName(name) === stored);
+      advance(receiver?.name ?? stored, windowMillis, endMillis);
     }
     // After the first placement, all shard sets have the pass-through samples, and only one may
     // send them.
