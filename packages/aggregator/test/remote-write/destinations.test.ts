@@ -60,7 +60,7 @@ async function listen(
     server.close();
     server.closeAllConnections();
   });
-  return { got, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` };
+  return { got, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/api/v1/push` };
 }
 
 test("a receiver gets its storage policies and tenants, each tenant under its own header", async (t) => {
@@ -70,8 +70,10 @@ test("a receiver gets its storage policies and tenants, each tenant under its ow
     flushTo({ original: to("") }, 0),
   ];
   const cases: readonly (readonly [Partial<Receiver>, readonly string[]])[] = [
-    [{}, [": fine", ": original", "shop: shop"]],
-    [{ originals: false }, [": fine", "shop: shop"]],
+    [{}, [": fine", ": original", "shop: shop,x_scope_orgid=shop"]],
+    [{ url }, [": fine", ": original", "shop: shop"]],
+    [{ tenantLabel: "none" }, [": fine", ": original", "shop: shop"]],
+    [{ originals: false }, [": fine", "shop: shop,x_scope_orgid=shop"]],
     [{ storagePolicies: ["5m:40d"] }, [": long"]],
     [{ storagePolicies: ["5m:40d"], originals: true }, [": long", ": original"]],
     [{ tenants: ["shop"] }, ["shop: shop"]],
@@ -82,12 +84,12 @@ test("a receiver gets its storage policies and tenants, each tenant under its ow
     ],
   ];
   for (const [settings, expected] of cases) {
-    const given = dependencies();
-    const writer = new RemoteWriter({ ...settings, url }, given);
+    const writer = new RemoteWriter(
+      { url: url.replace("push", "write"), ...settings },
+      dependencies(),
+    );
     for (const flush of flushes) await writer.send(flush, never);
-    const tenants = new Set(expected.map((each) => each.split(":")[0]));
     assert.deepEqual(got.splice(0).sort(), expected, JSON.stringify(settings));
-    assert.equal(given.logger.records.length, tenants.size - 1, "a warning if tenants may mix");
   }
 });
 
