@@ -39,11 +39,23 @@ const typical: Held = { series: 1_000, outputs: 20, indexFullness: (1_000 * 48) 
  *
  * @param nodeFlags - Those that Node was started with, of which the last counts.
  */
-export function roomOfProcess(workers: number = 1, nodeFlags: string = ""): Room {
+export function roomOfProcess(workers: number = 1, nodeFlags: string = ownNodeFlags()): Room {
   return {
     memoryBytes: memoryLimitBytes() / workers,
     heapBytes: heapBytesOf(nodeFlags),
   };
+}
+
+function ownNodeFlags(): string {
+  return [process.env["NODE_OPTIONS"], ...process.execArgv].join(" ");
+}
+
+/**
+ * The default of `--max-series` for one process: half of the typical series that fit. The other
+ * half is for backlogs, pass-through series, and rules with more results than is typical.
+ */
+export function defaultMaxSeries(room: Room): number {
+  return Math.ceil(capacityOf(Infinity, room).series / 2);
 }
 
 /**

@@ -21,6 +21,9 @@ const { WorkerProcess } = await import("./worker-process.ts");
 const { workerVariable } = await import("./workers/messages.ts");
 const { Supervisor } = await import("./workers/supervisor.ts");
 
+/** A store in this process cannot be unreachable. If it is slow, so is the whole host. */
+const ownStoreDeadlineMillis = 600_000;
+
 await runService(commandLine, process, async (options, logger) => {
   const { role, rulesFile, workers = 1 } = options;
   const worker = cluster.isWorker ? Number(process.env[workerVariable]) : 0;
@@ -39,13 +42,13 @@ await runService(commandLine, process, async (options, logger) => {
     rulesFile === undefined ? undefined : await startOwnStore(dataDirectory, endpoints, logger);
   const client = connectToStore(store === undefined ? options : { endpoints }, {
     logger,
+    ...(store !== undefined && { defaultDeadlineMillis: ownStoreDeadlineMillis }),
     ...(!(tracer instanceof ProxyTracer) && { tracer }),
   });
   const files = new NodeFileSystem();
   const isRouter = role === "router";
   const Process = isRouter ? RouterProcess : AggregatorProcess;
-  const nodeFlags = [process.env["NODE_OPTIONS"], ...process.execArgv].join(" ");
-  const dependencies = { client, files, logger, warmsUp: true, nodeFlags };
+  const dependencies = { client, files, logger, warmsUp: true };
   const aggregator =
     worker > 0
       ? new WorkerProcess(worker, options, dependencies)

@@ -24,6 +24,7 @@ import {
 import { tracingSettings, type TracingValues } from "@quorate/program/internal";
 import { defineService, type ServiceCommandLine } from "@quorate/program/service";
 import { aloneId, aloneProblems, ownEndpoint } from "./alone/settings.ts";
+import { defaultMaxSeries, roomOfProcess } from "./capacity.ts";
 import { type CountOptions, countProblems, countSettings } from "./counts/count-settings.ts";
 import { type OtlpOptions, otlpSettings } from "./input/otlp-settings.ts";
 import { senderSettings, type SenderCredentialFiles } from "./input/sender-credentials.ts";
@@ -157,8 +158,7 @@ Let Prometheus write to one URL in front of them, or to a router.
       help: "adds the increase of missed scrapes to a total at once, and writes no series for it",
     }),
     maxSeries: count({
-      default: "2000000",
-      help: "most input series that rules may aggregate; samples of further series are rejected",
+      help: "most input series that rules may aggregate; further series pass through (default about two million for each GiB of memory)",
     }),
     maxSenderRate: count({
       default: "0",
@@ -238,6 +238,7 @@ Let Prometheus write to one URL in front of them, or to a router.
       advertisedHost: rest.advertiseUrl && new URL(rest.advertiseUrl).hostname,
       dataDirectory,
       endpoints: isAlone ? [ownEndpoint(dataDirectory, problems)] : endpoints,
+      maxSeries: rest.maxSeries ?? rest.workers * defaultMaxSeries(roomOfProcess(rest.workers)),
       ttlSeconds: Math.ceil(leaderTtl / 1_000),
       closesEarly: !waitsFullLateness,
       writesCompanions: !hasNoCompanions,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { getHeapStatistics } from "node:v8";
-import { capacityOf, countEnded, roomOfProcess } from "../src/capacity.ts";
+import { capacityOf, countEnded, defaultMaxSeries, roomOfProcess } from "../src/capacity.ts";
 import { Harness } from "./aggregate/harness.ts";
 
 const roomOf = (memoryMebibytes: number, heapMebibytes = 4_096) => ({
@@ -24,6 +24,13 @@ test("an instance's own outputs count, unless it has too few series to tell", ()
   assert.ok(capacityOf(2e6, roomOf(512), oneToOne).series < atStart.series / 5);
   for (const series of [0, 3])
     assert.deepEqual(capacityOf(2e6, roomOf(512), { ...oneToOne, series }), atStart);
+});
+
+test("the default of --max-series follows the memory, and leaves room", () => {
+  const rooms = [256, 1_024, 4_096].map((mebibytes) => roomOf(mebibytes));
+  assert.deepEqual(rooms.map(defaultMaxSeries), [135_000, 1_950_000, 9_500_000]);
+  for (const room of rooms)
+    assert.equal(capacityOf(defaultMaxSeries(room), room).limit, "max-series");
 });
 
 test("a small container still has room for a few series", () => {
