@@ -1,5 +1,5 @@
 /**
- * The layout that `deploy` ships gives the right values, and the two wrong ones are objected to.
+ * The layout that `deploy` ships gives the right values, and so does one with a single Prometheus.
  */
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -11,6 +11,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { AggregatorProgram } from "../support/aggregator-program.ts";
 import { ChildProgram } from "../support/child-program.ts";
 import { until } from "../support/deadline.ts";
+import { freePorts } from "../support/free-port.ts";
 import { Prometheus, prometheusBinaries } from "../support/prometheus.ts";
 
 const root = join(import.meta.dirname, "../..");
@@ -25,10 +26,10 @@ const target = createServer((_request, response) => {
 await once(target, "listening");
 after(() => target.close());
 
-function scraping({ url }: AggregatorProgram): object {
+function scraping({ url }: { readonly url: string }, external_labels = {}): object {
   const targets = [`127.0.0.1:${(target.address() as AddressInfo).port}`];
   return {
-    global: { scrape_interval: "1s" },
+    global: { scrape_interval: "1s", external_labels },
     scrape_configs: [{ job_name: "shop", static_configs: [{ targets }] }],
     remote_write: [{ url: `${url}/api/v1/write`, queue_config: { batch_send_deadline: "200ms" } }],
   };
@@ -85,12 +86,26 @@ describe("layouts", () => {
   });
 
   for (const binary of prometheusBinaries) {
-    test(`they object to results that keep their name in the ${binary} that scrapes`, async () => {
-      const doubled = /results of "connections_open" keep their name.*a second store/;
+    test(`the ${binary} that scrapes gets nothing that would double its sums`, async () => {
+      const doubled = /results of "connections_open": they keep their name.*a second store/;
+      const rule = { match: "orders_total", by: [], interval: "2s" };
       await using prometheus = await Prometheus.start({}, { binary });
-      await using aggregator = await writingTo(prometheus, "--originals=send");
-      await prometheus.reload(scraping(aggregator));
-      await aggregator.logged(/pass-through samples go round in a loop/);
+      await using aggregator = await AggregatorProgram.start({
+        rules: { rules: [rule, { ...rule, name: "renamed", record: "all:${name}" }] },
+        flags: [`--remote-write-url=${prometheus.url}/api/v1/write`, "--lateness=1s"],
+      });
+      // Only the router sees the URL that Prometheus writes to.
+      const url = `http://127.0.0.1:${(await freePorts(1)).join()}`;
+      await using _router = await aggregator.startOther("r", url, ["--role=router"]);
+      // A series that came back would have this label, and count beside the scraped one.
+      await prometheus.reload(scraping({ url }, { site: "a" }));
+      await until(waitMillis, "results", async () =>
+        (
+          await pause(200, await valuesOf(prometheus, "count_over_time(all:orders_total[5m]) > 2"))
+        ).at(0),
+      );
+      assert.deepEqual(await valuesOf(prometheus, "count(last_over_time(orders_total[5m]))"), [1]);
+      assert.deepEqual(await valuesOf(prometheus, "sum(connections_open)"), [7]);
       assert.doesNotMatch(await objections(aggregator), doubled);
       assert.match((await quoratectl(aggregator, ...apply)).stderr, doubled);
       await aggregator.logged(/keep their name/);

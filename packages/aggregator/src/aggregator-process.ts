@@ -33,6 +33,7 @@ import { LayoutWatch } from "./remote-write/layout-watch.ts";
 import { newest, policyWarnings } from "./remote-write/policy-warnings.ts";
 import { latestContentType, renderLatest } from "./remote-write/render-latest.ts";
 import { RemoteWriter } from "./remote-write/remote-writer.ts";
+import { WriteUrls } from "./remote-write/write-urls.ts";
 import type { ResultReceiver } from "./replication/delivery.ts";
 import { httpPeers, peerAccess, peerRoutes } from "./replication/http-peers.ts";
 import type { StateQuery } from "./replication/peers.ts";
@@ -95,18 +96,27 @@ export class AggregatorProcess {
       const isRejected = dependencies.rulesFile?.problem !== undefined;
       instruments.quorate_aggregator_rules_file_rejected.set(Number(isRejected));
     });
+    const urls = new WriteUrls(client, options.prefix, this.#closed.signal);
     const inputs = new Inputs(options, {
       ...dependencies,
       write: (input, inspect) => this.#replica.write(input, inspect),
-      onPrometheus: (host, path) => this.#layout.noteRequest(host, path),
+      onPrometheus: (host, path) => urls.note(host, path),
       onDelayed: (source) =>
         instruments.quorate_aggregator_delayed_requests_total.with({ source }).add(),
     });
     this.#inputs = inputs;
+    const layout = new LayoutWatch(options.receivers, {
+      clock,
+      timers,
+      urls,
+      // Unlike the store's rules, those of the log are known after a start without the store.
+      rules: () => this.#replica.log?.state.aggregation.options.rules() ?? new Map(),
+      onChange: () => this.#warn(),
+    });
+    this.#layout = layout;
     this.#writers = options.receivers.map(
-      (receiver) => new RemoteWriter(receiver, { clock, timers, random, logger }),
+      (receiver) => new RemoteWriter(receiver, { clock, timers, random, logger, layout }),
     );
-    this.#layout = new LayoutWatch(options, { clock, timers, onChange: () => this.#warn() });
     this.#matcher = new Matcher(client, { onChange: (view) => this.#onRules(view) });
     this.counting = this.#createCounting();
     const tls = (): ReturnType<typeof instanceTls> => instanceTls(this.#listener, options);
@@ -126,7 +136,7 @@ export class AggregatorProcess {
       layout: this.#layout,
       labelOf: (metric: string) => leadingLabelOf(this.counting.counts, metric),
       writers: this.#writers,
-      room: () => roomOfProcess(options.workers, dependencies.nodeFlags),
+      room: () => roomOfProcess(options.workers),
     };
     this.#status = new Status(options, sources);
     collectProcessMetrics(this.registry);
@@ -154,6 +164,7 @@ export class AggregatorProcess {
    */
   async start(): Promise<string> {
     const { endpoints, id, prefix } = this.#options;
+    this.#layout.start();
     const url = await listen(this.#listener, this.#options);
     this.storeGuard.start();
     await this.#inputs.otlpGrpc?.start();
@@ -166,13 +177,6 @@ export class AggregatorProcess {
     // Logged beforehand, because a first start waits for as long as etcd or Quorate is unreachable.
     logger.info("Reading the rules in the store", { endpoints });
     await this.#replica.start(url);
-    const capacity = this.#status.capacity();
-    if (capacity !== undefined && capacity.limit !== "max-series")
-      logger.info("Fewer series fit than --max-series allows", {
-        estimatedSeries: capacity.series,
-        limitedBy: capacity.limit,
-        maxSeries: this.#options.maxSeries,
-      });
     this.counting.start(url);
     await this.#inputs.statsd?.start();
     return url;

@@ -22,6 +22,7 @@ import {
 import { httpPeers } from "./replication/http-peers.ts";
 import { keepPresent } from "./replication/presence.ts";
 import { collectRouterMetrics, routerCatalogue } from "./router-metrics.ts";
+import { WriteUrls } from "./remote-write/write-urls.ts";
 import { Router } from "./routing/router.ts";
 import { KeptFields } from "./storage/kept-fields.ts";
 
@@ -59,9 +60,11 @@ export class RouterProcess {
     this.#storeGuard = dependencies.storeGuard ?? guardStore(dependencies, options, undefined);
     const { registry } = this;
     const instruments = registry.add(routerCatalogue);
+    const urls = new WriteUrls(client, options.prefix, this.#closed.signal);
     const inputs = new Inputs(options, {
       ...dependencies,
       write: (input, inspect) => router.write(input, inspect),
+      onPrometheus: (host, path) => urls.note(host, path),
       passesOriginals: () => router.passesOriginals,
       onDelayed: () =>
         instruments.quorate_router_retried_requests_total.with({ cause: "too_fast" }).add(),

@@ -12,7 +12,7 @@ test("a receiver that has the inputs is objected to only if it gets results of t
   ] as const;
   for (const [rule, windowsMillis, count] of cases) {
     const [document] = parseRules(`rules: [{ match: x, interval: 10s, ${rule} }]`);
-    const loops = [{ url: "http://p", getsPassThrough: false, windowsMillis }];
+    const loops = [{ url: "http://p", windowsMillis }];
     const rules = document?.aggregationRules ?? [];
     assert.equal(layoutWarnings({ loops }, rules).length, count, rule);
   }

@@ -155,7 +155,6 @@ export interface LayoutStatus {
 export interface LoopStatus {
   /** The receiver's URL, without user and password. */
   readonly url: string;
-  readonly getsPassThrough: boolean;
   /** The windows of the receiver's storage policies; absent if it gets the results of all rules. */
   readonly windowsMillis?: readonly number[] | undefined;
 }

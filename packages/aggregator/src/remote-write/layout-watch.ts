@@ -1,120 +1,179 @@
 /**
- * Finds out whether a receiver is also a sender. A Prometheus shows its `remote_write` URLs in its
- * configuration; if one of them is a URL at which this instance gets requests, there is a loop.
- * Waiting for a result to come back would be too late, since the first one already doubles a sum.
+ * Finds out whether a receiver is also a sender, and keeps from it what would double its sums. A
+ * Prometheus shows its `remote_write` URLs in its configuration; if one of them is a URL at which
+ * the aggregators get requests, there is a loop. Waiting for a result to come back would be too
+ * late, since the first one already doubles a sum.
  */
-import type { LayoutStatus, LoopStatus } from "@quorate/placement/internal";
-import { type Clock, parseFields, sleep, type Timers, toFields } from "@quorate/platform";
-import { parseStoragePolicy } from "@quorate/rules";
+import type { LayoutStatus } from "@quorate/placement/internal";
+import { type Clock, onAbort, parseFields, sleep, type Timers, toFields } from "@quorate/platform";
+import { type CompiledRules, parseStoragePolicy, parseYaml } from "@quorate/rules";
+import type { Flush } from "../model/flush.ts";
+import { newNameTest, withoutDoubles } from "./doubling.ts";
 import { ReceiverConnection } from "./receiver-connection.ts";
 import { type Receiver, shownName } from "./receiver.ts";
-
-export interface LayoutOptions {
-  readonly receivers: readonly Receiver[];
-  readonly passesOriginals: boolean;
-}
+import type { WriteUrls } from "./write-urls.ts";
 
 export interface LayoutDependencies {
   readonly clock: Clock;
   readonly timers: Timers;
+  readonly urls: Pick<WriteUrls, "follow" | "has">;
+  /** The rules by namespace: the same object for as long as they do not change. */
+  rules(): ReadonlyMap<string, CompiledRules>;
   /** Called whenever {@link LayoutWatch.status} may have changed. */
   onChange(): void;
 }
 
+/** How a sender of a flush waits for a receiver that has yet to show its configuration. */
+export interface Asking {
+  readonly signal: AbortSignal;
+  /** Resolves when the receiver responds to writes. */
+  untilReachable(): Promise<unknown>;
+}
+
+interface PrometheusConfig {
+  readonly remoteWriteUrls: readonly URL[];
+  readonly externalLabels: ReadonlyMap<string, string>;
+}
+
+/** A receiver whose URL is like that of a Prometheus. */
+interface Watched {
+  readonly connection: ReceiverConnection;
+  /** Its last response; undefined before the first. */
+  config?: PrometheusConfig | "none";
+  /** The request that flushes wait for, and whether it got a response; undefined before the first. */
+  asked?: Promise<boolean>;
+}
+
 const writePath = /\/api\/v1\/write\/?$/;
 const askAgainMillis = 60_000;
-const maxHosts = 100;
 
 /** Knows how an instance stands between its senders and receivers. */
 export class LayoutWatch {
-  readonly #options: LayoutOptions;
   readonly #dependencies: LayoutDependencies;
   readonly #closed = new AbortController();
-  /** The path that a Prometheus has written to, by the `Host` header of its request. */
-  readonly #pathsByHost = new Map<string, string>();
-  /** The `remote_write` URLs of each receiver that has shown its configuration. */
-  readonly #targets = new Map<Receiver, readonly URL[]>();
+  readonly #watched = new Map<Receiver, Watched>();
+  readonly #newNameTests = new WeakMap<object, (name: string) => boolean>();
 
-  constructor(options: LayoutOptions, dependencies: LayoutDependencies) {
-    this.#options = options;
+  constructor(receivers: readonly Receiver[], dependencies: LayoutDependencies) {
+    const { clock, timers } = dependencies;
     this.#dependencies = dependencies;
+    for (const receiver of receivers) {
+      const url = new URL(receiver.url);
+      if (!writePath.test(url.pathname)) continue;
+      url.pathname = url.pathname.replace(writePath, "/api/v1/status/config");
+      const connection = new ReceiverConnection({ ...receiver, url: url.href }, clock, timers);
+      this.#watched.set(receiver, { connection });
+    }
   }
 
   get status(): LayoutStatus {
-    const { receivers } = this.#options;
-    const loops = receivers
-      .filter((receiver) => this.#targets.get(receiver)?.some((url) => this.#isOwn(url)))
-      .map((receiver) => this.#loopOf(receiver));
-    return { loops };
+    const loops = [...this.#watched].filter(([, watched]) => this.#loopOf(watched) !== undefined);
+    return {
+      loops: loops.map(([receiver]) => ({
+        url: shownName(receiver),
+        windowsMillis: receiver.storagePolicies?.map((policy) =>
+          Number(parseStoragePolicy(policy).windowNanos / 1_000_000n),
+        ),
+      })),
+    };
   }
 
-  /** Notes a request from a Prometheus. Receivers are not asked before the first one. */
-  noteRequest(host: string, path: string): void {
-    if (this.#pathsByHost.has(host) || this.#pathsByHost.size >= maxHosts) return;
-    this.#pathsByHost.set(host, path);
-    if (this.#pathsByHost.size > 1) this.#dependencies.onChange();
-    else for (const receiver of this.#options.receivers) void this.#watch(receiver);
+  /** Receivers are not asked before some Prometheus has written. */
+  start(): void {
+    if (this.#watched.size === 0) return;
+    this.#dependencies.urls.follow(() => {
+      for (const watched of this.#watched.values()) {
+        if (watched.asked === undefined) void this.#keepAsking(watched);
+        watched.asked = this.#ask(watched);
+      }
+    });
+  }
+
+  /**
+   * The part of a flush that a receiver may get; the same object if that is all of it.
+   *
+   * @throws The signal's reason when it aborts.
+   */
+  async fit(receiver: Receiver, flush: Flush, { signal, untilReachable }: Asking): Promise<Flush> {
+    const watched = this.#watched.get(receiver);
+    if (watched?.asked === undefined) return flush;
+    if (!(await unlessAborted(watched.asked, signal))) {
+      await untilReachable();
+      // If only this request fails, a proxy keeps it from the receiver, and samples must not wait.
+      watched.asked = this.#ask(watched).then(() => true);
+      await unlessAborted(watched.asked, signal);
+    }
+    const loop = this.#loopOf(watched);
+    if (loop === undefined) return flush;
+    const rules = this.#dependencies.rules();
+    const isNewName =
+      this.#newNameTests.get(rules) ??
+      newNameTest([...rules.values()].map(({ ruleSet }) => ruleSet));
+    this.#newNameTests.set(rules, isNewName);
+    return withoutDoubles(flush, loop.externalLabels, isNewName);
   }
 
   close(): void {
     this.#closed.abort();
+    for (const { connection } of this.#watched.values()) connection.close();
   }
 
-  #isOwn({ protocol, host, pathname }: URL): boolean {
-    // Prometheus leaves a default port in the header if its configuration has it.
-    const withPort = `${host}:${protocol === "https:" ? 443 : 80}`;
-    return [...this.#pathsByHost].some(
-      ([name, path]) => [host, withPort].includes(name.toLowerCase()) && pathname.endsWith(path),
-    );
+  /** The receiver's configuration, if it writes to the aggregators. */
+  #loopOf({ config }: Watched): PrometheusConfig | undefined {
+    if (config === undefined || config === "none") return undefined;
+    const { urls } = this.#dependencies;
+    return config.remoteWriteUrls.some((url) => urls.has(url)) ? config : undefined;
   }
 
-  #loopOf(receiver: Receiver): LoopStatus {
-    const { storagePolicies, originals = storagePolicies === undefined } = receiver;
-    return {
-      url: shownName(receiver),
-      getsPassThrough: this.#options.passesOriginals && originals,
-      windowsMillis: storagePolicies?.map((policy) =>
-        Number(parseStoragePolicy(policy).windowNanos / 1_000_000n),
-      ),
-    };
+  async #keepAsking(watched: Watched): Promise<void> {
+    const { timers } = this.#dependencies;
+    while (watched.config !== "none" && (await sleep(timers, askAgainMillis, this.#closed.signal)))
+      await this.#ask(watched);
   }
 
-  /**
-   * Reads a receiver's configuration every minute, until it turns out to have none. Never rejects.
-   */
-  async #watch(receiver: Receiver): Promise<void> {
-    const url = new URL(receiver.url);
-    if (!writePath.test(url.pathname)) return;
-    url.pathname = url.pathname.replace(writePath, "/api/v1/status/config");
-    const { clock, timers } = this.#dependencies;
-    const { signal } = this.#closed;
-    const connection = new ReceiverConnection({ ...receiver, url: url.href }, clock, timers);
-    while (!signal.aborted) {
-      // A receiver that is down is reported by its writer.
-      const { status = 503, text = "" } = (await connection.get(signal).catch(() => {})) ?? {};
-      if (status < 500 && status !== 429) {
-        const targets = remoteWriteUrls(text);
-        this.#targets.set(receiver, targets ?? []);
-        this.#dependencies.onChange();
-        // Other stores log each request for an unknown path as an error.
-        if (targets === undefined) break;
-      }
-      await sleep(timers, askAgainMillis, signal);
-    }
-    connection.close();
+  /** Reads a receiver's configuration. Never rejects. @returns Whether it has responded. */
+  async #ask(watched: Watched): Promise<boolean> {
+    // Other stores log each request for an unknown path as an error.
+    if (watched.config === "none") return true;
+    // A receiver that is down is reported by its writer.
+    const response = await watched.connection.get(this.#closed.signal).catch(() => undefined);
+    if (response === undefined || response.status >= 500 || response.status === 429) return false;
+    // A Prometheus stays one, even if a proxy or a changed password refuses a request.
+    watched.config = parseConfig(response.text) ?? watched.config ?? "none";
+    this.#dependencies.onChange();
+    return true;
   }
 }
 
+async function unlessAborted<Value>(promise: Promise<Value>, signal: AbortSignal): Promise<Value> {
+  const aborted = Promise.withResolvers<never>();
+  const stopWaiting = onAbort(signal, () => aborted.reject(signal.reason));
+  return await Promise.race([promise, aborted.promise]).finally(stopWaiting);
+}
+
 /**
- * Reads the `remote_write` URLs from Prometheus' `/api/v1/status/config`; undefined for any other
- * response. Prometheus prints its configuration in a fixed form, and parsing megabytes of YAML
- * would hold up samples.
+ * Reads Prometheus' `/api/v1/status/config`; undefined for any other response. Prometheus prints
+ * its configuration in a fixed form, and parsing megabytes of YAML would hold up samples.
  */
-function remoteWriteUrls(body: string): readonly URL[] | undefined {
+function parseConfig(body: string): PrometheusConfig | undefined {
   const { yaml } = toFields(parseFields(body)["data"]);
   if (typeof yaml !== "string") return undefined;
-  const section = yaml.split(/^(?=\w)/m).find((each) => each.startsWith("remote_write:")) ?? "";
-  return [...section.matchAll(/^ *- url: (\S+)$/gm)].flatMap(([, url = ""]) =>
-    URL.canParse(url) ? new URL(url) : [],
-  );
+  const sections = yaml.split(/^(?=\w)/m);
+  const section = (name: string): string => sections.find((each) => each.startsWith(name)) ?? "";
+  const urls = [...section("remote_write:").matchAll(/^ *- url: (\S+)$/gm)];
+  return {
+    remoteWriteUrls: urls.flatMap(([, url = ""]) => URL.parse(url) ?? []),
+    externalLabels: externalLabelsIn(section("global:")),
+  };
+}
+
+function externalLabelsIn(yaml: string): ReadonlyMap<string, string> {
+  try {
+    const { global } = toFields(parseYaml(yaml).documents[0]?.toJS());
+    const labels = Object.entries(toFields(toFields(global)["external_labels"]));
+    return new Map(labels.map(([name, value]) => [name, String(value)]));
+  } catch {
+    // No Prometheus prints YAML that cannot be read.
+    return new Map();
+  }
 }

@@ -93,7 +93,7 @@ const shared: Settings<Shared> = {
   tenantLabel: text({
     flag: "tenant-label",
     placeholder: "LABEL",
-    help: "label in which to send the tenant, for receivers that ignore X-Scope-OrgID",
+    help: "label in which to send the tenant instead of X-Scope-OrgID; none: only that header (default both, as x_scope_orgid, unless the URL ends in /push)",
   }),
   protocol: choice(["auto", "1.0", "2.0"], {
     flag: "protocol",

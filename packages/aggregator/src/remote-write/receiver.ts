@@ -47,7 +47,11 @@ export interface Receiver extends Reach {
    * @default all
    */
   readonly tenants?: readonly string[];
-  /** If set, the tenant is sent in a label of this name instead of the header `X-Scope-OrgID`. */
+  /**
+   * If set, the tenant is sent in a label of this name instead of the header `X-Scope-OrgID`; with
+   * "none", only in the header. By default it is sent in the header, and also in the label
+   * `x_scope_orgid` unless the receiver is known to keep tenants apart.
+   */
   readonly tenantLabel?: string;
   /**
    * The version of remote write. With `auto`, 2.0 is used where it helps and works. @default "auto"
@@ -76,7 +80,8 @@ export function isMeantFor(
 
 /**
  * The key under which a receiver's progress is recorded: its URL without the password, plus its
- * name. The user and the query are kept, because many services identify tenants by them.
+ * name. The user and the query are kept, because many services identify tenants by them. The store
+ * gets only their hash; see `progress.ts`.
  */
 export function receiverName({ url, name }: Receiver): string {
   const parsed = new URL(url);

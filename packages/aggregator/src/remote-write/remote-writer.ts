@@ -1,4 +1,4 @@
-import { onAbort, redactUrl } from "@quorate/platform";
+import { onAbort } from "@quorate/platform";
 import { type Flush, passThroughWindow } from "../model/flush.ts";
 import {
   decodeQueued,
@@ -6,6 +6,7 @@ import {
   plainSizeOf,
   type QueuedRequest,
 } from "../model/queued-request.ts";
+import type { Asking } from "./layout-watch.ts";
 import { Outgoing } from "./outgoing.ts";
 import { checkReceiver, isMeantFor, type Receiver, receiverName, shownName } from "./receiver.ts";
 import { searchRejected, splitsPerSearch } from "./rejection-search.ts";
@@ -21,10 +22,13 @@ import {
 } from "./request-sender.ts";
 import { SizeLimit, splitRequest } from "./request-size.ts";
 import { isRepetition, type RefusalCause, type Rejected, rejectedSamples } from "./response.ts";
-import { withTenantLabel } from "./tenant-label.ts";
+import { addressedTo } from "./tenant-label.ts";
 import { histogramsTag } from "../model/write-request.ts";
 
-export type RemoteWriterDependencies = RequestSenderDependencies;
+export interface RemoteWriterDependencies extends RequestSenderDependencies {
+  /** @internal Knows what a receiver has already, because it is also a sender. */
+  readonly layout?: { fit(receiver: Receiver, flush: Flush, asking: Asking): Promise<Flush> };
+}
 
 /** The numbers of samples that a receiver accepted and rejected. */
 export interface SendResult {
@@ -114,10 +118,6 @@ export class RemoteWriter {
    * Until this monotonic time, the status warns that custom buckets went out as remote write 1.0.
    */
   #customBucketsMillis = -Infinity;
-  /**
-   * The only tenant sent so far; undefined before the first request, and null once there were two.
-   */
-  #onlyTenant: string | null | undefined;
 
   /** @throws Error if the settings cannot be right. */
   constructor(receiver: Receiver, dependencies: RemoteWriterDependencies) {
@@ -163,10 +163,7 @@ export class RemoteWriter {
     signal.throwIfAborted();
     const { parallelRequests = 4 } = this.#receiver;
     const isPassThrough = flush.windowMillis === passThroughWindow;
-    const pending = flush.requests
-      .map(decodeQueued)
-      .filter(({ destination }) => isMeantFor(this.#receiver, destination, isPassThrough))
-      .reverse();
+    const pending = (await this.#requestsOf(flush, { signal, isInTheWay })).reverse();
     const stop = new AbortController();
     const stopWaiting = onAbort(signal, () => stop.abort(signal.reason));
     const tally = new Tally();
@@ -181,7 +178,8 @@ export class RemoteWriter {
     };
     const work = async (): Promise<void> => {
       for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
-        const outgoing = new Outgoing(this.#addressed(next), isRepeated || next.mayBeCopy === true);
+        const request = addressedTo(this.#receiver, next);
+        const outgoing = new Outgoing(request, isRepeated || next.mayBeCopy === true);
         await this.#deliver(outgoing, sending);
       }
     };
@@ -202,9 +200,8 @@ export class RemoteWriter {
    */
   async hasRoom(flush: Flush, signal: AbortSignal, options: SendOptions = {}): Promise<boolean> {
     const { wasUnderWay = false, isInTheWay } = options;
-    for (const request of flush.requests.map(decodeQueued)) {
-      if (!isMeantFor(this.#receiver, request.destination, false)) continue;
-      const outgoing = new Outgoing(this.#addressed(request), wasUnderWay);
+    for (const request of await this.#requestsOf(flush, { signal, isInTheWay })) {
+      const outgoing = new Outgoing(addressedTo(this.#receiver, request), wasUnderWay);
       const { rejected } = await this.#sender.send(outgoing, { signal, isInTheWay }, true);
       if (rejected === undefined || rejected.scope === "size") continue;
       // What the previous leader has stored is too old now, but no limit applies to its series.
@@ -218,26 +215,23 @@ export class RemoteWriter {
     this.#sender.close();
   }
 
-  /**
-   * Moves the request's tenant into a label if the receiver has a tenant label. Otherwise, warns of
-   * mixing.
-   */
-  #addressed(request: QueuedRequest): QueuedRequest {
-    const { destination } = request;
-    const { tenantLabel, url } = this.#receiver;
-    if (tenantLabel !== undefined) {
-      const body = withTenantLabel(plainBody(request), tenantLabel, destination.tenant);
-      return { ...request, destination: { ...destination, tenant: "" }, isCompressed: false, body };
-    }
-    if (this.#onlyTenant === undefined) this.#onlyTenant = destination.tenant;
-    else if (this.#onlyTenant !== null && this.#onlyTenant !== destination.tenant) {
-      this.#onlyTenant = null;
-      this.#dependencies.logger.warn(
-        "A receiver gets several tenants. If it ignores X-Scope-OrgID, as Prometheus does, it mixes their series: give it a tenant label",
-        { url: redactUrl(url) },
-      );
-    }
-    return request;
+  /** The requests of a flush that are meant for this receiver, without what would double its sums. */
+  async #requestsOf(flush: Flush, retrying: Retrying): Promise<QueuedRequest[]> {
+    const isPassThrough = flush.windowMillis === passThroughWindow;
+    const meantOf = ({ requests }: Flush): QueuedRequest[] =>
+      requests
+        .map(decodeQueued)
+        .filter(({ destination }) => isMeantFor(this.#receiver, destination, isPassThrough));
+    const meant = meantOf(flush);
+    const [first] = meant;
+    if (first === undefined) return meant;
+    const untilReachable = (): Promise<unknown> => {
+      const empty = new Outgoing(addressedTo(this.#receiver, first)).with(new Uint8Array());
+      return this.#sender.send(empty, retrying, true);
+    };
+    const { layout } = this.#dependencies;
+    const fitted = await layout?.fit(this.#receiver, flush, { ...retrying, untilReachable });
+    return fitted === undefined || fitted === flush ? meant : meantOf(fitted);
   }
 
   async #deliver(outgoing: Outgoing, sending: Sending): Promise<void> {

@@ -1,7 +1,39 @@
 import { Reader } from "@quorate/api";
 import { compareUtf8, varintSize, writeVarint } from "@quorate/encoding";
 import { decodeLabels, encodeLabels } from "@quorate/samples";
+import { plainBody, type QueuedRequest } from "../model/queued-request.ts";
 import { fieldOf, SeriesCursor, seriesTag } from "../model/write-request.ts";
+import { type Receiver, tenantHeader } from "./receiver.ts";
+
+/** Named after the header, so that no series has a label of that name for another purpose. */
+const usualTenantLabel = "x_scope_orgid";
+
+/** Puts a request's tenant where the receiver sees it, so that two tenants never share a series. */
+export function addressedTo(receiver: Receiver, request: QueuedRequest): QueuedRequest {
+  const { tenantLabel } = receiver;
+  const { destination } = request;
+  const { tenant } = destination;
+  if (tenantLabel === "none") return request;
+  if (tenantLabel === undefined && (tenant === "" || keepsTenantsApart(receiver))) return request;
+  return {
+    ...request,
+    destination: tenantLabel === undefined ? destination : { ...destination, tenant: "" },
+    isCompressed: false,
+    body: withTenantLabel(plainBody(request), tenantLabel ?? usualTenantLabel, tenant),
+  };
+}
+
+/**
+ * No response shows whether a receiver reads the header. Mimir and Cortex do, and only their paths
+ * end in `/push`. So does a receiver for which the user has set the header.
+ */
+function keepsTenantsApart({ url, tenants, headers = {} }: Receiver): boolean {
+  return (
+    tenants?.length === 1 ||
+    /\/push\/?$/.test(new URL(url).pathname) ||
+    Object.keys(headers).some((name) => name.toLowerCase() === tenantHeader.toLowerCase())
+  );
+}
 
 /**
  * Adds the label `name` with the tenant to each series of a request, unless the tenant is empty. An

@@ -226,7 +226,7 @@ test("a user who may only read rules is told so, and the rule is proposed", asyn
 test("the rule has the scrape interval, and is not written if it would harm a receiver", async () => {
   const answer = (loops: readonly string[], policy: string) => {
     const layout = {
-      loops: loops.map((url) => ({ url, getsPassThrough: false })),
+      loops: loops.map((url) => ({ url })),
     };
     const receivers = [{ originals: true, storagePolicies: [policy] }];
     return explode("hits_total", {
@@ -237,7 +237,7 @@ test("the rule has the scrape interval, and is not written if it would harm a re
   };
   assert.match((await answer([], "2s:1d")).rules ?? "", /interval: 2s/);
   assert.match((await answer([], "1m:1d")).detail, /no storage policy for their interval of 2s/);
-  assert.match((await answer(["sender"], "2s:1d")).detail, /sums there count both/);
+  assert.match((await answer(["sender"], "2s:1d")).detail, /sums there would count both/);
 });
 
 test("a change that apply would object to is left to the operator", async () => {

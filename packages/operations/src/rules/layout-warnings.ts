@@ -15,18 +15,17 @@ export function layoutWarnings(
 }
 
 function ofLoop(
-  { url, getsPassThrough, windowsMillis }: LoopStatus,
+  { url, windowsMillis }: LoopStatus,
   rules: readonly AggregationDefinition[],
 ): readonly string[] {
   const names = rules
     .filter(({ aggregate: { record, outputs } }) => record === sameName && outputs.length > 0)
     .filter(({ aggregate }) => windowsMillis?.includes(aggregate.intervalMillis) !== false)
     .map(({ name }) => `"${name}"`);
-  const receiver = `Receiver ${url} is a Prometheus that also writes to the aggregator`;
-  const remedy = "Point --remote-write-url at a second store, and query that one";
-  const doubled =
-    `${receiver}, so it has the input series. The results of ${listed(names)} keep their name, and sums there count both. ` +
-    `${remedy}; or give the results another name with "record".`;
-  const circling = `${receiver}, so pass-through samples go round in a loop. ${remedy}; or set --originals drop.`;
-  return [...(names.length > 0 ? [doubled] : []), ...(getsPassThrough ? [circling] : [])];
+  if (names.length === 0) return [];
+  return [
+    `Receiver ${url} is a Prometheus that also writes to the aggregator, so it has the input series. ` +
+      `It does not get the results of ${listed(names)}: they keep their name, and sums there would count both. ` +
+      'Point --remote-write-url at a second store, and query that one; or give the results another name with "record".',
+  ];
 }
