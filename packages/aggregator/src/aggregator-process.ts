@@ -6,6 +6,7 @@ import { collectProcessMetrics, MetricRegistry } from "@quorate/telemetry";
 import { anyone, guardOf, HttpError, HttpListener, type Route, route } from "@quorate/http";
 import { layoutWarnings } from "@quorate/operations/rules";
 import { Matcher, RuleStore, type RuleView } from "@quorate/rule-store";
+import { kindOfName } from "@quorate/samples";
 import type { RuleSet } from "@quorate/rules";
 import { presencePrefix } from "@quorate/placement/internal";
 import { createApp } from "@quorate/http/express";
@@ -205,10 +206,13 @@ export class AggregatorProcess {
         store: new RuleStore(client),
         ruleSets: () => this.#ruleSets ?? [],
         objectionTo: (rule) => harmToReceivers(rule, this.#layout.status, this.#options.receivers),
-        isMisnamed: (metric) =>
-          this.#replica.log?.state.aggregation.binder.types.exceptions.some(
-            ({ name }) => name === metric,
-          ) === true,
+        isMisnamed: (metric) => {
+          const types = this.#replica.log?.state.aggregation.binder.types;
+          const suggested = kindOfName(metric) ?? "gauge";
+          return (types?.exceptions ?? []).some(
+            ({ tenant, name }) => name === metric && types?.typeOf(tenant, name) !== suggested,
+          );
+        },
       },
     });
   }

@@ -104,6 +104,13 @@ export class OrderTable {
     return at;
   }
 
+  /** The newest timestamp of the series with this hash; -Infinity if it has no entry. */
+  newestMillis(low: number, high: number): number {
+    const entries = this.entries.find(low, high) >= 0 ? this.entries : this.#former?.entries;
+    const at = entries?.find(low, high) ?? -1;
+    return at < 0 ? -Infinity : (entries?.times[(at + word.newest) >> 1] ?? -Infinity);
+  }
+
   /**
    * Makes room for `more` entries, by dropping old series and by growing.
    *

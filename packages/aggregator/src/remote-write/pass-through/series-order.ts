@@ -125,8 +125,7 @@ export class SeriesOrder {
   ): Position {
     if (this.#request === 0x7fff_ffff) this.#startAgain();
     this.#request += 1;
-    let seed = this.#seed;
-    for (let i = 0; i < tenant.length; i += 1) seed = mix(seed ^ tenant.charCodeAt(i));
+    const seed = this.#seedOf(tenant);
     const layout = hashedLayoutOf(request);
     const found: Position = {
       request: this.#request,
@@ -152,6 +151,16 @@ export class SeriesOrder {
   }
 
   /**
+   * The newest timestamp that has passed through for a series; -Infinity if none has lately.
+   *
+   * @param layout - The hashed layout of a batch that has the series at `index`.
+   */
+  newestMillis(tenant: string, layout: Int32Array, index: number): number {
+    this.#hash(layout, index, 1, this.#seedOf(tenant));
+    return this.#table.newestMillis(this.#hashes[0] ?? 0, this.#hashes[1] ?? 0);
+  }
+
+  /**
    * The table, for a checkpoint. Its parts are copied when they are read, so they may know later
    * requests. That loses nothing, since a checkpoint ends by saving the queue.
    */
@@ -170,6 +179,12 @@ export class SeriesOrder {
     const all = parts.map(({ entries }) => entries);
     this.#table.restore(all, secondOf(nowMillis));
     this.#startAgain();
+  }
+
+  #seedOf(tenant: string): number {
+    let seed = this.#seed;
+    for (let i = 0; i < tenant.length; i += 1) seed = mix(seed ^ tenant.charCodeAt(i));
+    return seed;
   }
 
   // Hot: once for each pass-through series.
