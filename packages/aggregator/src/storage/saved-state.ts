@@ -24,6 +24,8 @@ export type SavedState =
       readonly receivedMillis?: number | undefined;
       /** The state of the log; absent in formats 1 to 3. */
       readonly log?: SavedLog | undefined;
+      /** A bit for each row that stands by for a twin; absent in states of 0.6.0 and earlier. */
+      readonly standbys?: Uint8Array | undefined;
     }
   | { readonly part: "outputs"; readonly level: number; readonly outputs: readonly SavedOutput[] }
   | { readonly part: "routes"; readonly bindings: readonly SavedBinding[] }
