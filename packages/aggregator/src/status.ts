@@ -128,7 +128,9 @@ export class Status {
       outputs: this.#outputs(),
       indexFullness: table.index.fullness,
     };
-    const capacity = capacityOf(this.#options.maxSeries, room(), held);
+    // A follower has its leader's limit.
+    const { maxSeries } = replica.log?.state.config?.settings ?? this.#options;
+    const capacity = capacityOf(maxSeries, room(), held);
     return capacity.limit === "max-series" && table
       ? { ...capacity, endedSeries: countEnded(table) }
       : capacity;

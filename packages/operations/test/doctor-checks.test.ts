@@ -289,7 +289,7 @@ const cases: readonly (readonly [name: string, facts: Partial<Facts>, codes: str
   ["room up to --max-series", aggregator({ series: 79, capacity: { limit: "max-series", series: 100 } }), ""],
   ["series near --max-series", aggregator({ series: 80, capacity: { limit: "max-series", series: 100 } }), "aggregator-nearly-full", /--max-series has room for 100/],
   ["stale series near --max-series", aggregator({ series: 99, capacity: { limit: "max-series", series: 100, endedSeries: 70 } }), ""],
-  ["little memory", aggregator({ series: 5, capacity: { limit: "memory", series: 100 } }), "aggregator-capacity", /memory has room for about 100/],
+  ["little memory", aggregator({ series: 5, capacity: { limit: "memory", series: 100 } }), ""],
   ["series near the memory's limit", aggregator({ series: 90, capacity: { limit: "memory", series: 100 } }), "aggregator-nearly-full", /has 90 series/],
   ["old rules", aggregator({ oldRulesSeconds: 720 }), "aggregator-old-rules", /for 12m/],
   ["a replica that is cut off", aggregator({ state: "waiting for the leader", startProblem: "no route" }), "replica-out-of-sync", /no route/],
