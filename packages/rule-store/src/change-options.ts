@@ -27,6 +27,14 @@ export interface ChangeOptions extends CallOptions {
    * refused, replaces them, or holds until they do. @default "refuse"
    */
   readonly scheduled?: "refuse" | "replace" | "keep";
+  /**
+   * Whether a version that is still on its way gives its cut-over to the one that replaces it, and so
+   * never takes effect. Readers then have less than the propagation delay to learn of the change.
+   * It does not apply with `cutoverNanos`. @default false
+   */
+  readonly replacesPending?: boolean;
+  /** Gets the rules before they are written, and refuses them by throwing. @default none */
+  readonly check?: (before: RuleSet | undefined, after: RuleSet) => Promise<void>;
   /** The document that the rules were made from, kept with its comments. @default none */
   readonly document?: string;
 }

@@ -43,6 +43,7 @@ import { m3Keys, notesPrefix, type RuleKeys } from "./keys.ts";
 import { longestWindow } from "./longest-window.ts";
 import { newUuid } from "./new-uuid.ts";
 import { formatNote, readNotes } from "./notes.ts";
+import { replacePending } from "./replace-pending.ts";
 import {
   readNamespaces,
   readRuleSet,
@@ -332,7 +333,16 @@ export class RuleStore {
       }
       let wanted: Wanted;
       try {
-        wanted = await inSlice(this.client, () => edit(known, this.#stamp(options)));
+        wanted = await inSlice(this.client, () => {
+          const stamp = this.#stamp(options);
+          const edited = edit(known, stamp);
+          const replaces = options.replacesPending === true && options.cutoverNanos === undefined;
+          if (!replaces || stored === undefined) return edited;
+          return {
+            ...edited,
+            ruleSet: replacePending(stored.ruleSet, edited.ruleSet, stamp.nowNanos),
+          };
+        });
       } catch (error) {
         if (attempt > 1 && error instanceof RuleChangeError) refuse(error.message);
         throw error;
@@ -347,6 +357,7 @@ export class RuleStore {
       await inSlice(this.client, () =>
         checkRules(stored?.ruleSet, wanted.ruleSet, this.validation),
       );
+      await options.check?.(stored?.ruleSet, wanted.ruleSet);
       const result = await this.#write(namespace, known, wanted, options);
       if (result.isWritten) return result.stored;
       if (attempt >= this.#maxAttempts) refuse(`others came first ${attempt} times`);

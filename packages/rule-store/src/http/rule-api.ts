@@ -14,7 +14,7 @@ import {
   storeUser,
   healthRoutes,
 } from "@quorate/http";
-import { RuleChangeError, RuleDocumentError } from "@quorate/rules";
+import { RuleChangeError, RuleDocumentError, type RuleSet } from "@quorate/rules";
 import { createApp } from "@quorate/http/express";
 
 import {
@@ -40,6 +40,11 @@ export interface RuleApiOptions {
   readonly maxBodyBytes?: number;
   /** Which hosts and origins are accepted. @default all hosts, and no pages of other origins */
   readonly guard?: GuardOptions;
+  /**
+   * Gets the rules before they are written, with the caller's store, and refuses them by throwing.
+   * A `DELETE` is not checked, so that a rule can always be undone. @default none
+   */
+  readonly check?: (store: RuleStore, before: RuleSet | undefined, after: RuleSet) => Promise<void>;
 }
 
 /** Answers a request; calls `next`, if there is one, for paths that are not of this API. */
@@ -98,7 +103,7 @@ export function ruleRoutes(
   store: RuleStore,
   options: Omit<RuleApiOptions, "guard"> = {},
 ): RouteTable {
-  const { root = defaultRoot, auth, maxBodyBytes: maxBytes = 2 * 1024 * 1024 } = options;
+  const { root = defaultRoot, auth, check, maxBodyBytes: maxBytes = 2 * 1024 * 1024 } = options;
   const reader = storeUser(store.client, (client) =>
     client.get(store.keys.namespaces, { keysOnly: true }),
   );
@@ -110,11 +115,14 @@ export function ruleRoutes(
         path,
         access: reader,
         handle: async ({ request, response, query, parameters }, client) => {
+          const own = store.withClient(client);
           const body = await answer({
-            store: store.withClient(client),
+            store: own,
             options: {
               author: authorize(request, access, auth),
               reason: query.get("reason") ?? "",
+              replacesPending: true,
+              ...(check && method !== "DELETE" && { check: (...sets) => check(own, ...sets) }),
             },
             namespace: parameters["namespace"] ?? "",
             ruleId: parameters["rule"] ?? "",
