@@ -103,7 +103,9 @@ test("the series in VictoriaMetrics fall by what suggest promises for the rules 
     assert.equal(code, 0, stderr);
     return stdout;
   };
-  await run(`rules readers refresh --prometheus http://${ruler}`);
+  await run(
+    `rules readers refresh --prometheus http://${ruler} --scrape-interval 2s --rule-query-offset 35s`,
+  );
   const advice = await run(
     `rules suggest --prometheus http://${store} --interval 5s --scrape-interval 2s --rule-query-offset 35s`,
   );

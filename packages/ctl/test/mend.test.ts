@@ -51,18 +51,15 @@ test("a reader that needs a removed label is named, and rules mend brings the la
   assert.match(await ok("rules get default"), /\[node\]/);
   assert.doesNotMatch((await run("doctor")).stdout, /Known readers/);
   assert.match((await run("rules rollback default")).stderr, /That breaks "Web, Pods"/);
-  assert.match(
-    await apply("code, node, pod"),
-    /removes code from hits_total\. That breaks the alert "Errors"\.\n.* metrics: Errors\.\n/,
-  );
+  await assert.rejects(apply("code, node, pod"), /is refused.*That breaks the alert "Errors"/s);
 
   // The HTTP API and the console apply rules through `applyFile`.
   const drop = parseNamespaceRules("default", "rules: [{ match: hits_total, outputs: [] }]");
   const preview = { author: "ann", nowMillis: Date.now(), prune: true, isPreview: true };
   const { sideEffects, cutOverEffects } = await applyFile(new RuleStore(client), drop, preview);
-  assert.match(
-    sideEffects[0]?.message ?? "",
-    /drops hits_total\. That breaks the alert "Errors"; "Web/,
+  assert.deepEqual(
+    sideEffects.map(({ reader }) => reader),
+    ["web.json", "Errors"],
   );
   assert.deepEqual(cutOverEffects[0]?.alerts, ["Errors"]);
 });
