@@ -6,7 +6,7 @@ import { useAction } from "./live.ts";
 import { ConfirmDialog, Figure, Notice } from "./parts.tsx";
 import type { Readers } from "./readers.tsx";
 import { analysisMillis, post } from "./requests.ts";
-import { Changes, DryRun } from "./rule-results.tsx";
+import { breaksReaders, Changes, DryRun, Refusal } from "./rule-results.tsx";
 
 /** Rules that the console proposes to add. */
 export interface Proposal {
@@ -44,13 +44,17 @@ export function AdviceReview({ proposal, readers, onDone, onClose }: ReviewProps
   useEffect(load, [action.error]);
   const { result } = review;
   const broken = result?.dryRun.expressions?.broken.length ?? 0;
-  const isRefused = (broken > 0 && !proposal.mayBreak) || (result?.dryRun.colliding.count ?? 0) > 0;
+  const breaksStored = result !== undefined && breaksReaders(result.preview);
+  const isRefused =
+    breaksStored || (broken > 0 && !proposal.mayBreak) || (result?.dryRun.colliding.count ?? 0) > 0;
   const apply = (reason: string): void =>
     action.run(async () => {
       const { text, preview } = result ?? {};
       const { namespace, version, readersHash } = preview ?? {};
+      const { scrapeIntervalSeconds, queryOffsetSeconds } = readers;
       const body = { namespace, version, readersHash, text, reason };
-      onDone(await post<AppliedFile>("rules/apply", body));
+      const timing = { scrapeIntervalSeconds, queryOffsetSeconds };
+      onDone(await post<AppliedFile>("rules/apply", { ...body, ...timing }));
     });
   const isBusy = action.isBusy || review.isBusy || result === undefined || isRefused;
   return (
@@ -67,7 +71,8 @@ export function AdviceReview({ proposal, readers, onDone, onClose }: ReviewProps
         </p>
       )}
       {result && <Outcome reviewed={result} effects={[...new Set(proposal.effects)]} />}
-      {isRefused && (
+      {breaksStored && <Refusal preview={result.preview} />}
+      {isRefused && !breaksStored && (
         <Notice tone="bad">
           These rules are not safe: see the dry run. If an alert compares two metrics, select the
           rules of both.

@@ -15,7 +15,7 @@ import { counted } from "./format.ts";
 import { useAction } from "./live.ts";
 import { ConfirmDialog, Badge, Card, Failure, Notice } from "./parts.tsx";
 import { get, post, withQuery } from "./requests.ts";
-import { Applied, DryRun, Explanation, Preview } from "./rule-results.tsx";
+import { Applied, breaksReaders, DryRun, Explanation, Preview, Refusal } from "./rule-results.tsx";
 
 const example = `rules:
   - match: http_requests_total
@@ -267,7 +267,8 @@ function Review(
         await post<AppliedFile>("rules/apply", { namespace, text, version, reason, readersHash }),
       );
     });
-  const isBusy = action.isBusy || preview.isBusy || preview.result === undefined;
+  const isRefused = preview.result !== undefined && breaksReaders(preview.result);
+  const isBusy = action.isBusy || preview.isBusy || preview.result === undefined || isRefused;
   return (
     <ConfirmDialog
       title={`Apply to ${namespace}?`}
@@ -277,6 +278,7 @@ function Review(
       onClose={onClose}
     >
       {preview.result && <Preview preview={preview.result} />}
+      {isRefused && preview.result && <Refusal preview={preview.result} />}
       <label>
         Reason
         <input name="reason" />

@@ -73,6 +73,22 @@ export function Preview({
   );
 }
 
+/** Whether a change is refused because it breaks a stored reader. */
+export function breaksReaders({ sideEffects }: AppliedFile): boolean {
+  return sideEffects.some(({ kind }) => kind === "breaks-readers");
+}
+
+/** Says that a change is refused, and how to get it through. */
+export function Refusal({ preview }: { preview: AppliedFile }): VNode {
+  const [name = "NAME"] = preview.sideEffects.flatMap(({ reader }) => reader ?? []);
+  return (
+    <Notice tone="bad">
+      This change is refused. Change the rule or the reader. If a reader does not matter, set it
+      aside: <code>quoratectl rules readers set-aside "{name}" --reason TEXT</code>
+    </Notice>
+  );
+}
+
 /** The outcome of a change of rules. */
 export interface Stored extends Pick<
   AppliedFile,

@@ -1,12 +1,14 @@
 /** The routes for stored readers, their conflicts with the rules, and the price of series. */
 import { HttpError, type Route } from "@quorate/http";
 import {
+  addUploads,
   forgetReaders,
+  forgetUpload,
   foundOf,
   loadReaders,
+  numberedName,
   type ReaderSource,
   reinstateReader,
-  replaceUploads,
   setReaderAside,
   type StoredReaders,
 } from "@quorate/operations/readers";
@@ -68,16 +70,26 @@ export function readerRoutes({ get, post }: Endpoints, now: () => number): reado
       };
     }),
     post("/rules/readers", upload, async ({ client }, { dashboards }) => {
-      const found = await (await loadAdvice()).parseExpressions(dashboards);
-      const names = [...new Set(found.expressions.map(({ file }) => file))];
+      const names = new Set<string>();
+      const files = dashboards.map(({ name, text }) => {
+        const free = numberedName(name, (each) => !names.has(each));
+        names.add(free);
+        return { name: free, text };
+      });
+      const found = await (await loadAdvice()).parseExpressions(files);
       const notes = [...found.problems.slice(0, 20), ...found.warnings];
       if (found.expressions.every(({ isFragment }) => isFragment))
         throw new HttpError(400, ["Nothing was stored.", ...notes].join("\n"));
-      await replaceUploads(client, names, { ...found, readMillis: now() });
-      return notes;
+      const renamed = await addUploads(client, { ...found, readMillis: now() });
+      const clashes = Array.from(
+        renamed,
+        ([name, free]) =>
+          `Another ${name} is stored, so this one is called "${free}". If the other is outdated, forget it.`,
+      );
+      return [...clashes, ...notes];
     }),
     post("/rules/forget", forget, async ({ client }, { name, kind }) => {
-      await (kind === "upload" ? replaceUploads(client, [name]) : forgetReaders(client, name));
+      await (kind === "upload" ? forgetUpload(client, name) : forgetReaders(client, name));
     }),
     post("/rules/set-aside", setAside, async (visitor, { name, reason }) => {
       if (reason === null) return void (await reinstateReader(visitor.client, name));

@@ -17,10 +17,16 @@ import {
   readRouters,
   summarizeRouter,
 } from "@quorate/operations/aggregators";
-import { foundOf, loadReaders } from "@quorate/operations/readers";
+import {
+  foundOf,
+  loadReaders,
+  readerTiming,
+  type ReaderTiming,
+  saveReaderTiming,
+  withTiming,
+} from "@quorate/operations/readers";
 import {
   applyFile,
-  brokenReaderEffects,
   changedRules,
   type ChangeRequest,
   checkNamespaceRules,
@@ -33,9 +39,11 @@ import {
   planRollback,
   readStoredRules,
   rollBack,
+  type RuleFile,
   ruleHistory,
   ruleText,
   toMillis,
+  withAllKinds,
 } from "@quorate/operations/rules";
 import { type TextSource, textSource } from "@quorate/operations/series";
 import { codeOf } from "@quorate/platform";
@@ -71,15 +79,23 @@ export interface RuleRouteOptions {
 const edited = z.object({ namespace: z.string().min(1), text: z.string() });
 const change = { version: z.int().min(0), reason: z.string() };
 const explained = edited.extend({ series: z.string() });
-const readers = z.object({
-  dashboards: z.array(z.object({ name: z.string(), text: z.string() })).max(200),
+const seconds = {
   queryOffsetSeconds: z.int().min(0).max(86_400).default(0),
   scrapeIntervalSeconds: z.int().min(1).max(86_400).default(15),
+};
+const readers = z.object({
+  dashboards: z.array(z.object({ name: z.string(), text: z.string() })).max(200),
+  ...seconds,
 });
 const tried = explained.extend(readers.shape);
 const suggested = readers.extend({ unread: z.enum(["keep", "aggregate", "drop"]).default("keep") });
 const reviewed = readers.extend({ rules: z.array(z.string()).min(1).max(5_000) });
 const described = readers.extend({ names: z.array(z.string().min(1)).min(1).max(10) });
+const applied = edited.extend({
+  ...change,
+  ...seconds,
+  readersHash: z.string().optional(),
+});
 const rollback = z.object({ namespace: z.string(), to: z.int(), ...change });
 
 type Figures = Omit<Costs, keyof SamplingState>;
@@ -113,12 +129,9 @@ export class RuleRoutes {
         return changedRules(await diffVersions(storeOf(visitor), query("namespace"), versions));
       }),
       get("/rules/rollback-effects", async (visitor, query) => {
-        const versions = { from: wholeNumber(query("from")), to: wholeNumber(query("to")) };
-        const store = storeOf(visitor);
-        const namespace = query("namespace");
-        const differences = await diffVersions(store, namespace, versions);
-        const broken = await brokenReaderEffects(store, [{ namespace, differences }]);
-        return [...broken, ...cutOverEffects(differences)];
+        const to = wholeNumber(query("to"));
+        const plan = await planRollback(storeOf(visitor), query("namespace"), { to });
+        return [...plan.sideEffects, ...cutOverEffects(plan.differences)];
       }),
       get("/rules/costs", (visitor, query) =>
         this.#costs(visitor, query("namespace"), query("metrics") !== "none"),
@@ -147,8 +160,8 @@ export class RuleRoutes {
       post("/rules/preview", edited, (visitor, body) => this.#preview(visitor, body)),
       post(
         "/rules/apply",
-        edited.extend({ ...change, readersHash: z.string().optional() }),
-        async (visitor, { namespace, text, version, reason, readersHash }) => {
+        applied,
+        async (visitor, { namespace, text, version, reason, readersHash, ...stated }) => {
           if (readersHash !== undefined && readersHash !== (await readersHashOf(visitor)))
             throw new HttpError(
               409,
@@ -158,8 +171,12 @@ export class RuleRoutes {
             ...(await this.#change(visitor, reason)),
             prune: true,
             ifVersion: version,
+            timing: timingOf(stated),
           };
-          return await applyFile(storeOf(visitor), parseNamespaceRules(namespace, text), options);
+          const result = await applyFile(storeOf(visitor), fileOf(namespace, text), options);
+          // Later checks must judge the readers as this one did.
+          await saveReaderTiming(visitor.client, options.timing).catch(ignoreDenial);
+          return result;
         },
       ),
       post("/rules/rollback", rollback, async (visitor, { namespace, to, version, reason }) => {
@@ -192,6 +209,7 @@ export class RuleRoutes {
     visitor: Visitor,
     { namespace, text }: z.infer<typeof edited>,
     ifVersion?: number,
+    timing?: ReaderTiming,
   ): Promise<PreviewedRules> {
     const readersHash = await readersHashOf(visitor);
     const options = {
@@ -199,8 +217,9 @@ export class RuleRoutes {
       prune: true,
       isPreview: true,
       ifVersion,
+      timing,
     };
-    const file = parseNamespaceRules(namespace, text);
+    const file = fileOf(namespace, text);
     return { ...(await applyFile(storeOf(visitor), file, options)), readersHash };
   }
 
@@ -300,7 +319,12 @@ export class RuleRoutes {
     const text = withRules(stored, body.rules);
     // The text must be of the version that the preview names, or applying it would undo a change.
     const version = stored === undefined || stored.ruleSet.tombstoned ? 0 : stored.version;
-    const preview = await this.#preview(visitor, { namespace: adviceNamespace, text }, version);
+    const preview = await this.#preview(
+      visitor,
+      { namespace: adviceNamespace, text },
+      version,
+      timingOf(body),
+    );
     const dryRun = await this.#try(visitor, {
       ...body,
       namespace: adviceNamespace,
@@ -315,7 +339,7 @@ export class RuleRoutes {
    * aggregator.
    */
   async #try(visitor: Visitor, body: z.infer<typeof tried>): Promise<DryRunResult> {
-    const files = [parseNamespaceRules(body.namespace, body.text)];
+    const files = [fileOf(body.namespace, body.text)];
     const isTyped = body.series.trim() !== "";
     const sample = isTyped ? undefined : await this.#sampler.sample(visitor.client);
     const series = isTyped ? textSource("series", body.series) : sample?.series;
@@ -330,8 +354,7 @@ export class RuleRoutes {
       files,
       prune: true,
       expressions: await expressionsOf(visitor, body.dashboards),
-      scrapeIntervalMillis: 1_000 * body.scrapeIntervalSeconds,
-      queryOffsetMillis: 1_000 * body.queryOffsetSeconds,
+      ...withTiming(await readerTiming(visitor.client).catch(ignoreDenial), timingOf(body)),
     });
     const gap =
       sample?.state.isListening === true
@@ -381,11 +404,7 @@ async function expressionsOf(
   { client }: Visitor,
   files: z.infer<typeof readers>["dashboards"],
 ): Promise<FoundExpressions | undefined> {
-  const stored = await loadReaders(client).catch((error: unknown) => {
-    // A role may be limited to the keys of its own namespaces.
-    if (codeOf(error) !== "permission-denied") throw error;
-    return undefined;
-  });
+  const stored = await loadReaders(client).catch(ignoreDenial);
   if (files.length === 0 && stored?.sources.length === 0) return undefined;
   const given = await (await loadAdvice()).parseExpressions(files);
   if (stored !== undefined) return foundOf(stored, given);
@@ -395,6 +414,25 @@ async function expressionsOf(
 /** A refresh that finds the same expressions leaves the hash as it is. */
 async function readersHashOf(visitor: Visitor): Promise<string> {
   return hash("sha256", JSON.stringify((await expressionsOf(visitor, [])) ?? null));
+}
+
+/** A role may be limited to the keys of its own namespaces. */
+function ignoreDenial(error: unknown): undefined {
+  if (codeOf(error) !== "permission-denied") throw error;
+}
+
+/** The editor holds a whole namespace, so a section that is missing has no rules. */
+function fileOf(namespace: string, text: string): RuleFile {
+  return withAllKinds(parseNamespaceRules(namespace, text));
+}
+
+/** The settings that the visitor has changed. For the others, the stored ones count. */
+function timingOf(stated: Record<keyof typeof seconds, number>): ReaderTiming {
+  const { scrapeIntervalSeconds: scrape, queryOffsetSeconds: offset } = stated;
+  return {
+    ...(scrape !== 15 && { scrapeIntervalMillis: 1_000 * scrape }),
+    ...(offset !== 0 && { queryOffsetMillis: 1_000 * offset }),
+  };
 }
 
 function storeOf({ client }: Visitor): RuleStore {

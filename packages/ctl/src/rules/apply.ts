@@ -2,6 +2,7 @@ import {
   applyPlan,
   planApply,
   type PlannedChange,
+  refuseBreaking,
   withAutomaticRules,
 } from "@quorate/operations/rules";
 import { listed } from "@quorate/operations/text";
@@ -35,7 +36,7 @@ export async function apply(context: Context, flags: ApplyFlags): Promise<void> 
     isPreview: flags["dry-run"],
   };
   const { plans, sideEffects } = await planApply(store, files, options);
-  for (const { message } of sideEffects) output.note(message);
+  for (const { kind, message } of sideEffects) if (kind !== "breaks-readers") output.note(message);
   const results = [];
   for (const plan of plans) {
     output.write(output.format === "table" ? describePlan(context, plan) : "");
@@ -59,6 +60,8 @@ export async function apply(context: Context, flags: ApplyFlags): Promise<void> 
     });
   }
   await output.print(results, () => "");
+  // Only a dry run gets this far with a broken reader. It fails as the change would.
+  refuseBreaking(sideEffects);
 }
 
 function describePlan({ output }: Context, plan: PlannedChange): string {

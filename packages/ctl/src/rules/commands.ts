@@ -481,6 +481,13 @@ export const rulesCommands: Group<Context> = {
               help: "dashboards, rule files and query logs; can be repeated",
             }),
             "ignore-unreadable": ignoreUnreadable,
+            "scrape-interval": duration({
+              range: ["1ms", "1h"],
+              help: "store the scrape interval set in Grafana's data source, for the check of changes",
+            }),
+            "rule-query-offset": duration({
+              help: "store Prometheus' rule_query_offset, for the check of changes (default: that of --prometheus)",
+            }),
             environment,
           },
           load: async () => (await import("./readers.ts")).refresh,

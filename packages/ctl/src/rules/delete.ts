@@ -20,10 +20,19 @@ export async function deleteRules(
   const store = await openRules(context, flags);
   const present = await store.get(namespace);
   const options = changeOptionsOf(store, changeRequestOf(context, flags), present.ruleSet);
-  const { aggregationRules = [] } = definitionsOf(present.ruleSet);
-  const deleted = aggregationRules.filter(({ name }) => flags.all || names.includes(name));
+  const before = definitionsOf(present.ruleSet);
+  const { aggregationRules = [], mappingRules, rollupRules } = before;
+  const stays = ({ name }: { readonly name: string }): boolean =>
+    !flags.all && !names.includes(name);
+  const after = {
+    aggregationRules: aggregationRules.filter(stays),
+    mappingRules: mappingRules.filter(stays),
+    rollupRules: rollupRules.filter(stays),
+  };
+  const deleted = aggregationRules.filter((rule) => !stays(rule));
   const differences = diffRules({ aggregationRules: deleted }, { aggregationRules: [] });
-  for (const { message } of await brokenReaderEffects(store, [{ namespace, differences }]))
+  // Deleting a rule must work in an emergency, so a broken reader is only named.
+  for (const { message } of await brokenReaderEffects(store, [{ namespace, before, after }]))
     context.output.note(message);
   await noteCutOver(context, store, flags, differences);
   const changed = flags.all

@@ -14,6 +14,7 @@ import {
   foundOf,
   loadReaders,
   reinstateReader,
+  saveReaderTiming,
   setReaderAside,
   type StoredReaders,
   withSetAside,
@@ -47,14 +48,22 @@ export interface ReaderFlags
   readonly environment: string | undefined;
 }
 
+/** Flags of `quoratectl rules readers refresh`. The durations are in milliseconds. */
+export interface RefreshFlags extends ReaderFlags {
+  readonly "scrape-interval"?: number | undefined;
+  readonly "rule-query-offset"?: number | undefined;
+}
+
 /** Replaces the stored readers of each given origin. One that fails does not stop the others. */
-export async function refresh(context: Context, flags: ReaderFlags): Promise<void> {
+export async function refresh(context: Context, flags: RefreshFlags): Promise<void> {
   const origins = await originsOf(context, flags);
-  if (origins.length === 0) {
+  const { "scrape-interval": scrapeIntervalMillis, "rule-query-offset": queryOffsetMillis } = flags;
+  if (origins.length === 0 && (scrapeIntervalMillis ?? queryOffsetMillis) === undefined) {
     const expected = "expected --grafana URL, --prometheus URL or --expressions PATH";
     throw new Failure("badArguments", `There is nothing to refresh: ${expected}`);
   }
   const store = await openRules(context, flags);
+  await saveReaderTiming(store, { scrapeIntervalMillis, queryOffsetMillis });
   const failed: string[] = [];
   const before = await loadReaders(store);
   for (const origin of origins) {

@@ -1,4 +1,4 @@
-import { planRollback, rollBack } from "@quorate/operations/rules";
+import { checkRollback, planRollback, rollBack } from "@quorate/operations/rules";
 import type { Context } from "../program/context.ts";
 import { changeRecords, changeText } from "./change-text.ts";
 import { type AlertFlags, noteCutOver } from "./cut-over-notes.ts";
@@ -25,6 +25,7 @@ export async function rollback(
     ifVersion: flags["if-version"],
   });
   const { to: version, differences } = plan;
+  checkRollback(plan);
   for (const { message } of plan.sideEffects) output.note(message);
   const cutOverEffects = await noteCutOver(context, store, flags, differences);
   await noteLayout(context, flags, differences);

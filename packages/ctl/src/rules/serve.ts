@@ -1,5 +1,5 @@
 import { createRouter, type GuardOptions, guardOf, type Router, targetOf } from "@quorate/http";
-import { aggregationRuleRoutes } from "@quorate/operations/api";
+import { aggregationRuleRoutes, checkM3Change } from "@quorate/operations/api";
 import { type RequestHandler, ruleApi, type RuleStore } from "@quorate/rule-store";
 import type { Context } from "../program/context.ts";
 import { type ListenFlags, serveRoutes } from "../program/serve-routes.ts";
@@ -29,7 +29,7 @@ export function ruleRouter(store: RuleStore, guard: GuardOptions, userHeader?: s
   const table = aggregationRuleRoutes(store, auth);
   const notFound = `There is nothing here; ${table.root}/openapi.json lists the paths`;
   const own = createRouter([table], { guard, logger: store.client.runtime.logger, notFound });
-  const m3 = ruleApi(store, { ...auth, guard });
+  const m3 = ruleApi(store, { ...auth, guard, check: checkM3Change });
   const listener: RequestHandler = (request, response) =>
     (targetOf(request).path.startsWith(`${table.root}`) ? own : m3)(request, response);
   return Object.assign(listener, { routes: [...own.routes, ...m3.routes] });

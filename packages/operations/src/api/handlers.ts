@@ -148,7 +148,7 @@ export const handlers: Readonly<Record<EndpointId, Handler>> = {
   apply: handler(
     {
       summary: "Make the stored rules equal to those of a file",
-      description: `Creates the namespace if necessary. ${fileLimits}`,
+      description: `Creates the namespace if necessary. Fails with 409 if a stored reader would break; a preview lists those among its side effects. ${fileLimits}`,
       query: changeQuery.extend({
         prune: flag.describe("Delete the stored rules that the file lacks.").optional(),
       }),

@@ -1,2 +1,3 @@
 export { statusOfRuleError } from "./errors.ts";
 export { aggregationRuleRoutes } from "./routes.ts";
+export { checkM3Change } from "./m3-check.ts";

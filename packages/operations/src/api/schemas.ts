@@ -162,6 +162,7 @@ const sideEffects = z.array(
       "unknown",
     ]),
     message: z.string(),
+    reader: z.string().describe("The name by which a broken reader can be set aside.").optional(),
   }),
 );
 

@@ -16,6 +16,8 @@ import { reasonOf } from "../io/files.ts";
 import { OperationError } from "../io/operation-error.ts";
 import { type Notes, readSetAside, type SetAside, setAsideKey, withSetAside } from "./set-aside.ts";
 import { folderOf, pack, readParts, unpack, writeParts } from "./source-parts.ts";
+import { type ReaderTiming, readTiming, writeTiming } from "./timing.ts";
+import { type Upload, uploadNames, withNames } from "./upload-names.ts";
 
 const kinds = ["grafana", "rules", "files", "query-log"] as const;
 
@@ -40,6 +42,7 @@ export interface ReaderSource {
 export interface StoredReaders {
   readonly sources: readonly ReaderSource[];
   readonly setAside: readonly SetAside[];
+  readonly timing?: ReaderTiming;
 }
 
 /**
@@ -93,7 +96,11 @@ export async function loadReaders(
     );
   }
   if (!onlyRules) lastParts = read;
-  return { sources, setAside: await readSetAside({ client, ...notes }, call) };
+  return {
+    sources,
+    setAside: await readSetAside({ client, ...notes }, call),
+    timing: await readTiming({ client, ...notes }, call),
+  };
 }
 
 /**
@@ -143,6 +150,16 @@ export async function saveReaders(
   );
 }
 
+/** Reads the settings under which the readers run. */
+export async function readerTiming(store: Store): Promise<ReaderTiming> {
+  return await readTiming(locate(store), {});
+}
+
+/** Stores the settings under which the readers run. Those that are not given stay. */
+export async function saveReaderTiming(store: Store, timing: ReaderTiming): Promise<void> {
+  await writeTiming(locate(store), timing);
+}
+
 /** Sets a reader aside, or replaces the reason for it. */
 export async function setReaderAside(store: Store, entry: SetAside): Promise<void> {
   const notes = locate(store);
@@ -156,22 +173,42 @@ export async function reinstateReader(store: Store, name: string): Promise<boole
 }
 
 /**
- * Removes the named files from the one source that holds all uploads, and adds what was found in
- * them.
+ * Adds files to the one source that holds all uploads. A browser does not say where a file comes
+ * from, so one whose name is taken by other expressions is stored as `name (2)`.
  *
+ * @returns The new names of such files, by their given names.
  * @throws {@link OperationError} as {@link saveReaders} does, or if others keep changing the
  *   uploads.
  */
-export async function replaceUploads(
+export async function addUploads(
   store: Store,
-  names: readonly string[],
-  added?: Pick<ReaderSource, "readMillis" | "expressions" | "problems">,
+  given: Upload,
+): Promise<ReadonlyMap<string, string>> {
+  let renamed: ReadonlyMap<string, string> = new Map();
+  await changeUploads(store, (stored) => {
+    const names = uploadNames(withoutCredentials({ ...uploads, ...given }).expressions, stored);
+    renamed = new Map([...names].filter(([name, free]) => name !== free));
+    return { names: [...names.values()], added: withNames(given, names) };
+  });
+  return renamed;
+}
+
+/** Removes one uploaded file. @throws As {@link addUploads}. */
+export async function forgetUpload(store: Store, name: string): Promise<void> {
+  await changeUploads(store, () => ({ names: [name] }));
+}
+
+/** @param edit - Names the files to remove, and gives what takes their place. */
+async function changeUploads(
+  store: Store,
+  edit: (stored: readonly PlacedExpression[]) => { names: readonly string[]; added?: Upload },
 ): Promise<void> {
   const { client, prefix } = locate(store);
   const path = `${uploads.kind}/${uploads.name}`;
   for (let attempt = 0; attempt < maxAttempts; attempt++) {
     const kv = await client.get(prefix + path);
     const old = kv && (await decode(path, kv.value));
+    const { names, added } = edit(old?.expressions ?? []);
     const kept = (old?.files ?? []).filter(([name]) => !names.includes(name));
     const files = [
       ...kept,

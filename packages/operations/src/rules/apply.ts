@@ -4,12 +4,15 @@
  */
 import type { RuleStore, StoredRuleSet } from "@quorate/rule-store";
 import { inSlice } from "@quorate/rule-store/internal";
-import { allRules, mergeRules, planChanges } from "@quorate/rules";
-import { brokenReaderEffects, cutOverEffectsOnAlerts } from "./broken-readers.ts";
+import { allRules, definitionsOf, mergeRules, planChanges } from "@quorate/rules";
+import type { ReaderTiming } from "../readers/index.ts";
+import { cutOverEffectsOnAlerts } from "./broken-readers.ts";
 import type { CutOverEffect } from "./cut-over-effects.ts";
 import { changeOptionsOf, type ChangeRequest, toMillis } from "./cutover.ts";
 import { type ChangedRule, changedRules, diffFiles } from "./diff.ts";
+import { firstRulesCutover } from "./first-rules.ts";
 import { changedRuleSet, definitionsAfter, type PlannedChange } from "./planned-change.ts";
+import { brokenReaderEffects, refuseBreaking } from "./refusal.ts";
 import type { RuleFile } from "./rule-file.ts";
 import { findSideEffects, type SideEffect } from "./side-effects.ts";
 import { checkVersion } from "./versions.ts";
@@ -20,8 +23,13 @@ export interface ApplyOptions extends ChangeRequest {
   readonly prune: boolean;
   /** The version that the namespace must have; 0 if it must not exist. @default any */
   readonly ifVersion?: number | undefined;
-  /** Checks the change without writing it. @default false */
+  /**
+   * Checks the change without writing it. Broken readers are then side effects, and no error.
+   * @default false
+   */
   readonly isPreview?: boolean;
+  /** The settings under which readers are judged. @default the stored ones */
+  readonly timing?: ReaderTiming | undefined;
 }
 
 /** What applying a file did to one namespace, or would do. */
@@ -63,12 +71,13 @@ export async function applyFile(
 /**
  * Checks all files against the store, and writes nothing.
  *
- * @throws {@link OperationError} `conflict`; {@link InvalidRulesError}; {@link RulesTooLargeError}
+ * @throws {@link OperationError} `conflict`, also if a stored reader would break;
+ *   {@link InvalidRulesError}; {@link RulesTooLargeError}
  */
 export async function planApply(
   store: RuleStore,
   files: readonly RuleFile[],
-  { prune, ifVersion, nowMillis, author }: ApplyOptions,
+  { prune, ifVersion, nowMillis, author, isPreview = false, timing }: ApplyOptions,
 ): Promise<{
   readonly plans: readonly PlannedChange[];
   readonly sideEffects: readonly SideEffect[];
@@ -82,9 +91,18 @@ export async function planApply(
       await inSlice(store.client, () =>
         store.checkSize(changedRuleSet(ruleSet, changes, nowNanos, author), file.text),
       );
-  const changes = plans.map(({ file: { namespace }, differences }) => ({ namespace, differences }));
-  const sideEffects = await findSideEffects(store, plans);
-  return { plans, sideEffects: [...sideEffects, ...(await brokenReaderEffects(store, changes))] };
+  const changes = [];
+  for (const plan of plans.filter((each) => each.changes.length > 0)) {
+    const after = await inSlice(store.client, () => definitionsAfter(plan));
+    changes.push({ namespace: plan.file.namespace, before: definitionsOf(plan.ruleSet), after });
+  }
+  const broken = await brokenReaderEffects(store, changes, timing);
+  if (!isPreview) refuseBreaking(broken);
+  const firstCutoverNanos = await firstRulesCutover(store, plans, nowMillis);
+  return {
+    plans: plans.map((plan) => ({ ...plan, firstCutoverNanos })),
+    sideEffects: [...(await findSideEffects(store, plans)), ...broken],
+  };
 }
 
 /**
@@ -118,7 +136,11 @@ async function write(
 ): Promise<StoredRuleSet> {
   const { file, stored, changes } = plan;
   const { namespace, text } = file;
-  const options = changeOptionsOf(store, request, stored?.ruleSet);
+  const cutoverNanos = request.atMillis === undefined ? plan.firstCutoverNanos : undefined;
+  const options = {
+    ...changeOptionsOf(store, request, stored?.ruleSet),
+    ...(cutoverNanos !== undefined && { cutoverNanos, alignsCutover: true }),
+  };
   const created =
     stored ?? (await store.createNamespace(namespace, { ...options, reason: "namespace created" }));
   if (changes.length === 0) return created;

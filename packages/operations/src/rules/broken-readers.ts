@@ -1,18 +1,14 @@
 /**
- * Says which of the stored readers a change of rules would break. The PromQL parser loads only if
- * there are any.
+ * Says which of the stored readers rules concern. The PromQL parser loads only if there are any.
  */
 import { type CallOptions, ServerError } from "@quorate/client";
-import { messageOf } from "@quorate/platform";
-import { type RuleStore, RuleStoreError } from "@quorate/rule-store";
+import type { RuleStore } from "@quorate/rule-store";
 import type { PlacedExpression } from "@quorate/rule-tools";
 import type { RuleDifference } from "@quorate/rules";
-import type { Conflict, ConflictFinder, NamespaceDifferences } from "../advice/conflicts.ts";
+import type { Conflict, ConflictFinder } from "../advice/conflicts.ts";
 import { foundOf, loadReaders } from "../readers/index.ts";
-import { expressionSource, listed, oneLine } from "../text/index.ts";
+import { expressionSource, listed } from "../text/index.ts";
 import { type CutOverEffect, cutOverEffects } from "./cut-over-effects.ts";
-import { readStoredRules } from "./namespaces.ts";
-import type { SideEffect } from "./side-effects.ts";
 
 /**
  * An explosion is answered in every round while it lasts, and parsing holds the aggregator's event
@@ -65,37 +61,6 @@ export async function cutOverEffectsOnAlerts(
   return withConcernedAlerts(effects, [...(given ?? []), ...known]);
 }
 
-/** One side effect for each rule and metric with which a change newly breaks known readers. */
-export async function brokenReaderEffects(
-  store: RuleStore,
-  changes: readonly NamespaceDifferences[],
-): Promise<readonly SideEffect[]> {
-  if (!changes.some(({ differences }) => differences.some(({ kind }) => kind === "aggregation")))
-    return [];
-  const find = await finderOf(await knownExpressions(store));
-  if (find === undefined) return [];
-  try {
-    const ruleSets = Array.from((await readStoredRules(store)).values(), ({ ruleSet }) => ruleSet);
-    const { conflicts, unchecked } = find(ruleSets, changes);
-    const breaks = conflicts.map((conflict) => ({
-      kind: "breaks-readers" as const,
-      message: oneLine(
-        `Warning: ${describeLoss(conflict)}. That breaks ${readerNames(conflict).join("; ")}.`,
-      ),
-    }));
-    if (unchecked.length === 0) return breaks;
-    const more = unchecked.length > 3 ? `; and ${unchecked.length - 3} more` : "";
-    const message = oneLine(
-      `The change may also affect ${unchecked.slice(0, 3).join("; ")}${more}.`,
-    );
-    return [...breaks, { kind: "unknown", message }];
-  } catch (error) {
-    if (!isDenied(error) && !(error instanceof RuleStoreError)) throw error;
-    const message = `The effect on dashboards and alerts is not known: ${messageOf(error)}`;
-    return [{ kind: "unknown", message }];
-  }
-}
-
 /** What the rule of a conflict does, as a phrase: `the rule "r" of "default" drops up`. */
 export function describeLoss({ namespace, rule, metric, loss, labels }: Conflict): string {
   const removed = labels.length > 0 ? listed(labels) : "labels";
@@ -131,6 +96,6 @@ async function finderOf(
   return (await import("../advice/conflicts.ts")).newConflictFinder(expressions);
 }
 
-function isDenied(error: unknown): boolean {
+export function isDenied(error: unknown): boolean {
   return error instanceof ServerError && error.code === "permission-denied";
 }

@@ -43,6 +43,7 @@ export function changeOptionsOf(
     author,
     reason,
     scheduled: scheduled ?? (isCorrection ? "replace" : "refuse"),
+    replacesPending: (scheduled ?? "replace") === "replace",
     ...(signal && { signal }),
     ...(atMillis !== undefined && {
       cutoverNanos: BigInt(atMillis) * 1_000_000n,

@@ -9,7 +9,6 @@ export {
 export { withAutomaticRules } from "./automatic-rules.ts";
 export {
   alertConflictFinder,
-  brokenReaderEffects,
   cutOverEffectsOnAlerts,
   describeLoss,
   readerNames,
@@ -28,7 +27,8 @@ export {
   type StoredRules,
 } from "./namespaces.ts";
 export type { PlannedChange } from "./planned-change.ts";
-export { planRollback, rollBack } from "./rollback.ts";
+export { brokenReaderEffects, refuseBreaking } from "./refusal.ts";
+export { checkRollback, planRollback, rollBack } from "./rollback.ts";
 export {
   checkNamespaceRules,
   checkRuleFile,
@@ -36,6 +36,7 @@ export {
   type RuleFile,
   type Validation,
   validationOf,
+  withAllKinds,
 } from "./rule-file.ts";
 export { ruleText } from "./rule-text.ts";
 export { ignoredByM3Effects, newNamespaceEffects, type SideEffect } from "./side-effects.ts";

@@ -25,6 +25,8 @@ export interface PlannedChange {
   readonly differences: readonly RuleDifference[];
   /** The names of stored rules that stay although the file lacks them. */
   readonly kept: readonly string[];
+  /** The cut-over in the past, if these are the first rules of a store that no aggregator uses. */
+  readonly firstCutoverNanos?: bigint | undefined;
 }
 
 /**

@@ -5,8 +5,8 @@
 import type { RuleStore, StoredRuleSet } from "@quorate/rule-store";
 import { definitionsOf, diffRules, type RuleDifference } from "@quorate/rules";
 import { OperationError } from "../io/index.ts";
-import { brokenReaderEffects } from "./broken-readers.ts";
 import { changeOptionsOf, type ChangeRequest } from "./cutover.ts";
+import { brokenReaderEffects, refuseBreaking } from "./refusal.ts";
 import type { SideEffect } from "./side-effects.ts";
 import { checkVersion, type NamespaceVersion, versionOf } from "./versions.ts";
 
@@ -41,20 +41,31 @@ export async function planRollback(
     );
   }
   const earlier = await store.getAt(namespace, { version: to });
-  const differences = diffRules(definitionsOf(present.ruleSet), definitionsOf(earlier));
-  const sideEffects = await brokenReaderEffects(store, [{ namespace, differences }]);
-  return { present, to, differences, sideEffects };
+  const before = definitionsOf(present.ruleSet);
+  const after = { aggregationRules: [], budgets: [], ...definitionsOf(earlier) };
+  const sideEffects = await brokenReaderEffects(store, [{ namespace, before, after }]);
+  return { present, to, differences: diffRules(before, after), sideEffects };
+}
+
+/**
+ * Undoing the last change must work in an emergency, so only an older version can be refused.
+ * @throws As {@link refuseBreaking}.
+ */
+export function checkRollback({ present, to, sideEffects }: RollbackPlan): void {
+  if (to < present.version - 1) refuseBreaking(sideEffects);
 }
 
 /**
  * Stores the earlier rules as a new version.
- * @throws {@link RuleConflictError} if the plan is outdated.
+ * @throws {@link RuleConflictError} if the plan is outdated; as {@link checkRollback}.
  */
 export async function rollBack(
   store: RuleStore,
-  { present, to }: RollbackPlan,
+  plan: RollbackPlan,
   request: ChangeRequest,
 ): Promise<NamespaceVersion> {
+  checkRollback(plan);
+  const { present, to } = plan;
   const { ruleSet, version } = present;
   const reason = request.reason ?? `back to version ${to}`;
   const options = { ...changeOptionsOf(store, request, ruleSet), reason, version };

@@ -161,6 +161,12 @@ export function validFileOf(
   return file;
 }
 
+/** A file that stands for a whole namespace: it has no rules of the kinds that it leaves out. */
+export function withAllKinds(file: RuleFile): RuleFile {
+  const none = { aggregationRules: [], mappingRules: [], rollupRules: [], budgets: [] };
+  return { ...file, rules: { ...none, ...file.rules } };
+}
+
 /** Summarizes a checked file. */
 export function validationOf({ files, problems }: CheckedRuleFile): Validation {
   return {

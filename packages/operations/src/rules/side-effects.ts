@@ -27,7 +27,7 @@ export interface SideEffect {
    * - `overlap`: a rule of the file overlaps with a stored rule.
    * - `keeps-automatic-rule`: what an aggregator wrote against an explosion stays, although the
    *   file lacks it.
-   * - `breaks-readers`: a stored dashboard, alert or query needs what the change removes or drops.
+   * - `breaks-readers`: the change alters the result of a stored dashboard, alert or query.
    * - `unknown`: the effect on another namespace, or on a reader that cannot be checked, is not
    *   known.
    */
@@ -39,6 +39,8 @@ export interface SideEffect {
     | "breaks-readers"
     | "unknown";
   readonly message: string;
+  /** For `breaks-readers`, the name by which the reader can be set aside. */
+  readonly reader?: string | undefined;
 }
 
 /**

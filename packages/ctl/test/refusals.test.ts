@@ -1,0 +1,228 @@
+/** Changes that break stored readers are refused, and what else decides when a change holds. */
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { test } from "node:test";
+import { type Client, connect } from "@quorate/client";
+import { aggregatorSettings, dryRun } from "@quorate/operations/advice";
+import { saveReaders } from "@quorate/operations/readers";
+import { applyFile, parseNamespaceRules } from "@quorate/operations/rules";
+import { textSource } from "@quorate/operations/series";
+import { RuleStore } from "@quorate/rule-store";
+import { allRules, versionsInForce } from "@quorate/rules";
+import { startMemberInProcess } from "../../../test/support/member-in-process.ts";
+import { ruleRouter } from "../src/rules/serve.ts";
+import { atStore } from "./at-store.ts";
+
+const panels = [
+  "sum by (service) (open)",
+  "sum by (pod) (open)",
+  'sum(open{service="$service"})',
+  'sum(open{pod!="a"})',
+  "max(open)",
+  "open",
+  "absent(open)",
+  "sum by (service) (rate(hits_total[5m]))",
+  "sum(rate(hits_total[$__rate_interval]))",
+  "sum(irate(hits_total[5m]))",
+  "sum(hits_total)",
+  "histogram_quantile(0.9, sum by (le) (rate(time_bucket[5m])))",
+  "other",
+];
+const alerts = ['sum(rate(hits_total{code=~"5.."}[5m])) > 1', "sum(rate(hits_total[1m])) > 1"];
+
+const series = [
+  "# TYPE open gauge",
+  ...["a", "b"].flatMap((pod) =>
+    ["open{", "other{", 'hits_total{code="200",', 'time_bucket{le="1",'].map(
+      (start) => `${start}job="web",instance="${pod}",pod="${pod}",service="shop"} 1`,
+    ),
+  ),
+].join("\n");
+
+function expressionsOf(texts: readonly string[]) {
+  return texts.map((text, line) => ({
+    file: `${line}.json`,
+    line,
+    place: "",
+    text,
+    ...(alerts.includes(text) && { rule: { kind: "alert", name: `A${line}` } as const }),
+  }));
+}
+
+async function storeReaders(client: Client, texts: readonly string[]): Promise<void> {
+  const source = { kind: "files", name: "all", readMillis: 1, problems: [] } as const;
+  await saveReaders(client, { ...source, expressions: expressionsOf(texts) });
+}
+
+async function setUp() {
+  const cluster = await startMemberInProcess();
+  const client = connect({ endpoints: cluster.endpoints });
+  const { run, ok } = atStore(() => cluster.endpoints.join());
+  return {
+    client,
+    store: new RuleStore(client),
+    run,
+    ok,
+    apply: (rules: string, flags = "") =>
+      run(`rules apply -f - --prune ${flags}`.trim(), { input: `rules: [${rules}]` }),
+    async [Symbol.asyncDispose]() {
+      await client[Symbol.asyncDispose]();
+      await cluster[Symbol.asyncDispose]();
+    },
+  };
+}
+
+test("a change is refused for exactly the readers that the dry run calls broken", async () => {
+  await using world = await setUp();
+  const { store } = world;
+  const texts = [...panels, ...alerts];
+  await storeReaders(world.client, texts);
+  const rules = [
+    "match: open, without: [pod], interval: 1m, outputs: [avg]",
+    "match: open, without: [pod], interval: 10m",
+    "match: open, without: [pod], interval: 1m, type: counter",
+    "match: open, without: [pod], interval: 1m, labels: { service: all }",
+    "match: open, without: [pod], interval: 1m",
+    "match: open, by: [service], interval: 15s, record: sums, dropInputs: true",
+    "match: open, outputs: []",
+    "match: 'open{pod=\"a\"}', outputs: []",
+    "match: hits_total, without: [pod], interval: 15s",
+    "match: hits_total, by: [service], interval: 1m",
+    "match: hits_total, without: [pod], interval: 2m",
+    "match: time_bucket, by: [service], interval: 2m",
+    "match: '{__name__=~\"o.+\"}', without: [pod], interval: 1m, type: gauge",
+  ];
+  const files = [
+    ...rules.map((rule) => `rules: [{ ${rule} }]`),
+    'mappingRules: [{ name: m, filter: "__name__:op*", dropPolicy: drop_must }]',
+    'mappingRules: [{ name: m, filter: "pod:{a,c}", dropPolicy: drop_must }]',
+  ];
+  const settings = await aggregatorSettings({});
+  for (const text of files) {
+    const file = parseNamespaceRules("default", text);
+    const options = { author: "ann", nowMillis: Date.now(), prune: true };
+    const { expressions } = await dryRun({
+      ...options,
+      stored: new Map(),
+      files: [file],
+      validation: {},
+      settings,
+      sources: { texts: [textSource("series", series)] },
+      expressions: { expressions: expressionsOf(texts), problems: [], warnings: [] },
+      maxIds: 0,
+    });
+    const expected = expressions?.broken.map((each) => each.rule?.name ?? each.file) ?? [];
+    assert.notDeepEqual(expected, [], text);
+    const { sideEffects } = await applyFile(store, file, { ...options, isPreview: true });
+    assert.deepEqual(
+      sideEffects.flatMap(({ reader }) => reader ?? []),
+      expected,
+      text,
+    );
+    await assert.rejects(applyFile(store, file, options), /is refused.*set-aside/s, text);
+  }
+  assert.deepEqual((await store.namespaces()).namespaces, []);
+});
+
+test("a broken reader blocks neither other changes nor its repair, and can be set aside", async () => {
+  await using world = await setUp();
+  const { apply, ok } = world;
+  const open = (without: string): string =>
+    `{ match: open, type: gauge, interval: 1m, without: [${without}] }`;
+  assert.equal((await apply(open("pod"))).code, 0);
+  await storeReaders(world.client, ["sum by (pod) (open)", "sum by (zone) (open)"]);
+  assert.equal((await apply(`${open("node, pod")}, { match: x, outputs: [] }`)).code, 0);
+  assert.equal((await apply(open("node"))).code, 0);
+  for (const flags of ["--dry-run", ""]) {
+    const { code, stderr } = await apply(open("zone"), flags);
+    assert.equal(code, 1);
+    assert.match(stderr, /needs the label zone.*rules readers set-aside 1\.json --reason/s);
+  }
+  await ok("rules readers set-aside 1.json --reason unused");
+  assert.equal((await apply(open("zone"))).code, 0);
+});
+
+test("the stored scrape interval and query offset decide what breaks", async () => {
+  await using world = await setUp();
+  await storeReaders(world.client, ["sum(rate(hits_total[$__rate_interval]))", alerts[0] ?? ""]);
+  const rule = "{ match: hits_total, without: [pod], interval: 1m }";
+  assert.match((await world.apply(rule)).stderr, /is refused.*--scrape-interval/s);
+  await world.ok("rules readers refresh --scrape-interval 1m");
+  await world.ok("rules readers refresh --rule-query-offset 35s");
+  const { code, stderr } = await world.apply(rule);
+  assert.equal(code, 0, stderr);
+});
+
+test("a rule whose results are read can still be rolled back or deleted", async () => {
+  await using world = await setUp();
+  const { apply, run } = world;
+  await apply("{ name: r, match: open, type: gauge, by: [job], interval: 1m, record: sums }");
+  await storeReaders(world.client, ['sums{job="web"}']);
+  assert.match((await apply("")).stderr, /is refused.*selects nothing/s);
+  const undone = await run("rules rollback default");
+  assert.deepEqual([undone.code, /That breaks "sums/.test(undone.stderr)], [0, true]);
+  await world.ok("rules rollback default");
+  assert.match((await run("rules rollback default --to 1")).stderr, /is refused/);
+  const deleted = await run("rules delete default r");
+  assert.deepEqual([deleted.code, /That breaks "sums/.test(deleted.stderr)], [0, true]);
+});
+
+test("both HTTP APIs refuse a change that breaks a stored reader", async (context) => {
+  await using world = await setUp();
+  await world.ok("rules create default");
+  await storeReaders(world.client, ["up"]);
+  const server = createServer(ruleRouter(world.store, { allowedHosts: ["*"], corsOrigins: [] }));
+  context.after(() => server.close().closeAllConnections());
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const { port } = server.address() as AddressInfo;
+  const send = async (path: string, body: object): Promise<string> => {
+    const headers = { "content-type": "application/json" };
+    const init = { method: "POST", headers, body: JSON.stringify(body) };
+    const response = await fetch(`http://127.0.0.1:${port}${path}`, init);
+    return `${response.status} ${await response.text()}`;
+  };
+  const m3 = "/r2/v1/namespaces/default/mapping-rules";
+  const drop = (name: string) => ({ name, filter: `__name__:${name}`, dropPolicy: "drop_must" });
+  assert.match(await send(m3, drop("up")), /^409 .*set-aside/s);
+  assert.match(await send(m3, drop("down")), /^201/);
+  const rules = { rules: [{ match: "up", outputs: [] }] };
+  assert.match(await send("/api/v1/rules/namespaces/default/apply", rules), /^409 .*set-aside/s);
+});
+
+test("a change that is withdrawn or corrected before its cut-over never takes effect", async () => {
+  for (const undo of [
+    "rules rollback default",
+    "rules delete default d",
+    "rules delete default --all",
+    "",
+  ]) {
+    await using world = await setUp();
+    await world.apply("{ name: first, match: x, outputs: [] }");
+    await world.apply(
+      "{ name: first, match: x, outputs: [] }, { name: d, match: up, outputs: [] }",
+    );
+    if (undo !== "") await world.ok(`${undo} --propagation-delay 90s`);
+    else await world.apply("{ name: d, match: down, outputs: [] }", "--propagation-delay 90s");
+    const { ruleSet } = await world.store.get("default");
+    const versions = allRules(ruleSet).flatMap(({ rule }) =>
+      versionsInForce([...rule.snapshots], 0n),
+    );
+    assert.ok(!versions.some(({ filter, tombstoned }) => filter === "up" && !tombstoned), undo);
+  }
+});
+
+test("only the first rules of a store that no aggregator has used are dated back", async () => {
+  for (const key of ["other", "team/shard-sets/0/leader/1", "quorate-aggregator/instances/a1"]) {
+    await using world = await setUp();
+    await world.client.put(key, "{}");
+    const isPast = async (rules: string): Promise<boolean> => {
+      assert.equal((await world.apply(rules)).code, 0);
+      const { ruleSet } = await world.store.get("default");
+      return Number(ruleSet.cutoverNanos / 1_000_000n) < Date.now() - 3_600_000;
+    };
+    assert.equal(await isPast("{ match: a_total, without: [pod], interval: 1m }"), key === "other");
+    assert.equal(await isPast("{ match: b_total, without: [pod], interval: 1m }"), false);
+  }
+});

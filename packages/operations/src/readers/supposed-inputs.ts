@@ -1,0 +1,186 @@
+/**
+ * Makes up input series for a check that has no real ones: for each selector of a reader and each
+ * rule, one series that both match, with every label that either of them mentions.
+ */
+import {
+  admitsName,
+  namesOf,
+  type Reader,
+  seriesMatching,
+  type Use,
+} from "@quorate/rule-tools/internal";
+import {
+  type AggregationDefinition,
+  defaultNamespace,
+  LabelMatcher,
+  type MappingDefinition,
+  type Metric,
+  parseFilter,
+  parseSelector,
+  prometheusMetric,
+  resultName,
+  type RollupDefinition,
+  sameName,
+} from "@quorate/rules";
+
+/** A rule that can change what a receiver gets, with its namespace. */
+export interface PlacedRule {
+  readonly namespace: string;
+  readonly rule: AggregationDefinition | MappingDefinition | RollupDefinition;
+}
+
+/** A series that a rule matches, and that a reader selects or reads through the rule's results. */
+export interface SupposedInput extends PlacedRule {
+  readonly reader: Reader;
+  readonly series: Metric;
+}
+
+const nameLabel = "__name__";
+/** Stands for the labels that nobody mentions, which a rule with `by` removes. */
+const otherLabel = "any_other";
+
+/** @param isRecorded - Whether a name is that of a rule's results, which no wide rule meets. */
+export function supposeInputs(
+  rules: readonly PlacedRule[],
+  readers: readonly Reader[],
+  isRecorded: (name: string) => boolean,
+): readonly SupposedInput[] {
+  const byName = Map.groupBy(
+    readers.flatMap((reader) =>
+      (namesOf(reader.use) ?? [undefined]).map((name) => ({ reader, name })),
+    ),
+    ({ name }) => name,
+  );
+  return rules.flatMap((placed) =>
+    alternativesOf(placed).flatMap((matchers) => {
+      const listed = namesOf({ matchers });
+      const inputs: SupposedInput[] = [];
+      const add = (reader: Reader, read: readonly LabelMatcher[], name?: string): void => {
+        for (const own of [read, ...excludedBy(read)]) {
+          const series = seriesFor([...own, ...matchers], name, reader.use, placed);
+          if (series !== undefined) inputs.push({ ...placed, reader, series });
+        }
+      };
+      for (const [name, own] of byName) {
+        if (name === undefined) {
+          for (const { reader } of own)
+            for (const each of listed ?? [undefined]) add(reader, reader.use.matchers, each);
+        } else if (listed?.includes(name) ?? (admitsName({ matchers }, name) && !isRecorded(name)))
+          for (const { reader } of own) add(reader, reader.use.matchers, name);
+        if (name === undefined) continue;
+        const set = new Set([nameLabel, ...placed.rule.tags.map((tag) => tag.name)]);
+        for (const source of sourcesOf(placed.rule, matchers, name))
+          for (const { reader } of own) {
+            const read = reader.use.matchers.filter(({ label }) => !set.has(label));
+            add(reader, read, source);
+          }
+      }
+      return inputs;
+    }),
+  );
+}
+
+/** Makes a test for the names that rules give to their results in place of the inputs' names. */
+export function resultTest(rules: readonly PlacedRule[]): (name: string) => boolean {
+  const recording = rules
+    .filter(({ rule }) => resultPatternsOf(rule).length > 0)
+    .flatMap((placed) => alternativesOf(placed).map((matchers) => ({ ...placed, matchers })));
+  return (name) =>
+    recording.some(({ rule, matchers }) => sourcesOf(rule, matchers, name).length > 0);
+}
+
+/** A series that a reader selects whether or not the rule of an input matches it. */
+export function neighbourOf(input: SupposedInput): Metric | undefined {
+  const { reader, series } = input;
+  return seriesFor(reader.use.matchers, series.name, reader.use, input);
+}
+
+/** The names of the inputs from which a rule makes results of another name. */
+function sourcesOf(
+  rule: PlacedRule["rule"],
+  matchers: readonly LabelMatcher[],
+  name: string,
+): readonly string[] {
+  return resultPatternsOf(rule).flatMap((pattern) => {
+    const [start = "", end] = pattern.split("\n");
+    if (end === undefined) {
+      if (name !== start) return [];
+      return namesOf({ matchers }) ?? seriesMatching(matchers, undefined)?.name ?? [];
+    }
+    const source = name.slice(start.length, name.length - end.length);
+    const fits = source !== name && start + source + end === name;
+    return fits && admitsName({ matchers }, source) ? source : [];
+  });
+}
+
+/** The names of a rule's results, with a line break in place of the input's name. */
+function resultPatternsOf(rule: PlacedRule["rule"]): readonly string[] {
+  if ("aggregate" in rule) {
+    const { aggregate } = rule;
+    if (aggregate.record === sameName) return [];
+    return aggregate.outputs.map((output) => resultName(aggregate, "\n", output));
+  }
+  return ("targets" in rule ? rule.targets : []).flatMap(({ pipeline }) =>
+    pipeline.flatMap((op) => ("newName" in op ? op.newName.replace(/\{\{.*?\}\}/, "\n") : [])),
+  );
+}
+
+/** The matchers of each way in which a rule selects series. */
+export function alternativesOf({
+  namespace,
+  rule,
+}: PlacedRule): readonly (readonly LabelMatcher[])[] {
+  const scope =
+    namespace === defaultNamespace ? [] : [new LabelMatcher("namespace", "=", namespace)];
+  if ("aggregate" in rule)
+    return parseSelector(rule.filter).alternatives.map((matchers) => [...matchers, ...scope]);
+  const matchers = parseFilter(rule.filter).clauses.flatMap(({ tag, pattern }) => {
+    const label = tag === "name" ? nameLabel : tag;
+    const glob = pattern.text.slice(pattern.isNegated ? 1 : 0);
+    return [new LabelMatcher(label, pattern.isNegated ? "!~" : "=~", expressionOf(glob))];
+  });
+  return [[...matchers, ...scope]];
+}
+
+/** Translates one of M3's patterns into a regular expression. */
+function expressionOf(glob: string): string {
+  const escaped = (text: string): string => text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
+  return glob.replace(/\{([^}]*)\}|\[(!?)([^\]]+)\]|./gs, (part, list, not, range) => {
+    if (typeof list === "string") return `(?:${list.split(",").map(escaped).join("|")})`;
+    if (typeof range === "string") return `[${not ? "^" : ""}${range.replace(/[\\^[]/g, "\\$&")}]`;
+    return part === "*" ? ".*" : part === "?" ? "." : escaped(part);
+  });
+}
+
+/** The matchers of the series that a selector leaves out by `!=`, and that a rule may merge in. */
+function excludedBy(matchers: readonly LabelMatcher[]): readonly (readonly LabelMatcher[])[] {
+  return matchers.flatMap(({ label, operator, value }, index) =>
+    operator === "!=" && value !== "" && label !== nameLabel
+      ? [matchers.with(index, new LabelMatcher(label, "=", value))]
+      : [],
+  );
+}
+
+function seriesFor(
+  matchers: readonly LabelMatcher[],
+  name: string | undefined,
+  use: Use,
+  { rule }: PlacedRule,
+): Metric | undefined {
+  const bare = seriesMatching(matchers, name);
+  if (bare === undefined || (name !== undefined && bare.name !== name)) return undefined;
+  const aggregate = "aggregate" in rule ? rule.aggregate : undefined;
+  const mentioned = new Set([
+    "job",
+    "instance",
+    ...(use.labels.kind === "only" ? use.labels.names : []),
+    ...(aggregate?.labels ?? []),
+    ...(aggregate?.grouping === "without" ? [] : [otherLabel]),
+  ]);
+  // These labels decide how the planner treats a series, so a mere mention must not add them.
+  for (const label of ["le", "quantile", "vmrange"]) mentioned.delete(label);
+  if (bare.name.endsWith("_bucket")) mentioned.add("le");
+  for (const { label } of [...matchers, { label: nameLabel }]) mentioned.delete(label);
+  const added = Array.from(mentioned, (label) => ({ name: label, value: "1" }));
+  return prometheusMetric([...bare.labels, ...added]);
+}
