@@ -2,6 +2,7 @@
  * The bodies of the HTTP API. Each schema is annotated with the type of its operation, so the
  * compiler notices when the OpenAPI description lacks a field.
  */
+import { passCauses } from "@quorate/planner/internal";
 import { HttpError } from "@quorate/http";
 import { z } from "zod";
 import type { DryRunResult } from "../advice/dry-run.ts";
@@ -359,10 +360,18 @@ export const dryRunResult: z.ZodType<DryRunResult> = named(
     ),
     warnings: z.array(
       z.object({
-        kind: z.enum(["sums-replicas", "sums-quantiles", "late-samples", "no-expressions"]),
+        kind: z.enum([
+          "passes-through",
+          "sums-replicas",
+          "sums-quantiles",
+          "late-samples",
+          "no-expressions",
+        ]),
         message: z.string(),
         rule: z.string().exactOptional(),
         metric: z.string().exactOptional(),
+        cause: z.enum(passCauses).exactOptional(),
+        series: count.exactOptional(),
       }),
     ),
     expressions: z
