@@ -46,9 +46,9 @@ export function cutOverEffects(differences: readonly RuleDifference[]): readonly
     ...effectOf(
       "restores-inputs",
       onlyIn("before", "after"),
-      (names, interval) =>
+      (names) =>
         `At the cut-over, the input series of ${names} come back under the name of the results. ` +
-        `Sums double for up to ${interval}, and rates are uneven for one range. increase() and rate() ` +
+        "Rates are uneven for one range. increase() and rate() " +
         "count the whole time of the rule twice, for as long as their range spans that time.",
     ),
     ...effectOf(
@@ -58,15 +58,15 @@ export function cutOverEffects(differences: readonly RuleDifference[]): readonly
         const rule = replacing(after);
         return former && rule && groupingOf(former) !== groupingOf(rule) ? rule : [];
       }),
-      (names, interval) =>
+      (names) =>
         `At the cut-over, the results of ${names} get other labels, and so are new series. ` +
-        `Sums can be wrong for up to ${interval}, and rates are uneven for one range.`,
+        "Rates are uneven for one range.",
     ),
     ...effectOf(
       "changes-interval",
       differences.flatMap(withLongerInterval),
       (names, interval) =>
-        `At the cut-over, the results of ${names} get another interval, and totals among them restart. ` +
+        `At the cut-over, the results of ${names} get another interval, and totals go on. ` +
         `For one range, rate() is up to 30 % too low if the range is at least four times ${interval}, ` +
         "and more if it is shorter or has no query offset.",
     ),
