@@ -4,11 +4,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { connect } from "@quorate/client";
-import { applyFile, parseNamespaceRules } from "@quorate/operations/rules";
+import { applyFile, parseNamespaceRules, ruleText } from "@quorate/operations/rules";
 import { automaticAuthor } from "@quorate/placement/internal";
 import { JsonLogger, type LogField, NodeClock } from "@quorate/platform";
 import { RuleStore } from "@quorate/rule-store";
-import { allRules, definitionsOf } from "@quorate/rules";
+import { allRules, definitionsOf, parseRules } from "@quorate/rules";
 import { startOwnStore } from "../../src/alone/own-store.ts";
 import { RulesFile } from "../../src/alone/rules-file.ts";
 
@@ -95,4 +95,18 @@ test("the stored rules follow a file", async (t) => {
       assert.match(notes.join("\n"), /undoes the change by alice to the rule "manual"/);
     },
   );
+
+  await t.test("a file from before intervals were required leaves its stored rules", async () => {
+    const text = "rules:\n  - match: sessions\n    without: [pod]\n";
+    const [rules = {}] = parseRules(text);
+    const options = { author: "earlier", nowMillis: Date.now(), prune: true };
+    await applyFile(store, { namespace: "default", rules, text }, options);
+    await writeFile(path, text);
+    const restarted = new RulesFile(path, client, logger);
+    await restarted.load();
+    await restarted.check();
+    assert.match(String(restarted.problem), /rules\.yaml:2.*"interval: 1m".*"type: gauge"/s);
+    assert.deepEqual(await names(), ["sessions"]);
+    assert.equal(ruleText(await store.get("default")), `${text}    interval: 1m\n`);
+  });
 });

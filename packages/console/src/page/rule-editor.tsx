@@ -20,7 +20,8 @@ import { Applied, breaksReaders, DryRun, Explanation, Preview, Refusal } from ".
 const example = `rules:
   - match: http_requests_total
     without: [instance, pod]
-    dropInputs: true
+    interval: 30s
+    type: counter
 `;
 const noProblems: readonly RuleProblem[] = [];
 const typingMillis = 300;

@@ -31,7 +31,7 @@ export interface CheckedRuleFile {
   readonly problems: readonly RuleProblem[];
 }
 
-/** A file that is parsed but not yet validated. Its problems are those of the syntax. */
+/** A file that is parsed but not yet validated. Its problems are its syntax and missing keys. */
 export interface ReadRuleFile extends CheckedRuleFile {
   readonly files: readonly (RuleFile & { readonly rules: ParsedRules })[];
 }
@@ -100,7 +100,7 @@ function readRuleFile(name: string, bytes: Uint8Array, options: CheckOptions): R
         text: isWhole ? texts[indexes[0] ?? 0] : undefined,
       };
     });
-    return { files, problems: [] };
+    return { files, problems: documents.flatMap(({ omissions = [] }) => omissions) };
   } catch (error) {
     if (!(error instanceof RuleDocumentError)) throw error;
     return { files: [], problems: error.problems };

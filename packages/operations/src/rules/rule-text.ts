@@ -39,7 +39,10 @@ function namesOther(text: string, { namespace }: RuleDefinitions): boolean {
   }
 }
 
-/** Whether the text has all rules. Older releases leave options and aggregation rules out of it. */
+/**
+ * Whether the text has all rules. Older releases leave options, aggregation rules and intervals out
+ * of it.
+ */
 function isComplete(text: string, rules: RuleDefinitions): boolean {
   if (
     allRules(rules).every(
@@ -47,5 +50,9 @@ function isComplete(text: string, rules: RuleDefinitions): boolean {
     )
   )
     return true;
-  return parseRules(text).some((document) => diffRules(document, rules).length === 0);
+  return parseRules(text).some(
+    (document) =>
+      diffRules(document, rules).length === 0 &&
+      !document.omissions?.some(({ severity }) => severity === "error"),
+  );
 }

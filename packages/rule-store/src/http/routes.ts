@@ -119,7 +119,7 @@ async function validateRuleSet({ store, namespace, body }: ApiCall): Promise<Api
   const [document] = parseRules(await body());
   if (document === undefined) throw new HttpError(400, "The body has no rules");
   checkNamespace(namespace, document.namespace);
-  const problems = validateRules(document, store.validation);
+  const problems = [...(document.omissions ?? []), ...validateRules(document, store.validation)];
   const errors = problems.filter(({ severity }) => severity === "error");
   if (errors.length > 0) throw new InvalidRulesError(namespace, errors);
   return "Ruleset is valid";
