@@ -49,10 +49,11 @@ const unparsable = (query: string): string => `${"(".repeat(600)}${query}${")".r
 const hiddenReaders = ["max(mails_waiting)", 'sum(rate(mails_total{pod=~"$pod"}[5m]))'];
 /** Rules that harm a public reader, or one of `hiddenReaders`. */
 const harmful = Object.entries({
-  "a lost label of a legend": { match: "node_load1", without: ["instance", "pod"] },
+  "a lost label of a legend": { match: "node_load1", type: "gauge", without: ["instance", "pod"] },
   "a dropped metric": { match: "node_memory_MemAvailable_bytes", outputs: [] },
   "a renamed metric": {
     match: "etcd_mvcc_db_total_size_in_bytes",
+    type: "gauge",
     without: [],
     record: "db_bytes",
     dropInputs: true,
@@ -73,9 +74,13 @@ const harmful = Object.entries({
     outputs: [],
   },
   "a dropped part of a sum": { match: 'grpc_server_started_total{pod=~"p[0-2]"}', outputs: [] },
-  "a sum for a maximum, unparsed": { match: "mails_waiting", without: ["instance", "pod"] },
+  "a sum for a maximum, unparsed": {
+    match: "mails_waiting",
+    type: "gauge",
+    without: ["instance", "pod"],
+  },
   "a lost label of a variable, unparsed": { match: "mails_total", without: ["instance", "pod"] },
-}).map(([name, rule]) => ({ name, ...rule }));
+}).map(([name, rule]) => ({ name, interval: "1m", ...rule }));
 
 interface Advice {
   readonly series: number;
