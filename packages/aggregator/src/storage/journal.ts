@@ -13,6 +13,7 @@
  * An entry survives a crash of the process once it is appended, and one of the machine after a
  * sync.
  */
+import { dirname } from "node:path";
 import type { FileLock, FileSystem, Logger, Timers } from "@quorate/platform";
 import { inTurns } from "../model/in-turns.ts";
 import type { TransferredState } from "./saved-state.ts";
@@ -62,6 +63,8 @@ export class Journal {
    */
   static async open(files: FileSystem, directory: string, logger: Logger): Promise<Journal> {
     await files.makeDirectory(directory);
+    // A parent that cannot be read is somebody else's, who has made the directory beforehand.
+    await files.syncDirectory(dirname(directory)).catch(() => undefined);
     const lock = await files.lock(`${directory}/lock`);
     if (lock === undefined) {
       throw new Error(
