@@ -6,7 +6,6 @@ import { collectProcessMetrics, MetricRegistry } from "@quorate/telemetry";
 import { anyone, guardOf, HttpError, HttpListener, type Route, route } from "@quorate/http";
 import { layoutWarnings } from "@quorate/operations/rules";
 import { Matcher, RuleStore, type RuleView } from "@quorate/rule-store";
-import { kindOfName } from "@quorate/samples";
 import type { RuleSet } from "@quorate/rules";
 import { presencePrefix } from "@quorate/placement/internal";
 import { createApp } from "@quorate/http/express";
@@ -18,6 +17,7 @@ import { collectCountMetrics } from "./count-metrics.ts";
 import { leadingLabelOf } from "./counts/collector.ts";
 import { Counting } from "./counts/counting.ts";
 import { harmToReceivers } from "./counts/explosion-responder.ts";
+import { knownTypeOf } from "./counts/known-type.ts";
 import type { ProgramOptions } from "./options.ts";
 import { Inputs } from "./input/inputs.ts";
 import { sendersOrTicket, trustedWriter } from "./input/sender-credentials.ts";
@@ -206,13 +206,7 @@ export class AggregatorProcess {
         store: new RuleStore(client),
         ruleSets: () => this.#ruleSets ?? [],
         objectionTo: (rule) => harmToReceivers(rule, this.#layout.status, this.#options.receivers),
-        isMisnamed: (metric) => {
-          const types = this.#replica.log?.state.aggregation.binder.types;
-          const suggested = kindOfName(metric) ?? "gauge";
-          return (types?.exceptions ?? []).some(
-            ({ tenant, name }) => name === metric && types?.typeOf(tenant, name) !== suggested,
-          );
-        },
+        typeOf: (metric) => knownTypeOf(this.#replica.log?.state.aggregation.binder.types, metric),
       },
     });
   }

@@ -9,7 +9,7 @@ import { type Findings, type ResponderDependencies, respond } from "./explosion-
 import { scrapeMillisOf } from "./scrape-times.ts";
 
 export type CollectorDependencies = ResponderDependencies &
-  Pick<Findings, "isMisnamed" | "objectionTo">;
+  Pick<Findings, "typeOf" | "objectionTo">;
 
 const metricsMax = 200;
 const groupsMax = 200;
@@ -59,11 +59,11 @@ export class Collector {
     const metrics = new Set(census.tables.metrics.keys());
     const found = detectExplosions(this.baselines, { ...census.tables, atMillis, cells }, options);
     this.baselines = found.baselines;
-    const { isMisnamed, objectionTo } = this.#dependencies;
+    const { typeOf, objectionTo } = this.#dependencies;
     const intervalOf = scrapeMillisOf.bind(undefined, census);
     const explosions = await respond(
       options.explosions === "ignore" ? [] : found.growths,
-      { ...options, cells: [...cells.values()], metrics, isMisnamed, objectionTo, intervalOf },
+      { ...options, cells: [...cells.values()], metrics, typeOf, objectionTo, intervalOf },
       { applies: options.explosions === "apply", signal },
       this.#dependencies,
     );

@@ -37,8 +37,8 @@ export interface PlanContext {
   /** Further labels and metrics that must stay as they are; metrics as regular expressions. */
   readonly protectLabel: readonly string[];
   readonly protectMetric: readonly string[];
-  /** Whether the senders' metadata says that a metric is not of the type that its name suggests. */
-  isMisnamed(metric: string): boolean;
+  /** The type that the senders' metadata or its name gives a metric; undefined if neither does. */
+  typeOf(metric: string): MetricType;
   /** The scrape interval of a metric in a job, in milliseconds. */
   intervalOf(metric: string, job: string): number;
   /** Why a new rule would harm a receiver. */
@@ -50,6 +50,7 @@ export interface Plan extends Pick<Explosion, "state" | "detail"> {
   readonly changes: readonly RuleChange[];
 }
 
+type MetricType = "counter" | "gauge" | undefined;
 type Condition = Pick<LabelMatcher, "label" | "operator" | "value">;
 
 const protectedLabels = [
@@ -276,8 +277,9 @@ function obstacleToNewRule(
   { metric, job, labels }: Growth,
   names: readonly string[],
   alternatives: readonly (readonly Condition[])[],
-  { ruleSet, otherRuleSets, cells }: PlanContext,
+  context: PlanContext,
 ): string | undefined {
+  const { ruleSet, otherRuleSets, cells } = context;
   if (
     cells.some((cell) => cell.metric === metric && cell.job === job && cell.labels.has("quantile"))
   )
@@ -287,6 +289,9 @@ function obstacleToNewRule(
     alternatives.flat().some(({ label }) => labels.includes(label))
   )
     return "other rules replace a part of its series";
+  const type = typeOfFamily(names, context);
+  if (type === undefined && outputOf(metric, type) === "sum")
+    return `no metadata says whether it is a counter or a gauge: write a rule with "without: [${labels.join(", ")}]", an interval, and "type: counter" or "type: gauge"`;
   const series = names.map((value) => [
     { name: "__name__", value },
     { name: "job", value: job },
@@ -347,6 +352,7 @@ function newRule(
   context: PlanContext,
 ): AggregationDefinition {
   const { metric, job, labels } = growth;
+  const inputType = typeOfFamily(names, context);
   return {
     name: nameOf(growth, names),
     filter: alternatives.map(formatSelector).join(" or "),
@@ -355,23 +361,25 @@ function newRule(
       intervalMillis: context.intervalOf(metric, job),
       grouping: "without",
       labels: labels.toSorted(compareUtf8),
-      outputs: [{ type: outputOf(metric, names, context) }],
+      outputs: [{ type: outputOf(metric, inputType) }],
       over: { type: "values" },
       record: sameName,
       dropsInputs: true,
     },
+    ...(inputType !== undefined && { options: { inputType } }),
   };
 }
 
-function outputOf(
-  metric: string,
-  names: readonly string[],
-  context: PlanContext,
-): Exclude<AggregateOutput["type"], "quantiles"> {
-  if (names.some((name) => context.isMisnamed(name))) return "sum";
+/** The type of all parts of a family. Its buckets tell that of a histogram's sum and count. */
+function typeOfFamily(names: readonly string[], context: PlanContext): MetricType {
+  const [type, other] = new Set(names.flatMap((name) => context.typeOf(name) ?? []));
+  return other === undefined ? type : undefined;
+}
+
+function outputOf(metric: string, type: MetricType): Exclude<AggregateOutput["type"], "quantiles"> {
   // Most series of an explosion appear with the value 1 and stay there. Only `total` counts that
   // first value.
-  if (names.length > 1 || metric.endsWith("_total")) return "total";
+  if (type === "counter") return "total";
   if (metric.endsWith("_min")) return "min";
   const hasNoSum = /_(info|created|max|ratio|percent|celsius|timestamp(_seconds)?)$/.test(metric);
   return hasNoSum ? "max" : "sum";

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { after, beforeEach, test } from "node:test";
+import { typeOfName } from "@quorate/planner/internal";
 import { connect } from "@quorate/client";
 import { forgetReaders, saveReaders } from "@quorate/operations/readers";
 import { applyFile, parseNamespaceRules, withAutomaticRules } from "@quorate/operations/rules";
@@ -57,7 +58,7 @@ async function explode(
     metrics,
     protectLabel: [],
     protectMetric: [],
-    isMisnamed: () => false,
+    typeOf: (name: string) => (name === "open" ? "gauge" : typeOfName(name)),
     intervalOf: () => 60_000,
     objectionTo: () => undefined,
   };
@@ -102,6 +103,18 @@ test("the proposed rules keep the totals of counters, histograms and gauges, and
     names.map(() => [false, 3]),
   );
   assert.ok(Object.keys(harness.passed).some((key) => /db.*user/.test(key)));
+});
+
+test("a proposed rule states the type, and none is proposed for a sum of unknown type", async () => {
+  const proposalFor = (metric: string, type?: "counter" | "gauge") =>
+    explode(metric, { applies: false, typeOf: () => type });
+  const { rules: counter = "" } = await proposalFor("open", "counter");
+  assert.match(counter, /interval: 1m.*outputs: \[total\].*type: counter/s);
+  assert.match((await proposalFor("threads_count", "gauge")).rules ?? "", /type: gauge/);
+  assert.match((await proposalFor("open_max")).rules ?? "", /outputs: \[max\]/);
+  const { state, detail, rules } = await proposalFor("threads_count");
+  assert.deepEqual([state, rules], ["manual", undefined]);
+  assert.match(detail, /"without: \[user\]", an interval, and "type: counter" or "type: gauge"/);
 });
 
 test("one rule replaces those for routes when the other paths explode too", async () => {
