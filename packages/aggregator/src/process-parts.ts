@@ -14,7 +14,7 @@ import {
   route,
   type RouteTable,
 } from "@quorate/http";
-import { aggregationRuleRoutes } from "@quorate/operations/api";
+import { aggregationRuleRoutes, checkM3Change } from "@quorate/operations/api";
 import { PlacementStore } from "@quorate/placement";
 import { routerPrefix } from "@quorate/placement/internal";
 import { type Deferred, type FileSystem, type Logger, parseFields } from "@quorate/platform";
@@ -106,7 +106,7 @@ export function routeTables(
       respondWithError: (response, { status, message }) =>
         respondWithJson(response, status, { error: message }),
     },
-    ruleRoutes(new RuleStore(client)),
+    ruleRoutes(new RuleStore(client), { check: checkM3Change }),
     aggregationRuleRoutes(new RuleStore(client), { settings: options }),
     placementRoutes(new PlacementStore(client, { prefix: options.prefix })),
   ];
