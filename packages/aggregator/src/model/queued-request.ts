@@ -46,6 +46,8 @@ export interface Envelope {
   readonly movedMillis?: number | undefined;
   /** The newest timestamp of these pass-through samples, but no later than their arrival. */
   readonly newestMillis?: number | undefined;
+  /** The cluster and replica labels of these pass-through series, if they have a replica label. */
+  readonly scraper?: string | undefined;
   /** Whether these results are companions, which travel apart from all others. */
   readonly areCompanions?: boolean | undefined;
   /**

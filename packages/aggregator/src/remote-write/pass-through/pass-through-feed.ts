@@ -347,7 +347,10 @@ function roundsOf(
   return rounds;
 }
 
-/** Joins a round's requests of the same tenant, up to `joinedSamplesMax` and `joinedBytesMax`. */
+/**
+ * Joins a round's requests of the same tenant and scraper (see `scraper.ts`), up to
+ * `joinedSamplesMax` and `joinedBytesMax`.
+ */
 function joinSmall(round: readonly QueuedRequest[]): readonly QueuedRequest[] {
   const groups: { requests: [QueuedRequest, ...QueuedRequest[]]; samples: number; size: number }[] =
     [];
@@ -356,7 +359,8 @@ function joinSmall(round: readonly QueuedRequest[]): readonly QueuedRequest[] {
     // Joining a request to one that goes out as remote write 2.0 would make it need a conversion
     // too.
     const hasExtras = Object.keys(extrasOf(request)).length > 0;
-    const kind = `${hasExtras} ${request.isOld} ${request.mayBeCopy} ${request.destination.tenant}`;
+    const { isOld, mayBeCopy, destination, scraper } = request;
+    const kind = JSON.stringify([hasExtras, isOld, mayBeCopy, destination.tenant, scraper]);
     const samples = samplesOf(request);
     const size = plainSizeOf(request);
     const group = open.get(kind);

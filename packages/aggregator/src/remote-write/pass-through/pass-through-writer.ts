@@ -11,6 +11,7 @@ import { spreadOfLabels } from "../../model/ownership.ts";
 import { compressedBody, encodeQueued, type Envelope } from "../../model/queued-request.ts";
 import { type Extras, findExtras } from "../../model/write-request.ts";
 import { type FormerTerm, gateOfWait, newestOf, Overtaking } from "./overtaking.ts";
+import { scraperOfBatch } from "./scraper.ts";
 import { hashAt, rememberHashes } from "./series-hashes.ts";
 import { type SeriesOrder, verdicts } from "./series-order.ts";
 
@@ -88,6 +89,7 @@ export class PassThroughWriter {
         ...common,
         ...envelope,
         newestMillis,
+        scraper: scraperOfBatch(part),
         extras,
         body,
       });

@@ -3,6 +3,7 @@ import { defaultDestination } from "../../model/destination.ts";
 import { plainBody, type QueuedRequest } from "../../model/queued-request.ts";
 import { requestBytesMax } from "../../model/write-request.ts";
 import { encodeRequests, isSample, metadataOf, type Point, pointsOf } from "../request-points.ts";
+import { scraperOf } from "./scraper.ts";
 
 interface HeldPoint extends Point {
   /** The `endMillis` of the flush in which this sample, histogram or exemplar arrived. */
@@ -82,13 +83,19 @@ export class ReorderBuffer {
         if (due.length > 0) second.push(due);
       }
       const destination = { ...defaultDestination, tenant };
-      for (const body of encodeRequests(first)) doubtful.push({ destination, body });
-      for (const body of [...encodeRequests(second), ...metadata.splice(0)])
+      for (const body of encodeByScraper(first)) doubtful.push({ destination, body });
+      for (const body of [...encodeByScraper(second), ...metadata.splice(0)])
         others.push({ destination, body });
       if (series.size === 0) this.#tenants.delete(tenant);
     }
     return [doubtful, others];
   }
+}
+
+/** Encodes series so that no request has those of two scrapers. */
+function encodeByScraper(series: readonly Point[][]): readonly Uint8Array[] {
+  const groups = Map.groupBy(series, ([first]) => scraperOf(first?.key ?? ""));
+  return [...groups.values()].flatMap((group) => [...encodeRequests(group)]);
 }
 
 /**
