@@ -17,6 +17,7 @@
  * Functions of a range ignore markers, and `irate()` would go on showing the last slope. So a
  * companion repeats its last value a millisecond later.
  */
+import { usualReplicaLabels } from "@quorate/rules/internal";
 import { type Plan, withLabel } from "@quorate/planner";
 import {
   decodeLabels,
@@ -157,13 +158,16 @@ function outlasts({ gaps }: Window, sinceResultMillis: number): boolean {
   return isLonger;
 }
 
-/** A label that an input series with a gap has, and its total lacks. */
+/**
+ * A label that an input series with a gap has, and its total lacks. It is no replica label, by
+ * which a store would take the companion for a copy of the total.
+ */
 function removedLabelOf({ gaps, fedKey }: Window, context: CompanionContext): string | undefined {
-  const kept = decodeLabels(context.key).map(({ name }) => name);
+  const unfit = [...decodeLabels(context.key).map(({ name }) => name), "le", ...usualReplicaLabels];
   let found: string | undefined;
   gaps?.forEach((row) => {
     found ??= decodeLabels(fedKey ?? context.keyOf(row) ?? "").find(
-      ({ name }) => !kept.includes(name) && !name.startsWith("__") && name !== "le",
+      ({ name }) => !unfit.includes(name) && !name.startsWith("__"),
     )?.name;
   });
   return found;

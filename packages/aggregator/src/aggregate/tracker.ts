@@ -32,7 +32,17 @@ import { seriesIdOf } from "./feeds/series-feeder.ts";
 import { addGap, intervalAtGap, isFirstGap, isGap } from "./gaps.ts";
 import type { CatchUp, Output, WindowGroup } from "./output.ts";
 import type { Ownership } from "../model/ownership.ts";
-import { type Rejection, Sample } from "../model/sample.ts";
+import type { Rejection, Sample } from "../model/sample.ts";
+import {
+  compare,
+  gapStartOf,
+  hasInterval,
+  isNewDelta,
+  isSame,
+  makesReset,
+  sampleOf,
+} from "./sample-order.ts";
+import { Standbys } from "./standbys.ts";
 
 /** The number of input series that are read before yielding to the event loop. */
 export const rowsPerStep = 20_000;
@@ -57,10 +67,7 @@ const maxReordered = 256;
  */
 const routedBeforeMillis = 45_000;
 
-/**
- * The lowest `deltaId` of a delta with a timestamp. The states of earlier releases hold no such id.
- */
-export const deltaIdMin: number = 2 ** 52;
+export { deltaIdMin } from "./sample-order.ts";
 
 const { hasEnded, hasRestarted, mayBeNew, mayHaveEnded } = seriesFlags;
 
@@ -70,6 +77,7 @@ export class Tracker {
   beganMillis: number = Infinity;
   /** The time back to which the history must reach; -Infinity until windows have been closed. */
   historyMillis: number = -Infinity;
+  readonly standbys: Standbys;
   readonly #options: TrackerOptions;
   readonly #table: SeriesTable;
   readonly #bindings: BindingTable;
@@ -81,6 +89,11 @@ export class Tracker {
     this.#table = table;
     this.#bindings = bindings;
     this.#binder = binder;
+    this.standbys = new Standbys(table, bindings, binder, (row, binding, before, sample) => {
+      this.#prepare(row, before, binding, sample);
+      this.#bridge(row, binding, before, sample, 1, true);
+      this.#count(row, binding, sample);
+    });
   }
 
   get #lookbackMillis(): number {
@@ -90,6 +103,13 @@ export class Tracker {
   /** Ingests one sample. @param binding - The series' binding at the sample's timestamp. */
   // Hot: test/bench/aggregator.
   ingest(row: number, binding: Binding, sample: Sample): Rejection | undefined {
+    if (!this.#table.index.twins.has(row)) return this.#ingest(row, binding, sample);
+    const rejection = this.#ingest(row, this.standbys.prepare(row, binding, sample), sample);
+    this.standbys.finish(row, binding, sample);
+    return rejection;
+  }
+
+  #ingest(row: number, binding: Binding, sample: Sample): Rejection | undefined {
     const { states, histograms } = this.#table;
     const state = states.read(row, this.#state);
     const { atMillis } = sample;
@@ -120,7 +140,7 @@ export class Tracker {
    */
   // Hot: test/bench/aggregator.
   ingestUsual(row: number, type: SeriesType | undefined, sample: Sample): boolean | undefined {
-    const { states, history } = this.#table;
+    const { index, states, history } = this.#table;
     const { pending } = this.#bindings;
     const { atMillis, value } = sample;
     const lastMillis = states.lastMillisAt(row);
@@ -134,6 +154,7 @@ export class Tracker {
     const increase = value - state.baseline;
     if (state.flags !== 0 || !Number.isFinite(increase) || sample.startMillis > lastMillis)
       return undefined;
+    if (index.twins.standsBy(row) && this.standbys.mayLead(row, state, sample)) return undefined;
     if (pending.needsIncreases(owner)) {
       if (increase < 0) return undefined;
       pending.add(owner, increase, atMillis);
@@ -158,6 +179,7 @@ export class Tracker {
     if (!pending.covers(id, this.#binder.generation, statedType, atMillis, atMillis)) return false;
     if (!sample.canRepeat || sample.deltaId !== 0 || sample.startMillis > 0) return false;
     if (!Number.isFinite(value) || pending.countsFirstValues(id)) return false;
+    if (this.#table.index.twins.standsBy(row)) return false;
     if (pending.needsIncreases(id)) pending.add(id, 0, atMillis);
     const state = states.read(row, this.#state);
     history.push(row, state, atMillis, this.historyMillis);
@@ -323,12 +345,7 @@ export class Tracker {
   }
 
   #bindingAt(row: number, binding: Binding, atMillis: number): Binding {
-    const binder = this.#binder;
-    if (binder.revalidate(binding, atMillis)) return binding;
-    const series = this.#table.index.read(row);
-    const { statedType, tenant } = binding;
-    const selection = binder.select(series, statedType, atMillis);
-    return binder.bind(selection, row, tenant, statedType, atMillis);
+    return this.standbys.bindingAt(row, binding, atMillis);
   }
 
   /**
@@ -381,6 +398,9 @@ export class Tracker {
   /**
    * Adds the interval from `before` to a sample to the outputs: the carried value and the increase.
    * Weight -1 undoes it.
+   *
+   * @param isTwins - Whether the sample is that of a twin that takes over. That is known only one
+   *   scrape later, which is no reason for a companion.
    */
   #bridge(
     row: number,
@@ -388,6 +408,7 @@ export class Tracker {
     before: SeriesState,
     sample: Sample,
     weight: 1 | -1,
+    isTwins = false,
   ): void {
     const { atMillis, value, histogram } = sample;
     this.#carryOn(row, binding, before, atMillis, weight);
@@ -416,7 +437,8 @@ export class Tracker {
       const isProrated = isLong && output.plan.keepsTotal !== true;
       const series = increases === undefined ? "" : this.#identityOf(row);
       // A late increase of a total is kept aside even without an interval, for a companion.
-      if (increase > 0 && (isProrated || (isLate && weight === 1 && output.hasTotals))) {
+      const isKeptAside = isProrated || (isLate && weight === 1 && output.hasTotals);
+      if (increase > 0 && isKeptAside && (hasGap || !isTwins)) {
         const gap = {
           increase,
           histogram: increases,
@@ -643,6 +665,8 @@ export class Tracker {
           : this.#statesSince(row, atMillis, sample.deltaId - 1);
     }
     const [first] = states;
+    // A series that has taken over has no earlier states. Its twin has counted that time.
+    if (first === undefined && this.#table.index.twins.has(row)) return "repeated";
     const isLate = binding.outputs.some(({ closedMillis }) => atMillis < closedMillis);
     const isDelta = binding.type === "delta" || binding.type === "delta-histogram";
     const hasHistograms = binding.type.endsWith("-histogram");
@@ -717,77 +741,4 @@ export function wasSilentAt(
   if (millis <= Math.min(2 * windowMillis, routedBeforeMillis)) return false;
   // A series with a single sample has no interval yet.
   return intervalMillis === 0 || isGap(millis, intervalMillis);
-}
-
-/**
- * The timestamp of a series' last sample that was not a staleness marker. If that is unknown, the
- * time one scrape before the marker.
- */
-function gapStartOf({
-  flags,
-  lastMillis,
-  beforeMarkerMillis,
-  intervalMillis,
-}: SeriesState): number {
-  if ((flags & hasEnded) === 0) return lastMillis;
-  return Number.isNaN(beforeMarkerMillis) ? lastMillis - intervalMillis : beforeMarkerMillis;
-}
-
-/** Whether the time from a state to the next sample says how often the series is scraped. */
-function hasInterval({ type }: Binding, state: SeriesState, sample: Sample): boolean {
-  // Deltas and StatsD are sent only when something has happened.
-  if (!sample.canRepeat || type === "delta" || type === "delta-histogram") return false;
-  // A staleness marker may come later than the scrape that it stands for, so it only gives a first
-  // estimate.
-  if (sample.isMarker && state.intervalMillis > 0) return false;
-  return (state.flags & hasEnded) === 0 && state.lastMillis > -Infinity;
-}
-
-/**
- * Compares the time of a state's sample with another: negative if it is earlier, 0 if it is the
- * same. Within a millisecond, only OTLP deltas have an order.
- */
-function compare({ lastMillis, baseline }: SeriesState, atMillis: number, deltaId: number): number {
-  if (lastMillis !== atMillis) return lastMillis - atMillis;
-  return deltaId >= deltaIdMin && baseline >= deltaIdMin ? baseline - deltaId : 0;
-}
-
-/**
- * Whether a sample is an OTLP delta that follows the state within its millisecond, or has no
- * timestamp.
- */
-function isNewDelta(state: SeriesState, { atMillis, deltaId }: Sample): boolean {
-  return deltaId === 1 || compare(state, atMillis, deltaId) < 0;
-}
-
-function isSame({ lastValue, flags }: SeriesState, { value, isMarker }: Sample): boolean {
-  if ((flags & mayHaveEnded) !== 0) return true;
-  const isEqual = lastValue === value || (Number.isNaN(lastValue) && Number.isNaN(value));
-  return isEqual && isMarker === ((flags & hasEnded) !== 0);
-}
-
-/**
- * Rebuilds the sample that led to a state.
- * @param other - Another sample of the series, for its start time.
- */
-function sampleOf({ lastMillis, lastValue, flags, baseline }: SeriesState, other: Sample): Sample {
-  const sample = new Sample();
-  sample.isRedone = true;
-  sample.atMillis = lastMillis;
-  sample.value = lastValue;
-  sample.isMarker = (flags & hasEnded) !== 0;
-  sample.startMillis = other.startMillis;
-  sample.deltaId = other.deltaId === 0 ? 0 : baseline || 0;
-  return sample;
-}
-
-/**
- * Whether inserting `value` after the first state would add a counter reset. That happens when a
- * sender's clock was set back, and each such reset would count the whole counter again.
- */
-function makesReset([first, ...later]: readonly SeriesState[], value: number): boolean {
-  const before = first?.baseline ?? Number.NaN;
-  const after = later.find(({ lastValue }) => Number.isFinite(lastValue))?.lastValue ?? Number.NaN;
-  const falls = Number(value < before) + Number(after < value);
-  return Number.isFinite(value) && falls > Number(after < before);
 }

@@ -324,7 +324,7 @@ export function viewOf({ buffer, byteOffset, byteLength }: ArrayBufferView): Dat
   return new DataView(buffer, byteOffset, byteLength);
 }
 
-function hashOf(bytes: DataView, begin: number, end: number): number {
+export function hashOf(bytes: DataView, begin: number, end: number): number {
   let hash = seed + end - begin;
   for (let at = begin; at < end - 4; at += 4) hash = mix(hash, bytes.getInt32(at, true));
   hash = mix(hash, bytes.getInt32(end - 4, true));

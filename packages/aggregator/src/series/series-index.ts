@@ -20,6 +20,7 @@ import {
 } from "./interner.ts";
 import { Namesakes } from "./namesakes.ts";
 import { fieldEnd, labelTag, SeriesRef, textOf } from "./series-ref.ts";
+import { Twins } from "./twins.ts";
 
 /** A snapshot of all series of a {@link SeriesIndex}, as a checkpoint saves them. */
 export interface IndexImage<Places = Int32Array> {
@@ -47,6 +48,7 @@ export class SeriesIndex {
    * Counts the rows that needed a lookup of each label, which takes twice as long as a right guess.
    */
   searchedRows = 0;
+  readonly twins: Twins;
   readonly #labels: Interner;
   readonly #rows: Interner;
   readonly #namesakes = new Namesakes();
@@ -73,6 +75,7 @@ export class SeriesIndex {
   constructor(image?: IndexImage) {
     this.#labels = new Interner(image?.labels);
     this.#rows = new Interner(image?.rows);
+    this.twins = new Twins(this.#labels, this.#rows, this.#ids.length);
     this.#uses = new Int32Array(this.#labels.end);
     for (let row = 0; row < this.#rows.end; row++) this.#countUses(row, 1);
   }
@@ -331,14 +334,18 @@ export class SeriesIndex {
     const { arena } = this.#rows;
     const begin = this.#rows.offsetOf(row);
     const end = begin + this.#rows.lengthOf(row);
-    if (begin < end) this.#group(row, begin, end, change);
+    if (begin === end) return;
+    this.#group(row, begin, end, change);
+    if (change === -1) this.twins.remove(row);
     for (let at = begin; at < end; at += 4) {
       const id = arena.getInt32(at, true);
       const uses = (this.#uses[id] ?? 0) + change;
       this.#uses[id] = uses;
+      if (uses === (change === 1 ? 1 : 0)) this.twins.noteLabel(id, change);
       if (uses > 0) continue;
       this.#labels.remove(id);
       this.removedLabels += 1;
     }
+    if (change === 1) this.twins.add(row);
   }
 }

@@ -47,6 +47,9 @@ export class Restorer {
   finish(): Aggregation {
     const aggregation = checked(() => this.#migration?.finish() ?? this.#finish());
     aggregation.tracker.beganMillis = this.#head?.beganMillis ?? Infinity;
+    const standbys = this.#head?.standbys;
+    if (standbys === undefined) aggregation.tracker.standbys.elect();
+    else aggregation.table.index.twins.restore(standbys);
     return aggregation;
   }
 

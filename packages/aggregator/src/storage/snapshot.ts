@@ -22,7 +22,9 @@ export function snapshotOf(
 ): Iterable<SavedState> {
   const { closed, tracker, binder } = aggregation;
   aggregation.bindings.pending.settleAll();
-  const head = { part: "head", beganMillis: tracker.beganMillis, closed, ...rest } as const;
+  const { beganMillis } = tracker;
+  const standbys = aggregation.table.index.twins.image();
+  const head = { part: "head", beganMillis, closed, standbys, ...rest } as const;
   const levels = aggregation.outputs.groups.flatMap((group) =>
     group.levels.map((outputs, level) => ({ level, outputs: [...outputs] })),
   );

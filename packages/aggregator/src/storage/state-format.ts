@@ -301,6 +301,7 @@ const statePart = union<"part", TransferredState>("part", {
     shardSet: ["shardSet", optional(number)],
     receivedMillis: ["receivedMillis", optional(number)],
     log: ["log", optional(log)],
+    standbys: ["standbys", optional(bytes)],
   }),
   types: record({ part: ["part", oneOf("types")], types: ["types", typesCodec] }),
   outputs: record({

@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import { type Plan, type SeriesFeed } from "@quorate/planner";
+import { usualReplicaLabels } from "@quorate/rules/internal";
 import { decodeLabels, encodeLabels, type SeriesKey } from "@quorate/samples";
 import { type Cadence, noteInterval, seriesFlags } from "../../series/series-state.ts";
 import {
@@ -81,12 +82,25 @@ export function seriesIdOf(key: SeriesKey, stream: string): string {
 export class SeriesFeeder implements Feeder {
   readonly #plan: Plan;
   readonly #feed: SeriesFeed;
-  readonly #tracks: Map<string, Track>;
+  readonly #tracks = new Map<string, Track>();
 
   constructor(plan: Plan, feed: SeriesFeed, saved?: unknown) {
     this.#plan = plan;
     this.#feed = feed;
-    this.#tracks = saved === undefined ? new Map() : codec.read(saved);
+    if (saved !== undefined) for (const [id, track] of codec.read(saved)) this.#restore(id, track);
+  }
+
+  /** Up to 0.6.0, each scraper had a track unless the rule named its label. The newest goes on. */
+  #restore(savedId: string, track: Track): void {
+    const [id, replica] = splitReplica(savedId, this.#feed);
+    if (id !== savedId) {
+      const { replicas } = track;
+      replicas.followed = track.replica = replica;
+      replicas.lastMillis.clear();
+      replicas.lastMillis.set(replica, track.lastMillis);
+    }
+    const known = this.#tracks.get(id);
+    if (known === undefined || track.lastMillis > known.lastMillis) this.#tracks.set(id, track);
   }
 
   get isActive(): boolean {
@@ -179,7 +193,7 @@ export class SeriesFeeder implements Feeder {
     const copies = new Map<string, Copy[]>();
     if (!(window?.accumulator instanceof SeriesSamples)) return copies;
     for (const [series, samples] of window.accumulator.bySeries) {
-      const [id, replica] = splitReplica(series, this.#feed.replicaLabel);
+      const [id, replica] = splitReplica(series, this.#feed);
       const all = copies.get(id) ?? [];
       copies.set(id, all);
       for (let at = 0; at < samples.length; at += 3) {
@@ -357,13 +371,19 @@ function partsOf(id: string): readonly [key: SeriesKey, stream: string] {
 }
 
 /**
- * Splits an id from {@link seriesIdOf} into the id without the replica label and that label's
- * value.
+ * Splits an id from {@link seriesIdOf} into the id without replica labels and the values of those.
  */
-function splitReplica(series: string, label: string): readonly [id: string, replica: string] {
-  if (label === "") return [series, ""];
+function splitReplica(
+  series: string,
+  { replicaLabel, isDelta }: SeriesFeed,
+): readonly [id: string, replica: string] {
+  const hasUsual = !isDelta && usualReplicaLabels.some((name) => series.includes(name));
+  if (replicaLabel === "" && !hasUsual) return [series, ""];
+  const isReplica = (name: string): boolean =>
+    name === replicaLabel || usualReplicaLabels.includes(name);
   const [key, stream] = partsOf(series);
   const labels = decodeLabels(key);
-  const others = encodeLabels(labels.filter(({ name }) => name !== label));
-  return [seriesIdOf(others, stream), labels.find(({ name }) => name === label)?.value ?? ""];
+  const others = encodeLabels(labels.filter(({ name }) => !isReplica(name)));
+  const values = labels.filter(({ name }) => isReplica(name)).map(({ value }) => value);
+  return [seriesIdOf(others, stream), values.join()];
 }
