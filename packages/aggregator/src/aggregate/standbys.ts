@@ -13,8 +13,10 @@
  * then counts as the leader's next one. All scrapers read the same counter, so no increase is lost
  * or counted twice, however often they take turns.
  */
+import { usualReplicaLabels } from "@quorate/rules/internal";
 import { Sample } from "../model/sample.ts";
 import { absent } from "../series/interner.ts";
+import type { SeriesRef } from "../series/series-ref.ts";
 import { seriesFlags, SeriesState } from "../series/series-state.ts";
 import type { SeriesTable } from "../series/series-table.ts";
 import type { Twins } from "../series/twins.ts";
@@ -58,6 +60,18 @@ export class Standbys {
     return (
       this.#isGone(leader, sample.atMillis) || (sample.value < baseline && this.#rises(leader))
     );
+  }
+
+  /**
+   * Whether a twin counts for a series that can get no row. If that passed through, queries would
+   * count it twice.
+   */
+  isCountedByTwin(series: SeriesRef, atMillis: number): boolean {
+    const leader = this.#table.index.findTwin(series);
+    const binding = this.#bindingOf(leader);
+    if (binding === undefined || !isScraped(binding) || this.#isGone(leader, atMillis))
+      return false;
+    return !binding.outputs.some(keepsReplicaLabel);
   }
 
   /** The binding of a row at a time, given one that it had at another. */
@@ -259,6 +273,10 @@ function isScraped({ type }: Binding): boolean {
 /** An output that keeps the samples of each series deduplicates them in `feeds/replicas.ts`. */
 function isShared(output: Output, led: Binding): boolean {
   return output.consumes !== "series" && led.outputs.includes(output);
+}
+
+function keepsReplicaLabel({ plan }: Output): boolean {
+  return usualReplicaLabels.some((name) => plan.key.includes(name));
 }
 
 function sumsIncreases({ consumes }: Output): boolean {

@@ -125,6 +125,12 @@ export class SeriesIndex {
     return row;
   }
 
+  /** The row that leads the twins of a series without a row, or {@link absent}. */
+  findTwin(series: SeriesRef): number {
+    const { tenant } = series;
+    return this.twins.leaderFor(series, tenant === "" ? undefined : this.#marked(tenant));
+  }
+
   /** The next of the rows that differ from `row` only in their streams, in a circle. */
   nextNamesake(row: number): number {
     return this.#namesakes.next(row);

@@ -13,7 +13,7 @@
  */
 import { usualReplicaLabels } from "@quorate/rules/internal";
 import { absent, hashOf, type Interner, viewOf, withRoom } from "./interner.ts";
-import { contentOf, labelTag } from "./series-ref.ts";
+import { contentOf, fieldEnd, labelTag, type SeriesRef } from "./series-ref.ts";
 
 /** The names as labels begin with them: after their protobuf tag and length. */
 const names = usualReplicaLabels.map((name) =>
@@ -79,6 +79,28 @@ export class Twins {
     return this.standsBy(listed) ? absent : listed;
   }
 
+  /**
+   * The leader of a series that has no row, or {@link absent}.
+   * @param tenant - The bytes under which its tenant is interned, if it has one.
+   */
+  leaderFor(series: SeriesRef, tenant: DataView | undefined): number {
+    if (this.#replicaIds.size === 0) return absent;
+    const { bytes, end, streamBegin, streamEnd } = series;
+    const labels = this.#labels;
+    const key = this.#key;
+    let length = 1;
+    let hasReplica = false;
+    for (let at = series.begin; at < end; at = fieldEnd(bytes, at)) {
+      if (hasReplicaName(bytes, at)) hasReplica = true;
+      else key[length++] = labels.find(bytes, at, fieldEnd(bytes, at));
+    }
+    if (!hasReplica) return absent;
+    if (streamEnd > streamBegin) key[length++] = labels.find(bytes, streamBegin, streamEnd);
+    if (tenant !== undefined) key[length++] = labels.find(tenant, 0, tenant.byteLength);
+    const listed = this.#find(this.#hashKey(length));
+    return this.standsBy(listed) ? absent : listed;
+  }
+
   /** Makes a row the leader of its twins. */
   lead(row: number): void {
     const hash = this.#readKey(row);
@@ -91,7 +113,7 @@ export class Twins {
 
   /** Notes that the first row has got a label, or that the last one has lost it. */
   noteLabel(id: number, change: 1 | -1): void {
-    if (!(change === 1 ? this.#hasReplicaName(id) : this.#isReplica(id))) return;
+    if (!hasReplicaName(this.#labels.arena, this.#labels.offsetOf(id))) return;
     if (change === 1) this.#replicaIds.add(id);
     else this.#replicaIds.delete(id);
     const place = id % this.#filter.length;
@@ -145,17 +167,6 @@ export class Twins {
     }
   }
 
-  #hasReplicaName(id: number): boolean {
-    const { arena } = this.#labels;
-    const offset = this.#labels.offsetOf(id);
-    if (arena.getUint8(offset) !== labelTag) return false;
-    const begin = contentOf(arena, offset);
-    const length = arena.getUint8(begin + 1) + 2;
-    for (const name of names)
-      if (name.length === length && beginsWith(arena, begin, name)) return true;
-    return false;
-  }
-
   #isReplica(id: number): boolean {
     return this.#filter[id % this.#filter.length] !== 0 && this.#replicaIds.has(id);
   }
@@ -173,6 +184,10 @@ export class Twins {
       const id = arena.getInt32(at, true);
       if (!this.#isReplica(id)) this.#key[length++] = id;
     }
+    return this.#hashKey(length);
+  }
+
+  #hashKey(length: number): number {
     this.#keyLength = length;
     return hashOf(this.#keyBytes, 0, 4 * length) | 0;
   }
@@ -252,6 +267,14 @@ export class Twins {
   }
 }
 
-function beginsWith(bytes: DataView, begin: number, prefix: Uint8Array): boolean {
-  return prefix.every((byte, at) => bytes.getUint8(begin + at) === byte);
+/** Whether the bytes at `offset` are a replica label. */
+function hasReplicaName(bytes: DataView, offset: number): boolean {
+  if (bytes.getUint8(offset) !== labelTag) return false;
+  const begin = contentOf(bytes, offset);
+  for (const name of names) {
+    let at = 0;
+    while (at < name.length && bytes.getUint8(begin + at) === name[at]) at++;
+    if (at === name.length) return true;
+  }
+  return false;
 }
