@@ -11,6 +11,8 @@ import { freePorts } from "../../support/free-port.ts";
 import { Receiver } from "./receiver.ts";
 
 export const vmagent = process.env["VMAGENT_BINARY"];
+/** The directory of another release's commands. The mix is compared with it instead of vmagent. */
+export const otherRelease = process.env["RELEASE_BIN"];
 /** The metric that is summed without the labels of its pod, by the minute. */
 export const summed = "http_server_requests_total";
 export const podLabels = ["instance", "node", "pod"];
@@ -107,7 +109,7 @@ export async function startReplicas(
   const urls = (await freePorts(count - 1)).map((port) => `http://127.0.0.1:${port}`);
   const followers = await Promise.all(urls.map((url) => leader.startOther("b", url, flags)));
   return {
-    name: count === 1 ? "the aggregator" : "the pair",
+    name: setup.release ?? (count === 1 ? "the aggregator" : "the pair"),
     receiver,
     urls: [leader.url, ...urls],
     pids: [leader, ...followers].map(({ pid }) => pid),

@@ -1,5 +1,5 @@
 /**
- * What the aggregator costs on a mix as Prometheus sends it, beside vmagent. All contenders of a
+ * What the aggregator costs on a mix as Prometheus sends it, beside vmagent or another release. All contenders of a
  * row get the same requests at the same time. A row fails unless each has passed on every sample
  * and sent every sum.
  */
@@ -8,7 +8,14 @@ import { Mix, type MixRequest, mixSelectors } from "../../support/traffic/mix.ts
 import { cpuSeconds, memoryOf } from "../process-usage.ts";
 import { digits } from "../table.ts";
 import { post, type Row, tableOf } from "./aggregator-bench.ts";
-import { type Layout, podLabels, startReplicas, startVmagent, vmagent } from "./contenders.ts";
+import {
+  type Layout,
+  otherRelease,
+  podLabels,
+  startReplicas,
+  startVmagent,
+  vmagent,
+} from "./contenders.ts";
 
 /** A window of a minute has four scrapes of 15 s. */
 const windowScrapes = 4;
@@ -20,6 +27,8 @@ interface Case {
   readonly requestSamples: number;
   /** Whether a pair is compared with one instance, instead of one instance with vmagent. */
   readonly isPair: boolean;
+  /** The `prometheus_replica` of each scraper. They share `series`, and read the same targets. */
+  readonly scrapers?: readonly string[];
   /** How many windows warm up, and how many are measured. */
   readonly windows: readonly [warm: number, measured: number];
 }
@@ -30,12 +39,15 @@ export async function* measureMix(
   parts: readonly string[],
 ): AsyncGenerator<string> {
   // At 10^5 series, four windows have the 1,500,000 samples after which a checkpoint is made.
-  const usual: Case = { series, rules: 1, requestSamples: 2_000, isPair: false, windows: [2, 4] };
+  const windows = otherRelease === undefined ? ([2, 4] as const) : ([1, 3] as const);
+  const usual: Case = { series, rules: 1, requestSamples: 2_000, isPair: false, windows };
   const cases: Record<string, Case> = {
     "mix-1-rule": usual,
     "mix-30-rules": { ...usual, rules: 30 },
     "mix-300-rules": { ...usual, rules: 300 },
     "mix-requests-of-500": { ...usual, requestSamples: 500 },
+    "mix-lone-scraper": { ...usual, scrapers: ["prometheus-k8s-0"] },
+    "mix-two-scrapers": { ...usual, scrapers: ["prometheus-k8s-0", "prometheus-k8s-1"] },
     "mix-pair": { ...usual, isPair: true },
     "mix-large": { ...usual, series: 10 * series, windows: [1, 2] },
   };
@@ -47,29 +59,32 @@ export async function* measureMix(
       `Cannot find the row ${parts.join()}: there are ${Object.keys(cases).join(", ")}`,
     );
   for (const [name, each] of chosen) {
-    const names = each.isPair ? ["a pair", "one instance"] : undefined;
+    const peer = otherRelease === undefined ? "vmagent" : "other release";
+    const names = each.isPair ? ["a pair", "one instance"] : ["aggregator", peer];
     yield tableOf(`${name}, ${digits(each.series)} series`, await measure(each), names);
   }
 }
 
-async function measure({ series, rules, requestSamples, isPair, windows }: Case): Promise<Row[]> {
+async function measure(row: Case): Promise<Row[]> {
+  const { series, rules, requestSamples, isPair, scrapers, windows } = row;
   // Fewer than 10^6 series are scraped more often, so that a row takes a minute and not six.
   const scrapeMillis = 250 * Math.ceil(Math.min(15_000, series / 50) / 250);
   const interval = `${(windowScrapes * scrapeMillis) / 1_000}s`;
+  // Contenders that do not deduplicate remove the label too, so that all have the same sums to send.
+  const without = scrapers === undefined ? podLabels : [...podLabels, "prometheus_replica"];
   const all = mixSelectors[rules].map((match, at) => {
-    return { name: `rule-${at}`, match, interval, without: podLabels };
+    return { name: `rule-${at}`, match, interval, without };
   });
-  const mix = new Mix(series, requestSamples);
-  const setup = { rules: { rules: all } };
+  const mixes = scrapers?.map(
+    (name) => new Mix(series / scrapers.length, requestSamples, 8, { prometheus_replica: name }),
+  ) ?? [new Mix(series, requestSamples)];
+  const setup = { rules: { rules: all.map((rule) => ({ ...rule, type: "counter" })) } };
   const peerRules = all.map((rule) => ({ ...rule, keep_metric_names: true }));
   await using pair = isPair ? await startReplicas(2, "send", setup) : undefined;
   await using alone = await startReplicas(1, "send", setup);
-  await using peer =
-    isPair || vmagent === undefined
-      ? undefined
-      : await startVmagent(vmagent, "aggregator", peerRules);
+  await using peer = isPair ? undefined : await startPeer(setup, peerRules);
   const layouts = [pair, alone, peer].filter((each) => each !== undefined);
-  const sender = new Sender(mix, layouts, scrapeMillis);
+  const sender = new Sender(mixes, layouts, scrapeMillis);
   const seconds = () => Promise.all(layouts.map(({ pids }) => cpuSeconds(pids)));
   const [warm, measured] = windows;
   await sender.scrape(warm * windowScrapes);
@@ -79,7 +94,8 @@ async function measure({ series, rules, requestSamples, isPair, windows }: Case)
   await sender.scrape(measured * windowScrapes);
   // vmagent sends nothing for its first window, which is incomplete, and the next result has none
   // before it.
-  const problems = () => layouts.flatMap((each) => problemOf(each, mix, warm + measured - 2) ?? []);
+  const problems = () =>
+    layouts.flatMap((each) => problemOf(each, mixes[0] as Mix, warm + measured - 2) ?? []);
   // The last window may wait for the lateness of 15 s, and closes only while samples come.
   for (let millis = 0; problems().length > 0; millis += scrapeMillis) {
     if (millis > 30_000) throw new Error(`Cannot compare: ${problems().join("; ")}`);
@@ -100,6 +116,17 @@ async function measure({ series, rules, requestSamples, isPair, windows }: Case)
   ];
 }
 
+async function startPeer(
+  setup: Parameters<typeof startReplicas>[2],
+  vmagentRules: readonly object[],
+): Promise<Layout | undefined> {
+  if (otherRelease !== undefined)
+    return await startReplicas(1, "send", { ...setup, release: otherRelease });
+  return vmagent === undefined
+    ? undefined
+    : await startVmagent(vmagent, "aggregator", vmagentRules);
+}
+
 /**
  * Returns undefined if the receiver has exactly the sums of the mix, and those that grow have risen
  * that often.
@@ -115,23 +142,23 @@ function problemOf(
   return `${name} has sent ${sums.size} sums, of which ${risen} rose ${rises} times, instead of ${all} and ${growing}`;
 }
 
-/** Sends a mix at the pace of its scrapes, or as fast as the slowest contender responds. */
+/** Sends the mix of each scraper at the pace of its scrapes, or as fast as the slowest contender responds. */
 class Sender {
   samples = 0;
   /** How many of the samples must pass through. */
   passed = 0;
   /** The slowest response of each layout. */
   readonly slowestMillis: number[];
-  readonly #mix: Mix;
+  readonly #mixes: readonly Mix[];
   readonly #layouts: readonly Layout[];
   readonly #scrapeMillis: number;
-  /** The last request of each queue. */
-  readonly #queues = new Map<number, Promise<unknown>>();
+  /** The last request of each queue of each scraper. */
+  readonly #queues = new Map<string, Promise<unknown>>();
   #requests = 0;
 
-  constructor(mix: Mix, layouts: readonly Layout[], scrapeMillis: number) {
+  constructor(mixes: readonly Mix[], layouts: readonly Layout[], scrapeMillis: number) {
     this.slowestMillis = layouts.map(() => 0);
-    this.#mix = mix;
+    this.#mixes = mixes;
     this.#layouts = layouts;
     this.#scrapeMillis = scrapeMillis;
   }
@@ -139,19 +166,25 @@ class Sender {
   async scrape(times: number): Promise<void> {
     for (let left = times; left > 0; left -= 1) {
       const startMillis = Date.now();
-      const clock = (share: number): number => startMillis + share * this.#scrapeMillis;
-      const reach = (share: number) => pause(Math.max(0, clock(share) - Date.now()));
-      for (const request of this.#mix.scrape(clock)) {
-        await reach(request.share);
-        await this.#send(request);
-      }
-      await reach(1);
+      await Promise.all(this.#mixes.map((mix, scraper) => this.#scrape(mix, scraper, startMillis)));
     }
+  }
+
+  async #scrape(mix: Mix, scraper: number, startMillis: number): Promise<void> {
+    const clock = (share: number): number => startMillis + share * this.#scrapeMillis;
+    const reach = (share: number) => pause(Math.max(0, clock(share) - Date.now()));
+    // The scrapers of a pair read a target at different times.
+    for (const request of mix.scrape((share) => clock(share - scraper / 4))) {
+      await reach(request.share);
+      await this.#send(request, scraper);
+    }
+    await reach(1);
   }
 
   /** Sends what is left, and waits until the receivers have all samples that pass through. */
   async finish(): Promise<void> {
-    for (const request of this.#mix.rest()) await this.#send(request);
+    for (const [scraper, mix] of this.#mixes.entries())
+      for (const request of mix.rest()) await this.#send(request, scraper);
     await Promise.all(this.#queues.values());
     for (const { name, receiver } of this.#layouts) {
       const endMillis = performance.now() + waitMillis;
@@ -167,7 +200,9 @@ class Sender {
    * Resolves when the request is under way.
    * @throws What the request before it in its queue has thrown
    */
-  async #send({ queue, body, samples, passed }: MixRequest): Promise<void> {
+  async #send(request: MixRequest, scraper: number): Promise<void> {
+    const { body, samples, passed } = request;
+    const queue = `${scraper} ${request.queue}`;
     await this.#queues.get(queue);
     this.samples += samples;
     this.passed += passed;

@@ -89,6 +89,7 @@ export class Mix {
   /** The page of each service. */
   readonly #pages: readonly Page[];
   readonly #metadata: readonly Uint8Array[];
+  readonly #external: Labels;
   #ids = 0;
   #scrapes = 0;
   #isRolloutDue = false;
@@ -97,8 +98,15 @@ export class Mix {
    * @param series - The number of series, at least 1,000.
    * @param requestSamples - Prometheus' `max_samples_per_send`, which includes exemplars.
    * @param queueCount - The number of Prometheus' shards.
+   * @param external - More labels for all series, as Prometheus' `external_labels`.
    */
-  constructor(series: number, requestSamples: number, queueCount: number = 8) {
+  constructor(
+    series: number,
+    requestSamples: number,
+    queueCount: number = 8,
+    external: Labels = {},
+  ) {
+    this.#external = external;
     this.#queues = times(queueCount, (queue) => new Queue(queue, requestSamples));
     const pods = Math.ceil(series / 4 / podSeries);
     const distinct = times(applications, applicationPage);
@@ -198,6 +206,7 @@ export class Mix {
     const id = this.#ids++;
     const own = {
       ...{ cluster: "prod-eu-central-1", prometheus: "monitoring/main", container: "application" },
+      ...this.#external,
       job,
       instance: `10.64.${id >> 8}.${id % 256}:9090`,
       namespace: `team-${(service ?? id) % 20}`,
