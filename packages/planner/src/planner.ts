@@ -48,7 +48,7 @@ export interface PlannedSeries {
   readonly key: SeriesKey;
   readonly stream: string;
   readonly tenant: string;
-  /** Undefined if neither the sender nor the name tells it. */
+  /** The type; undefined if neither the sender nor the name tells it. */
   readonly type: SeriesType | undefined;
   /**
    * `fromMillis` is the latest time at which a change took effect in the rules that can apply to

@@ -21,7 +21,7 @@ export interface Prediction {
   readonly results: readonly PredictedResult[];
   /** The aggregation rules that apply to the input series. Only one of them keeps its name. */
   readonly aggregations: readonly AggregationVersion[];
-  /** Those of the rules that leave out a result, and why. They do not drop the series. */
+  /** The rules that leave out a result, and why. They do not drop the series. */
   readonly passedDespite: readonly PassedDespite[];
 }
 
