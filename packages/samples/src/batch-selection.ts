@@ -13,6 +13,14 @@ import {
 } from "./series-batch.ts";
 import { staleMarker } from "./stale-marker.ts";
 
+/** A sample that is not in the batch, and lies before those of the series at index `series`. */
+interface EarlierSample {
+  readonly series: number;
+  readonly key: SeriesKey;
+  readonly atMillis: number;
+  readonly value: number;
+}
+
 /**
  * Selects series and samples of a batch, and copies their bytes into a new remote write request.
  */
@@ -25,6 +33,7 @@ export class BatchSelection {
   #sampleCount = 0;
   #hasStartTimes = false;
   #markers: (readonly [key: SeriesKey, timestampMillis: number])[] = [];
+  readonly #earlier: EarlierSample[] = [];
 
   constructor(batch: SeriesBatch, keepsMetadata: boolean) {
     this.#batch = batch;
@@ -65,6 +74,12 @@ export class BatchSelection {
     this.#markers.push([key, timestampMillis]);
   }
 
+  /** Selects a series, and writes a further sample of it before those of the batch. */
+  addEarlier(sample: EarlierSample): void {
+    this.keepSeries(sample.series);
+    this.#earlier.push(sample);
+  }
+
   hasSeries(series: number): boolean {
     return this.#series?.[series] === 1;
   }
@@ -96,7 +111,8 @@ export class BatchSelection {
   finish(scratch: Scratch = new Scratch()): SeriesBatch | undefined {
     const { bytes, compressed, metadata, sampleCount } = this.#batch;
     const kept = this.#keepsMetadata ? metadata : [];
-    const samples = this.#sampleCount + this.#markers.length;
+    const earlier = this.#earlier.filter(({ series }) => this.hasSeries(series));
+    const samples = this.#sampleCount + this.#markers.length + earlier.length;
     if (this.#series === undefined && samples === 0 && kept.length === 0) return undefined;
     // If everything is selected, the sender's compressed body can be forwarded as it is. A batch
     // has that body only if it needed no rewriting, so it holds none of Quorate's own extra fields.
@@ -107,8 +123,13 @@ export class BatchSelection {
       new InputBudget("samples", false),
       scratch.take("selected", bytes.length),
     );
+    for (const { key, atMillis, value } of earlier) {
+      writer.beginSeries(key);
+      writer.sample(atMillis, value);
+      writer.endSeries();
+    }
     const areWhole = this.#copySeries(writer);
-    if (areWhole && this.#markers.length + kept.length === 0)
+    if (areWhole && earlier.length + this.#markers.length + kept.length === 0)
       return this.#indexed(writer.finish(), scratch);
     for (const [key, timestampMillis] of this.#markers) {
       writer.beginSeries(key);

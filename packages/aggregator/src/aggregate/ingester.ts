@@ -11,7 +11,7 @@ import type { Binding } from "./matching/binding.ts";
 import type { Selection, Disposition } from "./matching/selector.ts";
 import type { SeriesType } from "./matching/series-type.ts";
 import { absent, viewOf } from "../series/interner.ts";
-import { maxLabelBytes, SeriesIndex } from "../series/series-index.ts";
+import { maxLabelBytes } from "../series/series-index.ts";
 import { SeriesRef } from "../series/series-ref.ts";
 import { seriesFlags, SeriesState } from "../series/series-state.ts";
 import type { Aggregation } from "./aggregation.ts";
@@ -19,6 +19,8 @@ import { type Rejection, rejections, Sample } from "../model/sample.ts";
 import type { Share } from "../model/routed-part.ts";
 import { countOwnLabels, totalKeyOf } from "./companions.ts";
 import { lookbackMillis } from "./counter.ts";
+import { beginLags } from "./lags.ts";
+import { type PassHistory, Passing } from "./passing.ts";
 import { RowFinder } from "./row-finder.ts";
 import { UntouchedNames } from "./untouched-names.ts";
 
@@ -86,16 +88,15 @@ export class Ingester {
   readonly #rows: RowFinder;
   readonly #series = new SeriesRef();
   readonly #sample = new Sample();
-  /**
-   * Series without a row that got a staleness marker because a new rule drops them, by the cut-over
-   * of that rule. A series can be dropped again by a later rule, and then needs another marker.
-   */
-  readonly #ended = new Map<number, SeriesIndex>();
+  readonly #passing: Passing;
   /** The next fields are scratch state for the batch and the series that are being ingested. */
   #rejected = new Map<Rejection, Rejected>();
   #isWithoutEffect = true;
   #oldestMillis = Infinity;
-  #share = { use: whole.use, fromMillis: -Infinity, untilMillis: Infinity };
+  #use = whole.use;
+  #batch: SeriesBatch | undefined;
+  /** Whether the types have learnt from all names in the batch. */
+  #hasNoticedAll = false;
   #row = absent;
   /**
    * How many samples of the current series have not been rejected. Repeated ones count as accepted.
@@ -105,8 +106,9 @@ export class Ingester {
   #isUntouched = false;
   #untouched = new UntouchedNames(0);
 
-  constructor(aggregation: Aggregation) {
+  constructor(aggregation: Aggregation, history?: PassHistory) {
     this.#aggregation = aggregation;
+    this.#passing = new Passing(aggregation, history, this.#series, this.#sample);
     this.#rows = new RowFinder(aggregation.table);
   }
 
@@ -117,16 +119,17 @@ export class Ingester {
     { tenant, receivedMillis, canRepeat, mayBeCopy }: Arrival,
     share: Share = whole,
   ): IngestResult {
-    // V8 would compile the hot code again for each shape of `share`.
-    const { use, fromMillis = -Infinity, untilMillis = Infinity } = share;
-    this.#share = { use, fromMillis, untilMillis };
+    const { use } = share;
+    const passing = this.#passing;
+    this.#use = use;
+    passing.begin(batch, share, receivedMillis);
     const { table, binder, options } = this.#aggregation;
     const { layout, numbers } = batch;
     const series = this.#series;
     const sample = this.#sample;
     const notes = new NotesReader(batch);
     const passesUntimed =
-      options.passesOriginals && (use === "originals" || this.#passes(receivedMillis));
+      options.passesOriginals && (use === "originals" || this.#passing.passes(receivedMillis));
     const passThrough = new BatchSelection(batch, passesUntimed);
     const seriesBefore = table.index.size;
     this.#rejected = new Map();
@@ -135,8 +138,8 @@ export class Ingester {
     if (this.#untouched.generation !== binder.generation || this.#untouched.isFull)
       this.#untouched = new UntouchedNames(binder.generation);
     this.#isWithoutEffect = true;
-    for (const millis of this.#ended.keys())
-      if (receivedMillis > millis + 2 * lookbackMillis) this.#ended.delete(millis);
+    this.#batch = batch;
+    this.#hasNoticedAll = false;
     series.bytes = viewOf(batch.bytes);
     series.tenant = tenant;
     sample.canRepeat = canRepeat;
@@ -178,10 +181,7 @@ export class Ingester {
           histogram === undefined
             ? this.#ingestSample(type)
             : this.#ingestHistogram(type, histogram);
-        if (disposition.isPassedThrough) {
-          if (this.#passes(atMillis)) passThrough.keepSample(index, at);
-        } else if (disposition.wasPassedThrough)
-          this.#markDroppedSeriesStale(disposition, passThrough);
+        if (passing.settle(disposition, this.#row, passThrough)) passThrough.keepSample(index, at);
       }
       if (this.#row !== absent) {
         if (isNew) this.#rows.learn(batch, index, series, this.#row);
@@ -199,6 +199,8 @@ export class Ingester {
     const newSeries = table.index.size - seriesBefore;
     // Drops the reference, so that the request's buffer can be freed.
     series.bytes = noBytes;
+    this.#batch = undefined;
+    passing.finish();
     return {
       rejected: this.#rejected,
       rejectedExemplars,
@@ -212,15 +214,6 @@ export class Ingester {
   }
 
   /**
-   * Whether this instance is the one that passes the batch's samples with this timestamp through.
-   */
-  #passes(atMillis: number): boolean {
-    const { use, fromMillis, untilMillis } = this.#share;
-    if (use === "all") return this.#aggregation.options.ownership.passesThrough(atMillis);
-    return use === "originals" && fromMillis <= atMillis && atMillis < untilMillis;
-  }
-
-  /**
    * Makes the series at `index` in the batch the current one.
    * @returns Whether its labels are within the size limit.
    */
@@ -229,6 +222,7 @@ export class Ingester {
     const place = index * seriesLayout.stride;
     const series = this.#series;
     const sample = this.#sample;
+    this.#passing.index = index;
     series.begin = layout[place + seriesLayout.labelsBegin] ?? 0;
     series.end = layout[place + seriesLayout.labelsEnd] ?? 0;
     notes.read(layout[place + seriesLayout.notesBegin] ?? 0, layout[place + seriesLayout.end] ?? 0);
@@ -240,7 +234,7 @@ export class Ingester {
     sample.weight = notes.weight;
     sample.deltaId = notes.deltaId;
     const isShort = series.end - series.begin <= maxLabelBytes;
-    const isLookedUp = isShort && this.#share.use !== "originals";
+    const isLookedUp = isShort && this.#use !== "originals";
     this.#row = isLookedUp ? this.#rows.find(batch, index, series) : absent;
     if (
       series.ignoresStream &&
@@ -300,7 +294,7 @@ export class Ingester {
     const series = this.#series;
     // The timestamp of the last sample has been checked.
     const { atMillis } = this.#sample;
-    const isOwn = this.#passes(atMillis);
+    const isOwn = this.#passing.passes(atMillis);
     const hasHistograms = histograms.size > 0;
     let index = last + 1;
     for (let at = layout[last * stride + samplesEnd] ?? 0; index < seriesCount; index++, at++) {
@@ -341,6 +335,8 @@ export class Ingester {
 
   #ingestSample(statedType: SeriesType | undefined): Disposition {
     const { table, bindings, binder, tracker } = this.#aggregation;
+    const passing = this.#passing;
+    passing.statedType = statedType;
     const sample = this.#sample;
     const { atMillis } = sample;
     // A sender's queues overtake each other, so the oldest sample may not be the first to arrive.
@@ -351,7 +347,10 @@ export class Ingester {
     if (passes !== undefined) {
       this.#isWithoutEffect = false;
       if (atMillis < this.#oldestMillis) this.#oldestMillis = atMillis;
-      return passes ? passed : dropped;
+      if (!passes) return dropped;
+      if (bindings.get(table.states.ownerAt(this.#row))?.isUntyped === true)
+        passing.selection = this.#select(statedType);
+      return passed;
     }
     const known = bindings.get(table.states.ownerAt(this.#row));
     // A staleness marker states no type, so it gets the type that its series has.
@@ -363,8 +362,14 @@ export class Ingester {
     const binding =
       known !== undefined && known.statedType === type && binder.revalidate(known, atMillis)
         ? known
-        : this.#bindingOf(binder.select(this.#series, type, atMillis), type);
+        : this.#bindingOf(this.#select(type), type);
     const lastMillis = table.states.lastMillisAt(this.#row);
+    if (!binding.isTracked || (binding.isPassedThrough && binding.isUntyped)) {
+      passing.selection = this.#select(type);
+      if (!table.states.hasEndedAt(this.#row)) passing.beforeMillis = lastMillis;
+    }
+    if (binding !== known) passing.hasNewBinding = true;
+    else if (!binding.scope.isSimple) passing.mayHaveNewBinding = true;
     const isMarked = lastMillis >= (binding === known ? binding.fromMillis : atMillis);
     if (binding.isTracked) this.#track(binding);
     else if (tracker.release(this.#row, binding, atMillis)) this.#isWithoutEffect = false;
@@ -389,19 +394,24 @@ export class Ingester {
    * needs it.
    */
   #ingestFirst(type: SeriesType | undefined): Disposition {
-    const { table, binder, options } = this.#aggregation;
+    const { table, options } = this.#aggregation;
     const series = this.#series;
-    const { atMillis, histogram } = this.#sample;
-    const onlyPasses = this.#share.use === "originals";
-    const selection = onlyPasses
-      ? binder.select(series, type, atMillis)
-      : binder.selectNew(series, type, atMillis);
+    const sample = this.#sample;
+    const passing = this.#passing;
+    const { histogram } = sample;
+    const onlyPasses = this.#use === "originals";
+    const selection = this.#select(type, !onlyPasses);
     this.#isUntouched = selection.isUntouched;
     this.#untouched.learn(series, type, selection, table.index);
+    if (selection.passedDespite.length > 0 || selection.formerGaugeWindowMillis > 0)
+      passing.selection = selection;
     if (!selection.isTracked || onlyPasses) return selection;
     if (this.#isEcho(selection.metric.name)) return selection;
     if (table.index.size >= options.maxSeries || table.index.isFull) {
-      this.#reject("tooManySeries", histogram !== undefined);
+      if (!selection.passesAtLimit || !selection.addsUp || selection.isPassedThrough)
+        this.#reject("tooManySeries", histogram !== undefined);
+      passing.selection = selection;
+      passing.isBeyondLimit = true;
       return selection;
     }
     if (options.admitsInput?.(series, table.index) === false) {
@@ -410,8 +420,34 @@ export class Ingester {
     }
     this.#row = table.add(series);
     const binding = this.#bindingOf(selection, type);
+    passing.hasNewBinding = sample.canRepeat;
+    // The receivers have what a counter has counted since its start, if it has passed through.
+    const hasStart = sample.startMillis > 0 && !binding.isPassedThrough;
+    if (hasStart && passing.passedMillis() >= sample.startMillis) sample.startMillis = Number.NaN;
     this.#track(binding, true);
     return binding;
+  }
+
+  /** @param isNew - Whether the table has just failed to find the current series. */
+  #select(type: SeriesType | undefined, isNew = false): Selection {
+    const { binder } = this.#aggregation;
+    const series = this.#series;
+    const { atMillis } = this.#sample;
+    const selection = isNew
+      ? binder.selectNew(series, type, atMillis)
+      : binder.select(series, type, atMillis);
+    if (!selection.awaitsFamily || this.#hasNoticedAll || this.#batch === undefined)
+      return selection;
+    // Followers learn a request's types before its first series, so the order must not matter.
+    this.#hasNoticedAll = true;
+    const { layout, seriesCount } = this.#batch;
+    const other = Object.assign(new SeriesRef(), { bytes: series.bytes, tenant: series.tenant });
+    for (let index = this.#passing.index + 1; index < seriesCount; index++) {
+      other.begin = layout[index * seriesLayout.stride + seriesLayout.labelsBegin] ?? 0;
+      other.end = layout[index * seriesLayout.stride + seriesLayout.labelsEnd] ?? 0;
+      if (other.end - other.begin <= maxLabelBytes) binder.notice(other);
+    }
+    return this.#select(type, isNew);
   }
 
   #bindingOf(selection: Selection, type: SeriesType | undefined): Binding {
@@ -424,6 +460,7 @@ export class Ingester {
     const sample = this.#sample;
     const mayBeEcho = !isNew && sample.atMillis <= (binding.outputs[0]?.group.closedMillis ?? 0);
     if (mayBeEcho && this.#isEcho(binding.name)) return;
+    if (!sample.isMarker) beginLags(this.#aggregation, this.#row, binding, sample.atMillis);
     const isUsual = isNew && tracker.ingestUsualFirst(this.#row, binding, sample);
     const rejection = isUsual ? undefined : tracker.ingest(this.#row, binding, sample);
     if (rejection !== undefined) this.#reject(rejection, sample.histogram !== undefined);
@@ -451,30 +488,6 @@ export class Ingester {
     return outputs
       .sending(totalKey, this.#series.tenant)
       .some(({ isRenamed, group }) => isRenamed || totalKey !== key || isOurTime(group));
-  }
-
-  /**
-   * Passes a staleness marker through in place of the first sample of a series that a new rule
-   * drops.
-   */
-  #markDroppedSeriesStale(
-    { fromMillis, isTracked, isUnfit }: Disposition,
-    passThrough: BatchSelection,
-  ): void {
-    const { outputs } = this.#aggregation;
-    const series = this.#series;
-    const { atMillis } = this.#sample;
-    const untilMillis = fromMillis + lookbackMillis;
-    if (atMillis >= untilMillis || !this.#passes(atMillis)) return;
-    if (this.#row === absent || !isTracked || isUnfit) {
-      const ended = this.#ended.get(fromMillis) ?? new SeriesIndex();
-      this.#ended.set(fromMillis, ended);
-      if (ended.isFull || ended.find(series) !== absent) return;
-      ended.add(series);
-    }
-    const key = series.key();
-    // No marker is sent if an output continues the series under the same labels.
-    if (outputs.sending(key, series.tenant).length === 0) passThrough.addMarker(key, atMillis);
   }
 
   #reject(cause: Rejection, isHistogram: boolean, problem: string = rejections[cause]): void {

@@ -18,7 +18,7 @@ interface PassThroughPeriod {
 }
 
 /** The {@link Ownership.signature} of an instance without a placement. */
-const allShards = "all";
+export const allShards = "all";
 
 const always: readonly PassThroughPeriod[] = [{ fromMillis: -Infinity, untilMillis: Infinity }];
 

@@ -18,6 +18,7 @@ export async function redoOldEntry(
   lastValues: Map<SeriesKey, number>,
 ): Promise<void> {
   const { aggregation } = state;
+  state.guessTypes(true);
   switch (entry.kind) {
     case "batch":
       state.receivedMillis = entry.receivedMillis;

@@ -184,7 +184,6 @@ export class Sequencer {
     const { state } = log;
     const { types } = state.aggregation.binder;
     const entry = this.#entryOf(part);
-    const typesVersion = types.version;
     const { receivedMillis } = entry;
     state.ownership.isDivided ||= entry.isDivided;
     const path = part.isSingle === true ? undefined : this.#pathOf(source);
@@ -241,7 +240,7 @@ export class Sequencer {
       beganMillis,
       batch: logged,
       refused: refused.length > 0 && !isWithoutEffect ? refused : undefined,
-      types: types.version === typesVersion ? undefined : types.exceptions,
+      learnt: types.changes.length > 0 ? [...types.changes] : undefined,
       originals,
     });
     // Even a duplicate pass-through sample needs the sync, because the original may still be

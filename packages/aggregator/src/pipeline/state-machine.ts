@@ -127,7 +127,7 @@ export class StateMachine {
     this.deliveries = new Deliveries(options);
     this.lastFlushes = new LastFlushes(ownership, () => this.#aggregation.outputs);
     this.#aggregation = new Aggregation(options);
-    this.#ingester = new Ingester(this.#aggregation);
+    this.#ingester = new Ingester(this.#aggregation, this.order);
   }
 
   get aggregation(): Aggregation {
@@ -142,6 +142,11 @@ export class StateMachine {
   /** Whether the entries are those of a leader with another arithmetic. */
   get #isForeign(): boolean {
     return this.config !== undefined && this.config.version !== logVersion;
+  }
+
+  /** Whether they are those of a release that guesses the types of metrics. */
+  get #isEarlier(): boolean {
+    return this.config !== undefined && (this.config.version ?? 1) < firstVersionWithoutGuesses;
   }
 
   /** Whether the operation needs more steps. */
@@ -188,7 +193,8 @@ export class StateMachine {
       while (this.#aggregation.isScanning) this.#step();
     switch (entry.kind) {
       case "config":
-        return this.configure(entry.config);
+        this.configure(entry.config);
+        return this.guessTypes(this.#isEarlier);
       case "request":
         if (!isIngested) this.#replay(entry);
         return this.#noteRequest(entry);
@@ -272,6 +278,24 @@ export class StateMachine {
     for (const id of this.sent.keys()) this.#dropSent(Number.parseInt(id, 10));
   }
 
+  /**
+   * Begins or ends guessing types, as the releases up to 0.6.0 did. At the end, the sums and counts
+   * that are being totalled become known counters, so that their totals go on.
+   */
+  guessTypes(isGuessing: boolean): void {
+    const { binder, bindings } = this.#aggregation;
+    if (binder.types.isGuessing === isGuessing) return;
+    binder.types.isGuessing = isGuessing;
+    binder.invalidate();
+    if (isGuessing) return;
+    for (const binding of bindings.all) {
+      if (binding?.isTracked !== true || binding.statedType !== undefined) continue;
+      const { tenant, name, type } = binding;
+      if (type === "counter" && binder.types.typeOf(tenant, name) === undefined)
+        binder.adoptTypes([{ tenant, name, type }]);
+    }
+  }
+
   /** Notes queued pass-through samples as seen. */
   remember({ requests, endMillis }: Flush): void {
     for (const { isOld, isCompressed, destination, body } of requests.map(decodeQueued)) {
@@ -336,8 +360,9 @@ export class StateMachine {
       if (config !== undefined) this.configure(config);
     }
     this.#aggregation = restorer.finish();
-    this.#ingester = new Ingester(this.#aggregation);
+    this.#ingester = new Ingester(this.#aggregation, this.order);
     const { log, shardSet, receivedMillis } = restorer.head ?? {};
+    this.guessTypes(restorer.head !== undefined && (log === undefined || this.#isEarlier));
     this.shardSet = shardSet;
     this.receivedMillis = receivedMillis;
     this.order.restore(order, log?.deliveries?.at.wallMillis ?? receivedMillis ?? 0);
@@ -356,8 +381,9 @@ export class StateMachine {
   }
 
   #replay(entry: RequestEntry): void {
-    const { tenant, receivedMillis, lines, types, batch, refused, originals } = entry;
+    const { tenant, receivedMillis, lines, types, learnt, batch, refused, originals } = entry;
     if (types !== undefined) this.apply({ kind: "types", types }, false);
+    if (learnt !== undefined) this.#aggregation.binder.adoptTypes(learnt);
     if (batch !== undefined) {
       const read = rereadBatch(uncompress(batch, this.#scratch), this.#scratch);
       const turnedDown = new Set(refused);
@@ -465,7 +491,9 @@ export class StateMachine {
   }
 }
 
-const replayed: Share = { use: "results" };
+/** The leader has put what passes through into the entry. */
+const replayed: Share = { use: "results", untilMillis: -Infinity };
+const firstVersionWithoutGuesses = 5;
 const resultsPerSlice = 4_000;
 /** How many pass-through samples take as long to replay as one that is aggregated. */
 const passThroughPerSample = 4;

@@ -14,7 +14,7 @@ import { type Plan, planFor, type PlanOptions, resultKeysOf, lastKeyOf } from "@
 import { type CompiledRules, prometheusMetric, type Tag } from "@quorate/rules";
 import { decodeLabels, encodeLabels, type SeriesKey } from "@quorate/samples";
 import { RuleIndex } from "../aggregate/matching/rule-index.ts";
-import { type Selection, Selector } from "../aggregate/matching/selector.ts";
+import { type Selection, Selector, type TypeSource } from "../aggregate/matching/selector.ts";
 import { type SeriesType, typeLabel } from "../aggregate/matching/series-type.ts";
 import { shardKeyOf } from "../model/ownership.ts";
 import { viewOf } from "../series/interner.ts";
@@ -49,6 +49,12 @@ interface Outputs {
 /** A router plans as if pass-through were on, since its instances may differ in that. */
 const options: PlanOptions = { passesOriginals: true, latenessMillis: 0 };
 
+/**
+ * Only the instances know the senders' metadata. So a router takes every series for typed, and the
+ * shard set of its result passes it through if it is not.
+ */
+const typed: TypeSource = { typeOf: () => "gauge", notice: () => undefined };
+
 /** Matches series against one state of the rules. */
 export class ShardFinder {
   /** The window lengths of the outputs so far. */
@@ -69,7 +75,7 @@ export class ShardFinder {
 
   constructor(namespaces: ReadonlyMap<string, CompiledRules>) {
     this.#rules = new RuleIndex(namespaces, "");
-    this.selector = new Selector(this.#rules, new SeriesIndex(), options, () => undefined);
+    this.selector = new Selector(this.#rules, new SeriesIndex(), options, typed);
   }
 
   /**

@@ -211,7 +211,8 @@ export class Splitter {
       each = finder.select(series, type, fromMillis);
     }
     if (selection.isUnfit) return true;
-    if (!this.passesOriginals) return false;
+    // A series that a rule leaves alone may stand in for a result.
+    if (!this.passesOriginals) return selection.passedDespite.length > 0;
     if (selection.isPassedThrough) return true;
     const needsMarker =
       selection.wasPassedThrough && atMillis < selection.fromMillis + lookbackMillis;

@@ -3,7 +3,7 @@
  * that form.
  */
 import type { AggregationOptions } from "../aggregate/aggregation.ts";
-import type { TypeException } from "../aggregate/matching/series-type.ts";
+import { guessedTypeOf, type TypeException } from "../aggregate/matching/series-type.ts";
 import type { Flush, FlushWindow } from "../model/flush.ts";
 import {
   boolean,
@@ -37,7 +37,7 @@ import {
  * - A leader writes its own version, which followers then copy its state for, and it refuses
  *   followers of an earlier one.
  */
-export const logVersion = 4;
+export const logVersion = 5;
 
 /** The flags that decide how samples are aggregated. All replicas use their leader's. */
 export type Settings = Pick<
@@ -102,8 +102,10 @@ export interface RequestEntry extends Pick<RoutedPart, "windowsMillis" | "expect
   readonly batch?: Uint8Array | undefined;
   /** The offsets in the batch of the new series that a budget has rejected. */
   readonly refused?: readonly number[] | undefined;
-  /** The metrics whose names suggest the wrong type, if the request has changed them. */
+  /** Up to 0.6.0: all types that names do not tell, if the request has changed them. */
   readonly types?: readonly TypeException[] | undefined;
+  /** What the request has taught about types. */
+  readonly learnt?: readonly TypeException[] | undefined;
   /** The pass-through samples, ready to be sent. */
   readonly originals?: Flush | undefined;
 }
@@ -155,7 +157,7 @@ interface Refused {
 export type Entry =
   | { readonly kind: "config"; readonly config: Config }
   | RequestEntry
-  /** The metrics whose names suggest the wrong type, with those of another shard set. */
+  /** The types that names do not tell, with those of another shard set. */
   | { readonly kind: "types"; readonly types: readonly TypeException[] }
   | ({
       readonly kind: "close";
@@ -198,9 +200,47 @@ export const flushCodec: Codec<Flush> = record<Flush>({
   samples: ["samples", number],
 });
 
-export const typesCodec: Codec<readonly TypeException[]> = list(
-  record<TypeException>({ tenant: ["tenant", text], name: ["name", text] }),
+const exceptions = list(
+  record<TypeException>({
+    tenant: ["tenant", text],
+    name: ["name", text],
+    type: ["type", optional(oneOf("counter", "gauge"))],
+  }),
 );
+
+const storedTypes = list(
+  record<{
+    readonly tenant: string;
+    readonly name: string;
+    readonly known?: readonly TypeException[] | undefined;
+  }>({
+    tenant: ["tenant", text],
+    name: ["name", text],
+    known: ["known", optional<readonly TypeException[]>(exceptions)],
+  }),
+);
+
+/**
+ * Releases up to 0.6.0 list the metrics whose type is not the one that they guess, and would take
+ * any other for such a one. So the others lie within an element that has no name.
+ */
+export const typesCodec: Codec<readonly TypeException[]> = {
+  write: (types) => {
+    const isGuessed = ({ name, type }: TypeException): boolean => type === guessedTypeOf(name);
+    const known = types.filter(isGuessed);
+    const others = types.filter((each) => !isGuessed(each));
+    return storedTypes.write(
+      known.length > 0 ? [...others, { tenant: "", name: "", known }] : others,
+    );
+  },
+  read: (stored) =>
+    storedTypes
+      .read(stored)
+      .flatMap(
+        ({ tenant, name, known }): readonly TypeException[] =>
+          known ?? [{ tenant, name, type: guessedTypeOf(name) === "gauge" ? "counter" : "gauge" }],
+      ),
+};
 
 export const placesFields: Fields<Omit<SavedPlaces, "part">> = {
   pools: ["pools", list(record({ budget: ["budget", text], value: ["value", text] }))],
@@ -274,6 +314,7 @@ const request = record<RequestEntry>({
   ],
   refused: ["refused", numberList],
   types: ["types", optional(typesCodec)],
+  learnt: ["learnt", optional<readonly TypeException[]>(exceptions)],
   batch: ["batch", optional(bytes)],
   originals: ["originals", optional(flushCodec)],
 });

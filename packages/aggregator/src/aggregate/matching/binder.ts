@@ -5,7 +5,7 @@ import {
   type Metric,
   prometheusMetric,
 } from "@quorate/rules";
-import { decodeLabels, type FamilyMetadata } from "@quorate/samples";
+import { decodeLabels, type FamilyMetadata, type SeriesKey } from "@quorate/samples";
 import type { Output } from "../output.ts";
 import type { OutputSet } from "../output-set.ts";
 import type { Ownership } from "../../model/ownership.ts";
@@ -14,10 +14,12 @@ import { maxLabelBytes, type SeriesIndex } from "../../series/series-index.ts";
 import type { SeriesRef } from "../../series/series-ref.ts";
 import { ByteCache } from "./byte-cache.ts";
 import { PlanTemplate } from "./plan-template.ts";
-import { Binding } from "./binding.ts";
+import { Binding, untypedSuffix } from "./binding.ts";
+import { PassedSeries } from "./passed-series.ts";
 import { RuleIndex, type Scope } from "./rule-index.ts";
 import { type Selection, Selector, typeNumber } from "./selector.ts";
-import { MetricTypes, type SeriesType } from "./series-type.ts";
+import { guessedTypeOf, MetricTypes, type SeriesType, type TypeException } from "./series-type.ts";
+import { owningKeyOf } from "./stand-in.ts";
 
 export interface BinderOptions extends PlanOptions {
   /** The rules that this instance currently knows, by namespace. */
@@ -34,7 +36,7 @@ interface Caches {
   bindings: ByteCache<Binding>;
   removedLabels: number;
   /** Plan templates by selection and series type; undefined where no template is possible. */
-  readonly templates: Map<Selection, Map<SeriesType, PlanTemplate | undefined>>;
+  readonly templates: Map<Selection, Map<SeriesType | undefined, PlanTemplate | undefined>>;
 }
 
 /** The caches are cleared when they exceed this size. */
@@ -42,6 +44,9 @@ const maxCacheBytes = 128 * 1024 * 1024;
 
 /** An upper bound on how long windows wait for a sender that catches up. */
 const maxCatchUpMillis = 3_600_000;
+
+/** Raise it when the same rules give other plans, so that restored bindings are planned again. */
+const planningVersion = 2;
 
 const key = new Int32Array(maxLabelBytes / 8 + 3);
 const keyBytes = viewOf(key);
@@ -53,6 +58,7 @@ const keyBytes = viewOf(key);
  */
 export class Binder {
   readonly types: MetricTypes = new MetricTypes();
+  readonly passed: PassedSeries = new PassedSeries(this.types);
   readonly #options: BinderOptions;
   readonly #index: SeriesIndex;
   readonly #outputs: OutputSet;
@@ -83,7 +89,33 @@ export class Binder {
     if (caches.selector.sizeBytes + caches.bindings.sizeBytes > maxCacheBytes) {
       this.#caches = this.#createCaches(caches.rules);
     }
+    this.types.forgetChanges();
     for (const each of metadata) if (this.types.learn(tenant, each)) this.#generation += 1;
+  }
+
+  /** Takes over what a leader has learnt about types. */
+  adoptTypes(changes: readonly TypeException[]): void {
+    for (const each of changes) if (this.types.set(each)) this.#generation += 1;
+    this.types.forgetChanges();
+  }
+
+  /** Learns from the name and labels of a series what they say about the types of others. */
+  notice(series: SeriesRef): void {
+    this.#current().selector.notice(series);
+  }
+
+  /** The output series whose shard set passes a series through if it cannot be counted. */
+  owningKeyOf(series: SeriesRef, selection: Selection, atMillis: number): SeriesKey | undefined {
+    const key = series.key();
+    const metric = prometheusMetric(decodeLabels(key));
+    const { scope, type = "gauge" } = selection;
+    const planned = { metric, key, stream: "", tenant: "", type, scope };
+    const { plans } = planFor(
+      this.#current().rules.match(metric, atMillis),
+      planned,
+      this.#options,
+    );
+    return owningKeyOf(plans, selection.metric.name);
   }
 
   /**
@@ -168,8 +200,9 @@ export class Binder {
     // The series of a restored binding never pass through the selector.
     this.#notice(tenant, name);
     const scope = this.#current().selector.scopeAt(name, hasNameLabel, atMillis);
-    if (scope.signature !== binding.signature) return undefined;
-    return binding.type === (statedType ?? this.types.typeOf(tenant, name)) ? scope : undefined;
+    const type = statedType ?? this.types.typeOf(tenant, name);
+    if (signatureOf(scope, type) !== binding.signature) return undefined;
+    return type === undefined || type === binding.type ? scope : undefined;
   }
 
   #create(
@@ -204,15 +237,14 @@ export class Binder {
         output.windowAt(scope.fromMillis);
       if (!outputs.includes(output)) outputs = outputs.concat(output);
     }
-    const { signature } = scope;
     const binding = new Binding(
       {
         name,
         hasNameLabel,
         tenant,
         statedType,
-        type,
-        signature,
+        type: type ?? guessedTypeOf(name),
+        signature: signatureOf(scope, type),
         isTracked,
         isPassedThrough,
         wasPassedThrough,
@@ -233,7 +265,7 @@ export class Binder {
     selection: Selection,
     row: number,
     statedType: SeriesType | undefined,
-    type: SeriesType,
+    type: SeriesType | undefined,
     atMillis: number,
   ): readonly Plan[] {
     const { rules, templates } = this.#current();
@@ -258,22 +290,28 @@ export class Binder {
     return plans;
   }
 
-  #notice(tenant: string, name: string): void {
-    if (this.types.notice(tenant, name)) this.#generation += 1;
+  #notice(tenant: string, name: string, isQuantile = false): void {
+    if (this.types.notice(tenant, name, isQuantile)) this.#generation += 1;
   }
 
   #current(): Caches {
     if (this.#caches !== undefined) return this.#caches;
     const { passesOriginals, latenessMillis, storagePolicies, ownership } = this.#options;
-    const salt = [passesOriginals, latenessMillis, storagePolicies, ownership.signature];
+    const settings = [passesOriginals, latenessMillis, storagePolicies, ownership.signature];
+    const salt = [planningVersion, ...settings];
     this.#caches = this.#createCaches(new RuleIndex(this.#options.rules(), JSON.stringify(salt)));
     return this.#caches;
   }
 
   #createCaches(rules: RuleIndex): Caches {
-    const selector = new Selector(rules, this.#index, this.#options, (tenant, name) =>
-      this.#notice(tenant, name),
-    );
+    const selector = new Selector(rules, this.#index, this.#options, {
+      typeOf: (tenant, name) => this.types.typeOf(tenant, name),
+      notice: (tenant, name, isQuantile) => this.#notice(tenant, name, isQuantile),
+    });
     return { rules, selector, bindings: new ByteCache(), removedLabels: 0, templates: new Map() };
   }
+}
+
+function signatureOf({ signature }: Scope, type: SeriesType | undefined): string {
+  return type === undefined ? signature + untypedSuffix : signature;
 }

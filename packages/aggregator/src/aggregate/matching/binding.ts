@@ -13,13 +13,17 @@ export interface BindingDefinition extends Omit<Disposition, "fromMillis"> {
   readonly tenant: string;
   /** The type that the sender's requests state; undefined if they state none. */
   readonly statedType: SeriesType | undefined;
+  /** The series' type. If that is unknown, this only says that they have plain values. */
   readonly type: SeriesType;
   /**
-   * A hash of the rules that the binding was made for. It is valid whenever the rules in force have
-   * this hash.
+   * A hash of the rules that the binding was made for, and {@link untypedSuffix} if the type was
+   * unknown. It is valid whenever the rules in force have this hash.
    */
   readonly signature: string;
 }
+
+/** Ends the signature of a binding whose series have no known type. */
+export const untypedSuffix = "?";
 
 const never: Scope = {
   fromMillis: Infinity,
@@ -70,6 +74,10 @@ export class Binding implements Disposition, BindingDefinition {
     this.wasPassedThrough = definition.wasPassedThrough;
     this.isUnfit = definition.isUnfit;
     this.outputs = outputs;
+  }
+
+  get isUntyped(): boolean {
+    return this.signature.endsWith(untypedSuffix);
   }
 
   get fromMillis(): number {

@@ -100,8 +100,9 @@ export class RuleIndex {
     return this.#patterns.has(label);
   }
 
-  /** Whether the value of a label can decide which rules match. */
+  /** Whether the value of a label can decide which rules match, or the series' type. */
   reads(label: string): boolean {
+    if (label === typeLabel) return true;
     return namespaceLabels.includes(label) || this.#patterns.get(label)?.isTrivial === false;
   }
 
@@ -109,7 +110,8 @@ export class RuleIndex {
   classOf(label: string, value: string): string {
     const isNamespace = namespaceLabels.includes(label) && this.#namespaces.has(value);
     const matching = this.#patterns.get(label)?.matching(label, value) ?? [];
-    return JSON.stringify([isNamespace && value, ...matching]);
+    const isType = label === typeLabel && (value === "counter" || value === "gauge");
+    return JSON.stringify([(isNamespace || isType) && value, ...matching]);
   }
 
   /**

@@ -9,7 +9,14 @@
  *
  * If no rule can match its metric name, a series needs only the first step.
  */
-import { dropsSamples, type Matched, planFor, type PlanOptions } from "@quorate/planner";
+import {
+  dropsSamples,
+  labelledType,
+  type Matched,
+  planFor,
+  type PlanOptions,
+} from "@quorate/planner";
+import type { PassedDespite } from "@quorate/planner/internal";
 import { prometheusMetric } from "@quorate/rules";
 import { decodeLabels } from "@quorate/samples";
 import { viewOf, withRoom } from "../../series/interner.ts";
@@ -24,7 +31,8 @@ import {
 } from "../../series/series-ref.ts";
 import { ByteCache } from "./byte-cache.ts";
 import type { AnyVersion, RuleIndex, Scope } from "./rule-index.ts";
-import { type SeriesType, seriesTypes } from "./series-type.ts";
+import { isSumOrCount, type MetricType, type SeriesType, seriesTypes } from "./series-type.ts";
+import { addsUp, gaugeWindowOf, planWithName } from "./stand-in.ts";
 
 /** What happens to the samples of an input series, apart from which outputs they go into. */
 export interface Disposition {
@@ -63,6 +71,32 @@ export interface Selection extends Disposition {
    * Which labels, by position, decide the outputs; undefined if each series has outputs of its own.
    */
   readonly keeps: readonly boolean[] | undefined;
+  /** The type from the request or the metric's name and metadata; undefined if it is unknown. */
+  readonly type: SeriesType | undefined;
+  readonly passedDespite: readonly PassedDespite[];
+  /** Whether these series pass through only because their type is unknown. Routers cannot tell. */
+  readonly isInDoubt: boolean;
+  /** Whether they are not summed, but would be if their histogram or summary were seen. */
+  readonly awaitsFamily: boolean;
+  /** The rules that lack such a series if there is no room for it. */
+  readonly limited: readonly PassedDespite[];
+  /** Whether it then passes through. */
+  readonly passesAtLimit: boolean;
+  /** Whether a series that passes through makes up for all results that lack it. */
+  readonly addsUp: boolean;
+  /** Whether they have only one output, whatever their type turns out to be. */
+  readonly hasOneOutput: boolean;
+  /** See {@link gaugeWindowOf}. */
+  readonly gaugeWindowMillis: number;
+  /** The same before the last cut-over, if they were dropped then and pass through now; else 0. */
+  readonly formerGaugeWindowMillis: number;
+}
+
+/** What a selector is told about the types of metrics, and what it tells. */
+export interface TypeSource {
+  typeOf(tenant: string, name: string): MetricType | undefined;
+  /** Called at least once with each metric name that a tenant sends. */
+  notice(tenant: string, name: string, isQuantile: boolean): void;
 }
 
 /** The rules that can match the series of one metric name. */
@@ -79,6 +113,8 @@ export interface MetricRules {
 
 interface CachedName {
   readonly name: string;
+  /** Whether the first series with this name had the label `quantile`. */
+  readonly hasQuantiles: boolean;
   /** The rules for series without the label `name`, and for those with it. */
   readonly metrics: MetricRules[];
   /** The tenant that last sent this name. */
@@ -102,7 +138,7 @@ export class Selector {
   readonly #rules: RuleIndex;
   readonly #index: SeriesIndex;
   readonly #options: PlanOptions;
-  readonly #notice: (tenant: string, name: string) => void;
+  readonly #types: TypeSource;
   readonly #asksForName: boolean;
   readonly #names = new ByteCache<CachedName>();
   readonly #metrics = new Map<string, MetricRules>();
@@ -115,17 +151,11 @@ export class Selector {
   #removedLabels = 0;
   #lastId = 0;
 
-  /** @param notice - Called at least once with each metric name that a tenant sends. */
-  constructor(
-    rules: RuleIndex,
-    index: SeriesIndex,
-    options: PlanOptions,
-    notice: (tenant: string, name: string) => void,
-  ) {
+  constructor(rules: RuleIndex, index: SeriesIndex, options: PlanOptions, types: TypeSource) {
     this.#rules = rules;
     this.#index = index;
     this.#options = options;
-    this.#notice = notice;
+    this.#types = types;
     this.#asksForName = rules.asksFor("name");
   }
 
@@ -151,10 +181,11 @@ export class Selector {
     const { id, scope, selections } = this.#numberedScope(metric, atMillis);
     const number = typeNumber(type);
     if (scope.isEmpty) {
-      return (selections[number] ??= this.#match(series, type, metric, scope, atMillis));
+      return (selections[number] ??= this.#match(series, type, metric, scope, atMillis, type));
     }
+    const known = type ?? this.#types.typeOf(series.tenant, metric.name);
     key[0] = id;
-    key[1] = number;
+    key[1] = (number << 8) | typeNumber(known);
     const length = 2 + ((labelIds && this.#recall(labelIds)) ?? this.#classify(series, labelIds));
     return (
       this.#selections.get(keyBytes, 0, 4 * length) ??
@@ -162,9 +193,14 @@ export class Selector {
         keyBytes,
         0,
         4 * length,
-        this.#match(series, type, metric, scope, atMillis),
+        this.#match(series, known, metric, scope, atMillis, type),
       )
     );
+  }
+
+  /** Lets the types learn from the name of a series, as {@link Selector.select} does. */
+  notice(series: SeriesRef): void {
+    this.#metricOf(series);
   }
 
   /**
@@ -225,12 +261,13 @@ export class Selector {
       this.#names.get(bytes, begin, nameEnd) ??
       this.#names.add(bytes, begin, nameEnd, {
         name: labelAt(bytes, begin, nameEnd).value,
+        hasQuantiles: isQuantile(series),
         metrics: [],
         tenant: undefined,
       });
     if (named.tenant !== series.tenant) {
       named.tenant = series.tenant;
-      this.#notice(series.tenant, named.name);
+      this.#types.notice(series.tenant, named.name, named.hasQuantiles && isQuantile(series));
     }
     // If no filter asks for the label `name`, its presence does not matter, and the search is
     // skipped.
@@ -286,17 +323,28 @@ export class Selector {
     rules: MetricRules,
     scope: Scope,
     atMillis: number,
+    statedType: SeriesType | undefined,
   ): Selection {
     const labels = series.key();
     const metric = prometheusMetric(decodeLabels(labels));
-    // The type can default to gauge here, because a counter would differ only in its outputs.
-    const planned = { metric, key: labels, stream: "", tenant: "", type: type ?? "gauge", scope };
-    const planOf = (matched: Matched) => planFor(matched, planned, this.#options);
+    const { name } = rules;
+    const { passesOriginals } = this.#options;
+    const planned = { metric, key: labels, stream: "", tenant: "", scope };
+    const planOf = (matched: Matched, as: SeriesType | undefined) =>
+      planFor(matched, { ...planned, type: as }, this.#options);
     const matched = this.#rules.match(metric, atMillis);
-    const { plans, isPassedOn: isPassedThrough, isOwn, isUnfit, isKept } = planOf(matched);
+    const ownType = statedType ?? labelledType(metric) ?? type;
+    const now = planOf(matched, ownType);
+    const { plans, isPassedOn: isPassedThrough, isOwn, isUnfit, isKept, passedDespite } = now;
+    // Routers take every series for typed. A counter would differ only in its outputs.
+    const typed = ownType === undefined ? planOf(matched, "gauge") : now;
     const { fromMillis } = scope;
-    const isDropped = this.#options.passesOriginals && !isKept;
-    const wasPassedThrough = isDropped && planOf(this.#rules.match(metric, fromMillis - 1)).isKept;
+    const former = this.#rules.match(metric, fromMillis - 1);
+    const wasPassedThrough =
+      passesOriginals && !isKept && planOf(former, ownType ?? "gauge").isKept;
+    const before = isPassedThrough && !scope.isEmpty ? planOf(former, ownType) : now;
+    const hasResumed = !before.isKept && planWithName(plans, name) === undefined;
+    const isWanted = passesOriginals || planWithName(plans, name) !== undefined;
     return {
       id: ++this.#lastId,
       metric: rules,
@@ -304,13 +352,35 @@ export class Selector {
       fromMillis,
       isTracked: plans.length > 0,
       isPassedThrough,
-      isKept: this.#options.passesOriginals && !dropsSamples(matched),
+      isKept: passesOriginals && !dropsSamples(matched),
       wasPassedThrough,
       isUntouched: scope.isEmpty && !this.#asksForName && plans.length === 0 && !wasPassedThrough,
       isUnfit,
       keeps: isOwn ? undefined : plans.length > 0 ? this.#rules.keptBy(metric, atMillis) : [],
+      type,
+      passedDespite,
+      isInDoubt: isPassedThrough && !typed.isPassedOn,
+      awaitsFamily:
+        isSumOrCount(name) && passedDespite.some(({ cause }) => cause === "unknown_type"),
+      limited: matched.aggregations
+        .filter(({ snapshot }) => snapshot.aggregate.outputs.length > 0)
+        .map(({ snapshot }) => ({ rule: snapshot.name, cause: "series_limit" })),
+      passesAtLimit: isWanted && isStorable(statedType) && !dropsSamples(matched),
+      addsUp: typed.plans.every((plan) => addsUp(plan, name)),
+      hasOneOutput: typed.plans.length === 1,
+      gaugeWindowMillis: gaugeWindowOf(plans, name, labels),
+      formerGaugeWindowMillis: hasResumed ? gaugeWindowOf(before.plans, name, labels) : 0,
     };
   }
+}
+
+/** Whether receivers can take the samples of a type as they are, unlike deltas and StatsD's. */
+function isStorable(type: SeriesType | undefined): boolean {
+  return type === undefined || /^(counter|gauge)(-histogram)?$/.test(type);
+}
+
+function isQuantile(series: SeriesRef): boolean {
+  return series.key().includes("\n\bquantile\x12");
 }
 
 /** A small array index for a series type; 0 for an unknown type. */

@@ -1,11 +1,16 @@
+import { typeOfName } from "@quorate/planner/internal";
 import { type FamilyMetadata, kindOfName } from "@quorate/samples";
 
 export { type SeriesType, seriesTypes, typeLabel } from "@quorate/planner";
 
-/** A metric whose type is not the one that its name suggests. */
+export type MetricType = "counter" | "gauge";
+
+/** A metric whose type is known, although its name does not tell it. */
 export interface TypeException {
   readonly tenant: string;
   readonly name: string;
+  /** Undefined in a change that takes a type back. */
+  readonly type?: MetricType | undefined;
 }
 
 /**
@@ -16,119 +21,147 @@ const maxNamesOfTenant = 100_000;
 const maxNames = 500_000;
 const maxNameLength = 1_000;
 
+/** The type of a family's series by their suffix, for each type of remote write's metadata. */
+const familyTypes: Readonly<Record<number, Readonly<Record<string, MetricType>>>> = {
+  1: { "": "counter" },
+  2: { "": "gauge" },
+  // A histogram, a gauge histogram, and a summary.
+  3: { _bucket: "counter", _sum: "counter", _count: "counter" },
+  4: { _bucket: "gauge", _sum: "gauge", _count: "gauge", _gsum: "gauge", _gcount: "gauge" },
+  5: { "": "gauge", _sum: "counter", _count: "counter" },
+  // An info, and a set of states.
+  6: { "": "gauge", _info: "gauge" },
+  7: { "": "gauge" },
+};
+
 /**
- * Decides whether a metric is a counter or a gauge when a request does not say. It goes by the
- * metadata that senders of remote write 1.0 send from time to time, or else by the name's suffix. A
- * tenant's names and metadata affect only its own metrics.
+ * Knows whether a metric is a counter or a gauge when a request does not say: from the metadata
+ * that senders of remote write 1.0 send from time to time, from the suffix `_total` or `_bucket`,
+ * or from the other series of a histogram or summary. A tenant's names and metadata affect only its
+ * own metrics.
  */
 export class MetricTypes {
-  /** The metric names whose suffix the metadata contradicts. */
-  #exceptions = new TenantNames();
+  /** Whether unknown types are guessed, to follow the log of a release that did so. */
+  isGuessing = false;
+  #exceptions = new TenantNames<MetricType>();
   /** The metric names seen with the suffix `_total`, stored without it. */
-  readonly #totals = new TenantNames();
-  /** A cache for the name that was looked up last. */
-  #last = { name: "", isCounter: false };
-
-  /** A number that increases whenever an exception is added or removed. */
-  get version(): number {
-    return this.#exceptions.version;
-  }
+  readonly #totals = new TenantNames<true>();
+  #changes: TypeException[] = [];
 
   get exceptions(): readonly TypeException[] {
-    return this.#exceptions.list();
+    return this.#exceptions.list().map(([tenant, name, type]) => ({ tenant, name, type }));
   }
 
-  typeOf(tenant: string, name: string): "counter" | "gauge" {
-    const isException = this.#exceptions.has(tenant, name);
-    if (name !== this.#last.name) this.#last = { name, isCounter: isNamedAsCounter(name) };
-    return this.#last.isCounter === isException ? "gauge" : "counter";
+  /** What has been learnt since {@link MetricTypes.forgetChanges}, in order. */
+  get changes(): readonly TypeException[] {
+    return this.#changes;
   }
 
-  /** The type of a metric, if metadata has contradicted its name. */
-  exceptionOf(tenant: string, name: string): "counter" | "gauge" | undefined {
-    return this.#exceptions.has(tenant, name) ? this.typeOf(tenant, name) : undefined;
+  forgetChanges(): void {
+    if (this.#changes.length > 0) this.#changes = [];
   }
 
-  /** Records the type in a family's metadata. @returns Whether a type has changed. */
+  typeOf(tenant: string, name: string): MetricType | undefined {
+    const known = this.#exceptions.get(tenant, name) ?? typeOfName(name);
+    return known ?? (this.isGuessing ? guessedTypeOf(name) : undefined);
+  }
+
+  /** The type of a metric, if it is known from more than its name. */
+  exceptionOf(tenant: string, name: string): MetricType | undefined {
+    return this.#exceptions.get(tenant, name);
+  }
+
+  /** Records the types in a family's metadata. @returns Whether one has changed. */
   learn(tenant: string, { name, type }: Pick<FamilyMetadata, "name" | "type">): boolean {
-    switch (type) {
-      case 1:
-        // OpenMetrics calls the family of the counter `x_total` just `x`, and Go's client has
-        // gauges named `x` too.
-        return !this.#totals.has(tenant, name) && this.#set(tenant, name, true);
-      case 2:
-        return this.#set(tenant, name, false);
-      case 3:
-      case 4:
-        // Type 3 is a histogram, whose buckets are counters; 4 is a gauge histogram.
-        return this.#set(tenant, `${name}_bucket`, type === 3);
-      default:
-        return false;
-    }
+    // OpenMetrics calls the family of the counter `x_total` just `x`, and Go's client has gauges
+    // named `x` too.
+    if (type === 1 && this.#totals.get(tenant, name) === true) return false;
+    let hasChanged = false;
+    for (const [suffix, each] of Object.entries(familyTypes[type] ?? {}))
+      hasChanged = this.set({ tenant, name: name + suffix, type: each }) || hasChanged;
+    return hasChanged;
   }
 
   /**
-   * Records that a tenant has a series with this name. @returns Whether that has changed a type.
+   * Records that a tenant has a series with this name.
+   *
+   * @param isQuantile - Whether the series has the label `quantile`.
+   * @returns Whether that has changed a type.
    */
-  notice(tenant: string, name: string): boolean {
-    if (!name.endsWith("_total")) return false;
-    const family = name.slice(0, -"_total".length);
-    this.#totals.add(tenant, family);
-    return !isNamedAsCounter(family) && this.#exceptions.delete(tenant, family);
+  notice(tenant: string, name: string, isQuantile: boolean = false): boolean {
+    if (name.endsWith("_total")) {
+      const family = name.slice(0, -"_total".length);
+      this.#totals.set(tenant, family, true);
+      const isMistaken = this.exceptionOf(tenant, family) === "counter";
+      return isMistaken && !isSumOrCount(family) && this.set({ tenant, name: family });
+    }
+    if (isQuantile) return this.#noticeFamily(tenant, name);
+    if (!name.endsWith("_bucket") || this.typeOf(tenant, name) !== "counter") return false;
+    return this.#noticeFamily(tenant, name.slice(0, -"_bucket".length));
+  }
+
+  /** Records the type of one metric. @returns Whether it has changed. */
+  set({ tenant, name, type }: TypeException): boolean {
+    const exception = type === typeOfName(name) ? undefined : type;
+    if (!this.#exceptions.set(tenant, name, exception)) return false;
+    this.#changes.push({ tenant, name, type: exception });
+    return true;
   }
 
   /** Replaces the exceptions. */
   restore(exceptions: readonly TypeException[]): void {
     this.#exceptions = new TenantNames();
-    for (const { tenant, name } of exceptions) this.#exceptions.add(tenant, name);
+    for (const { tenant, name, type } of exceptions) this.#exceptions.set(tenant, name, type);
   }
 
-  /** @returns Whether the type has changed. */
-  #set(tenant: string, name: string, isCounter: boolean): boolean {
-    return isCounter === isNamedAsCounter(name)
-      ? this.#exceptions.delete(tenant, name)
-      : this.#exceptions.add(tenant, name);
+  /** The sum and count of a histogram or summary are counters, unless metadata says otherwise. */
+  #noticeFamily(tenant: string, family: string): boolean {
+    const names = [`${family}_sum`, `${family}_count`];
+    const unknown = names.filter((name) => this.exceptionOf(tenant, name) === undefined);
+    return unknown.filter((name) => this.set({ tenant, name, type: "counter" })).length > 0;
   }
 }
 
-/** A bounded set of metric names for each tenant. */
-class TenantNames {
-  version = 0;
-  readonly #names = new Map<string, Set<string>>();
+/** The type that releases up to 0.6.0 assumed for a metric without metadata. */
+export function guessedTypeOf(name: string): MetricType {
+  return kindOfName(name) ?? "gauge";
+}
+
+/** Whether a metric is a counter if it belongs to a histogram or summary. */
+export function isSumOrCount(name: string): boolean {
+  return name.endsWith("_sum") || name.endsWith("_count");
+}
+
+/** A bounded map of metric names for each tenant. */
+class TenantNames<Value> {
+  readonly #names = new Map<string, Map<string, Value>>();
   #size = 0;
 
-  list(): readonly TypeException[] {
+  list(): readonly (readonly [tenant: string, name: string, value: Value])[] {
     return [...this.#names].flatMap(([tenant, names]) =>
-      [...names].map((name) => ({ tenant, name })),
+      [...names].map(([name, value]) => [tenant, name, value] as const),
     );
   }
 
-  has(tenant: string, name: string): boolean {
-    return this.#size > 0 && this.#names.get(tenant)?.has(name) === true;
+  get(tenant: string, name: string): Value | undefined {
+    return this.#names.get(tenant)?.get(name);
   }
 
-  /** @returns False if the name is known already, or exceeds a bound. */
-  add(tenant: string, name: string): boolean {
-    const names = this.#names.get(tenant) ?? new Set();
+  /**
+   * @param value - Undefined removes the name.
+   * @returns False if the name has this value already, or exceeds a bound.
+   */
+  set(tenant: string, name: string, value: Value | undefined): boolean {
+    const names = this.#names.get(tenant) ?? new Map<string, Value>();
+    const before = names.get(name);
+    if (before === value) return false;
     const isFull = names.size >= maxNamesOfTenant || this.#size >= maxNames;
-    if (isFull || name.length > maxNameLength || names.has(name)) return false;
-    this.#names.set(tenant, names.add(name));
-    this.#size += 1;
-    this.version += 1;
-    return true;
-  }
-
-  /** @returns Whether the name was known. */
-  delete(tenant: string, name: string): boolean {
-    const names = this.#names.get(tenant);
-    if (names?.delete(name) !== true) return false;
+    if (before === undefined && (isFull || name.length > maxNameLength)) return false;
+    this.#size += Number(value !== undefined) - Number(before !== undefined);
+    if (value === undefined) names.delete(name);
+    else names.set(name, value);
     if (names.size === 0) this.#names.delete(tenant);
-    this.#size -= 1;
-    this.version += 1;
+    else this.#names.set(tenant, names);
     return true;
   }
-}
-
-function isNamedAsCounter(name: string): boolean {
-  return kindOfName(name) === "counter";
 }

@@ -1,0 +1,262 @@
+/**
+ * Decides which samples this shard set passes through, and writes what a receiver needs when a
+ * series changes between passing through and being counted. A gauge and the result with its name
+ * change places at one timestamp, so that their sum stays whole:
+ *
+ * ```text
+ *           12:00           12:01           12:02           12:03
+ * input    ─5─|───────────────×               |               |5───5───5──
+ * result      |               5───────────────5───────────────5×
+ *             the rule comes                                  the rule goes
+ * ```
+ *
+ * A total begins with a 0 of its own, so a counter ends at its first sample that is counted.
+ */
+import {
+  type BatchSelection,
+  hashedLayoutOf,
+  type SeriesBatch,
+  seriesLayout,
+} from "@quorate/samples";
+import { allShards } from "../model/ownership.ts";
+import type { Share, Use } from "../model/routed-part.ts";
+import type { Sample } from "../model/sample.ts";
+import { absent } from "../series/interner.ts";
+import { SeriesIndex } from "../series/series-index.ts";
+import type { SeriesRef } from "../series/series-ref.ts";
+import type { Aggregation } from "./aggregation.ts";
+import { lookbackMillis } from "./counter.ts";
+import type { Disposition, Selection } from "./matching/selector.ts";
+import type { SeriesType } from "./matching/series-type.ts";
+
+/** Knows what this shard set has passed through lately. */
+export interface PassHistory {
+  /** The newest timestamp of the series at `index` of a hashed layout; -Infinity if there is none. */
+  newestMillis(tenant: string, layout: Int32Array, index: number): number;
+}
+
+export class Passing {
+  /** The place of the current series in its batch. */
+  index = 0;
+  /** The type that the request states for the current sample. */
+  statedType: SeriesType | undefined;
+  /**
+   * The ingester sets the next fields for an unusual sample, and {@link Passing.settle} clears
+   * them. This one is the sample's selection, if more than its disposition may matter.
+   */
+  selection: Selection | undefined;
+  /** Whether its series has found no room in the table. */
+  isBeyondLimit = false;
+  /** Whether its series has just got a row, or other outputs. */
+  hasNewBinding = false;
+  /** Whether several rules may count its series, so that a close may have changed its outputs. */
+  mayHaveNewBinding = false;
+  /** The timestamp of the sample before it, if its series has a row and has not ended. */
+  beforeMillis: number = -Infinity;
+  readonly #aggregation: Aggregation;
+  readonly #history: PassHistory | undefined;
+  readonly #series: SeriesRef;
+  readonly #sample: Sample;
+  /** The series that have switched at a change of rules or types, by the time of that change. */
+  readonly #switched = new Map<number, SeriesIndex>();
+  /** When a request has last changed the type of a metric. */
+  #learntMillis = -Infinity;
+  /** The next fields describe the current batch. */
+  #batch: SeriesBatch | undefined;
+  #hashedLayout: Int32Array | undefined;
+  #receivedMillis = 0;
+  #use: Use = "all";
+  #fromMillis = -Infinity;
+  #untilMillis = Infinity;
+
+  /** @param series - The ingester's current series, and `sample` its current sample. */
+  constructor(
+    aggregation: Aggregation,
+    history: PassHistory | undefined,
+    series: SeriesRef,
+    sample: Sample,
+  ) {
+    this.#aggregation = aggregation;
+    this.#history = history;
+    this.#series = series;
+    this.#sample = sample;
+  }
+
+  begin(batch: SeriesBatch, share: Share, receivedMillis: number): void {
+    this.#batch = batch;
+    this.#receivedMillis = receivedMillis;
+    this.#use = share.use;
+    this.#fromMillis = share.fromMillis ?? -Infinity;
+    this.#untilMillis = share.untilMillis ?? Infinity;
+    for (const millis of this.#switched.keys())
+      if (receivedMillis > millis + 2 * lookbackMillis) this.#switched.delete(millis);
+  }
+
+  /** Ends a batch, so that its buffer can be freed. */
+  finish(): void {
+    this.#batch = this.#hashedLayout = undefined;
+    if (this.#aggregation.binder.types.changes.length > 0)
+      this.#learntMillis = this.#receivedMillis;
+  }
+
+  /** Whether this instance is the one that passes the batch's samples with this timestamp through. */
+  passes(atMillis: number): boolean {
+    if (this.#use === "all") return this.#aggregation.options.ownership.passesThrough(atMillis);
+    const isInShare = this.#fromMillis <= atMillis && atMillis < this.#untilMillis;
+    return this.#use === "originals" && isInShare;
+  }
+
+  /**
+   * Finishes the current sample, once it has been ingested.
+   *
+   * @param row - The row of its series, if any.
+   * @returns Whether this instance passes it through.
+   */
+  // Hot: test/bench/aggregator.
+  settle(disposition: Disposition, row: number, passThrough: BatchSelection): boolean {
+    const maySwitch = this.hasNewBinding || this.mayHaveNewBinding || disposition.wasPassedThrough;
+    if (this.selection === undefined && !maySwitch)
+      return disposition.isPassedThrough && this.passes(this.#sample.atMillis);
+    // A follower finds what has passed through in the log.
+    const passes = this.#untilMillis > -Infinity && this.#settle(disposition, row, passThrough);
+    this.selection = undefined;
+    this.isBeyondLimit = this.hasNewBinding = this.mayHaveNewBinding = false;
+    this.beforeMillis = -Infinity;
+    return passes;
+  }
+
+  /** When the current series has last passed through; -Infinity unless a query still sees that. */
+  passedMillis(): number {
+    const millis = this.#history?.newestMillis(this.#series.tenant, this.#layout(), this.index);
+    const isSeen = millis !== undefined && millis > this.#sample.atMillis - lookbackMillis;
+    return isSeen ? millis : -Infinity;
+  }
+
+  #settle(disposition: Disposition, row: number, passThrough: BatchSelection): boolean {
+    const { selection } = this;
+    if (selection !== undefined && this.isBeyondLimit) {
+      const standsIn = selection.passesAtLimit && !selection.isPassedThrough;
+      const isOwn = this.#ownsResultOf(selection);
+      if (isOwn) this.#count(selection, selection.limited, !standsIn || !selection.addsUp);
+      if (standsIn) return isOwn;
+    }
+    if (!disposition.isPassedThrough) {
+      if (selection?.passedDespite.length && this.#ownsResultOf(selection))
+        this.#count(selection, selection.passedDespite, true);
+      this.#endIfPassed(disposition, row, passThrough);
+      return false;
+    }
+    const isRouted = selection?.isInDoubt === true && this.#use !== "all";
+    const isOwn = isRouted ? this.#ownsResultOf(selection) : this.passes(this.#sample.atMillis);
+    if (!isOwn || selection === undefined) return isOwn;
+    this.#count(selection, selection.passedDespite, !selection.addsUp);
+    return this.#resume(selection, row, passThrough);
+  }
+
+  /**
+   * Whether this shard set stands for the current series' results. Routers know neither types nor
+   * the limit of series, so it is the one that passes the series through if it cannot count it.
+   */
+  #ownsResultOf(selection: Selection): boolean {
+    const { binder, options } = this.#aggregation;
+    const { atMillis } = this.#sample;
+    if (this.#use === "originals") return false;
+    if (options.ownership.signature === allShards) return true;
+    // Unless shards or rules are about to change, a router sends such a series only to its owner.
+    const isLasting = this.#untilMillis === Infinity && selection.scope.untilMillis === Infinity;
+    const isInShare = this.#use === "results" && this.#fromMillis <= atMillis;
+    if (isInShare && isLasting && selection.hasOneOutput) return true;
+    const key = binder.owningKeyOf(this.#series, selection, atMillis);
+    return key !== undefined && options.ownership.owns(key, atMillis);
+  }
+
+  #count({ metric: { name } }: Selection, rules: Selection["limited"], isMissing: boolean): void {
+    if (rules.length === 0 || this.#sample.isMarker) return;
+    const hash = this.#layout()[this.index * seriesLayout.stride + seriesLayout.hash] ?? 0;
+    const { tenant } = this.#series;
+    const sighting = { tenant, name, hash, isMissing, nowMillis: this.#receivedMillis };
+    for (const each of rules) this.#aggregation.binder.passed.note(each, sighting);
+  }
+
+  /** Sends a staleness marker for the current series, if it has passed through until this sample. */
+  #endIfPassed(disposition: Disposition, row: number, passThrough: BatchSelection): void {
+    const { fromMillis, isTracked, isUnfit, wasPassedThrough } = disposition;
+    const { atMillis } = this.#sample;
+    const isAtCutover = wasPassedThrough && atMillis < fromMillis + lookbackMillis;
+    if (isAtCutover && this.passes(atMillis)) {
+      const hasRow = row !== absent && isTracked && !isUnfit;
+      if (hasRow || this.#isFirstSince(fromMillis)) this.#end(this.passedMillis(), passThrough);
+      return;
+    }
+    // Otherwise it may have lacked a type, or room.
+    const mayBeTyped = this.mayHaveNewBinding && atMillis < this.#learntMillis + lookbackMillis;
+    if (!this.hasNewBinding && !mayBeTyped) return;
+    const millis = this.passedMillis();
+    if (millis === -Infinity) return;
+    // What has passed before a cut-over is ended by the shard set that had it then.
+    if (isAtCutover && (millis < fromMillis || millis >= atMillis)) return;
+    if (!this.hasNewBinding && !this.#isFirstSince(this.#learntMillis)) return;
+    this.#end(millis, passThrough);
+  }
+
+  /** Ends the current series at the receivers, whose last sample of it is at `passedMillis`. */
+  #end(passedMillis: number, passThrough: BatchSelection): void {
+    const { binder, outputs, tracker } = this.#aggregation;
+    const series = this.#series;
+    const { atMillis, isMarker } = this.#sample;
+    const { gaugeWindowMillis, scope } = binder.select(series, this.statedType, atMillis);
+    // This is a late sample, and the series passes through under later rules.
+    if (passedMillis >= scope.untilMillis) return;
+    const key = series.key();
+    // No marker is sent if an output continues the series under the same labels.
+    if (outputs.sending(key, series.tenant).length > 0) return;
+    // A request that is sent again may be counted after it has passed through.
+    let millis = Math.max(atMillis, passedMillis + 1);
+    if (gaugeWindowMillis > 0 && !isMarker) {
+      // The window in which ingestion began has no result.
+      const first = Math.ceil(Math.min(tracker.beganMillis, atMillis) / gaugeWindowMillis);
+      const window = Math.max(first, Math.floor(atMillis / gaugeWindowMillis));
+      const resultMillis = Math.min((window + 1) * gaugeWindowMillis, atMillis + lookbackMillis);
+      millis = Math.max(millis, resultMillis);
+    }
+    passThrough.addMarker(key, millis);
+  }
+
+  /**
+   * Repeats the first value of a gauge whose rule has gone right after the rule's last result.
+   *
+   * @returns Whether the sample itself passes through too.
+   */
+  #resume(selection: Selection, row: number, passThrough: BatchSelection): boolean {
+    const { formerGaugeWindowMillis: windowMillis, fromMillis } = selection;
+    const { atMillis, value, isMarker, histogram } = this.#sample;
+    if (windowMillis === 0 || isMarker || histogram !== undefined) return true;
+    const resultMillis = Math.floor(fromMillis / windowMillis) * windowMillis;
+    // Behind routers this shard set has no row, and takes a series that comes soon for an old one.
+    const wasCounted =
+      this.#use === "originals"
+        ? atMillis < fromMillis + Math.min(windowMillis, lookbackMillis)
+        : this.beforeMillis < fromMillis && this.beforeMillis > atMillis - lookbackMillis;
+    if (!wasCounted || atMillis === resultMillis + 1) return true;
+    // A sample at the time of the last result moves behind it.
+    const passes = atMillis > resultMillis;
+    if (this.passedMillis() > resultMillis) return passes;
+    if (row === absent && !this.#isFirstSince(fromMillis)) return passes;
+    const key = this.#series.key();
+    passThrough.addEarlier({ series: this.index, key, atMillis: resultMillis + 1, value });
+    return passes;
+  }
+
+  /** Whether the current series is seen for the first time since a change. */
+  #isFirstSince(changeMillis: number): boolean {
+    const switched = this.#switched.get(changeMillis) ?? new SeriesIndex();
+    this.#switched.set(changeMillis, switched);
+    if (switched.isFull || switched.find(this.#series) !== absent) return false;
+    switched.add(this.#series);
+    return true;
+  }
+
+  #layout(): Int32Array {
+    return (this.#hashedLayout ??= this.#batch ? hashedLayoutOf(this.#batch) : new Int32Array());
+  }
+}

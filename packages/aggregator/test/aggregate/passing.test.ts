@@ -1,0 +1,162 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { AggregationOptions } from "../../src/aggregate/aggregation.ts";
+import { Ingester } from "../../src/aggregate/ingester.ts";
+import { SeriesOrder } from "../../src/remote-write/pass-through/series-order.ts";
+import { batchOf, type Given, Harness } from "./harness.ts";
+import { rulesOf } from "./rules-of.ts";
+
+const rule = (match: string, more = "") =>
+  `rules: [{ match: '${match}', without: [pod], interval: 1m${more} }]`;
+const metadata = (name: string, type: number) =>
+  Uint8Array.of(0x08, type, 0x12, name.length, ...Buffer.from(name));
+const pod = (name: string, id: string, at: number, value = 1): Given => [
+  `${name}{pod="${id}"}`,
+  at,
+  value,
+];
+
+/** A harness that remembers what has passed through, as a shard set does. */
+function harnessOf(rules: string, options: Partial<AggregationOptions> = {}): Harness {
+  const it = new Harness(rules, { passesOriginals: true, ...options });
+  const order = new SeriesOrder();
+  it.declaresGauges = false;
+  it.ingester = new (class extends Ingester {
+    override ingest(...[batch, arrival, share]: Parameters<Ingester["ingest"]>) {
+      const result = super.ingest(batch, arrival, share);
+      const passing = result.passThrough.finish();
+      if (passing !== undefined) order.add(arrival.tenant, passing, arrival.receivedMillis, 0);
+      return result;
+    }
+  })(it.aggregation, order);
+  return it;
+}
+
+const countsOf = (it: Harness, at: number) => it.aggregation.binder.passed.counts(1_000 * at);
+
+// These tests begin at 600 s, when no marker is owed to the rules' own cut-over any longer.
+for (const passesOriginals of [true, false])
+  test(`a series passes until its type is known, originals ${passesOriginals ? "sent" : "dropped"}`, () => {
+    const it = harnessOf(rule("x"), { passesOriginals });
+    it.add([pod("x", "a", 610, 5), pod("x", "b", 610, 7)], {}, metadata("x", 0));
+    const [{ cause, series, isMissing } = {}] = countsOf(it, 610);
+    assert.deepEqual([cause, series, isMissing], ["unknown_type", 2, false]);
+    assert.deepEqual(it.close(660), {});
+    it.add([pod("x", "a", 670, 5), pod("x", "new", 670, 1)], {}, metadata("x", 2));
+    it.add([pod("x", "a", 685, 5), pod("x", "b", 685, 7)]);
+    assert.deepEqual(it.close(720), { "x @720": 13 });
+    assert.deepEqual(it.passed, {
+      "x{pod=a} @610": 5,
+      "x{pod=b} @610": 7,
+      "x{pod=a} @720": "stale",
+      "x{pod=b} @720": "stale",
+    });
+    assert.deepEqual(countsOf(it, 720), []);
+  });
+
+test("a counter that is sent again after its type is known ends behind what has passed", () => {
+  const it = harnessOf(rule("x"));
+  it.add([pod("x", "a", 610)]);
+  it.add([pod("x", "a", 610)], {}, metadata("x", 1));
+  it.add([pod("x", "a", 625, 4)]);
+  assert.deepEqual(it.passed, { "x{pod=a} @610": 1, "x{pod=a} @610.001": "stale" });
+});
+
+test("a sum or count is a counter only beside buckets or quantiles, in any order", () => {
+  const it = harnessOf(rule('{__name__=~".*_count"}'));
+  const others: Given[] = [
+    ['h_bucket{le="1"}', 610, 1],
+    ['s{quantile="0.5"}', 610, 1],
+  ];
+  it.add([...["h", "s", "threads"].map((name) => pod(`${name}_count`, "a", 610)), ...others]);
+  const passed = Object.keys(it.passed).filter((id) => id.includes("_count"));
+  assert.deepEqual(passed, ["threads_count{pod=a} @610"]);
+});
+
+test("the label __type__ gives each series its own type", () => {
+  const it = harnessOf(rule("x"));
+  it.add(["unknown", "gauge"].map((type) => [`x{__type__="${type}",pod="a"}`, 610, 1]));
+  assert.deepEqual(Object.keys(it.passed), ["x{__type__=unknown,pod=a} @610"]);
+  assert.equal(it.aggregation.seriesCount, 1);
+});
+
+test("a series beyond the limit passes, and ends when it gets a row", () => {
+  const it = harnessOf(rule("x_total"), { maxSeries: 1 });
+  assert.deepEqual(it.add([pod("x_total", "a", 610), pod("x_total", "b", 610)]), {});
+  const [{ cause, series, isMissing } = {}] = countsOf(it, 610);
+  assert.deepEqual([cause, series, isMissing], ["series_limit", 1, false]);
+  Object.assign(it.aggregation.options, { maxSeries: 2 });
+  const notes = { kind: "counter", startMillis: 605_000 } as const;
+  it.add([['x_total{pod="b"}', 625, 3, notes]]);
+  it.add([['x_total{pod="b"}', 640, 7, notes]]);
+  assert.deepEqual(it.passed, { "x_total{pod=b} @610": 1, "x_total{pod=b} @625": "stale" });
+  assert.equal(it.close(660)["x_total @660"], 4, "what has passed is not counted again");
+});
+
+for (const more of [", record: y", ", outputs: [avg]"])
+  test(`beyond the limit, the sender learns what passing cannot make up for${more}`, () => {
+    const it = harnessOf(rule("x_total", more), { maxSeries: 1 });
+    const rejected = it.add([pod("x_total", "a", 610), pod("x_total", "b", 610)]);
+    assert.deepEqual(rejected, { tooManySeries: 1 });
+    assert.equal(it.passed["x_total{pod=b} @610"], 1);
+    assert.equal(countsOf(it, 610)[0]?.isMissing, true);
+  });
+
+test("many series are counted within 5 %, and forgotten after five minutes", () => {
+  const it = harnessOf(rule("x"));
+  const batch = (at: number) =>
+    batchOf(Array.from({ length: 20_000 }, (_, id) => pod("x", `${id}`, at)));
+  for (const at of [290, 310])
+    it.ingester.ingest(batch(at), { tenant: "", receivedMillis: 1_000 * at, canRepeat: true });
+  assert.ok(Math.abs((countsOf(it, 310)[0]?.series ?? 0) / 20_000 - 1) < 0.05);
+  assert.deepEqual(countsOf(it, 610), []);
+});
+
+test("behind routers, only the owner of its result passes a series that cannot be counted", () => {
+  const passedBy = (use: "results" | "originals", owns: boolean): readonly string[] => {
+    const ownership = { has: () => true, owns: () => owns, passesThrough: () => true };
+    const it = harnessOf(rule('{__name__=~"x|y_total"}'), {
+      ownership: { ...ownership, signature: "some", routedSince: () => 0 },
+      maxSeries: 0,
+    });
+    const batch = batchOf([pod("x", "a", 610), pod("y_total", "a", 610)]);
+    it.ingest(
+      batch,
+      { tenant: "", receivedMillis: 610_000, canRepeat: true },
+      { use, untilMillis: 1e6 },
+    );
+    return Object.keys(it.passed);
+  };
+  assert.deepEqual(passedBy("results", true), ["x{pod=a} @610", "y_total{pod=a} @610"]);
+  assert.deepEqual([passedBy("results", false), passedBy("originals", true)], [[], []]);
+});
+
+for (const isRouted of [false, true])
+  test(`a gauge's sum stays whole when its rule comes and goes${isRouted ? ", behind routers" : ""}`, () => {
+    const [it, other] = [harnessOf("rules: []"), harnessOf("rules: []")];
+    const added = rulesOf(rule("x", ", type: gauge"), it.rules, 120);
+    it.rules = other.rules = rulesOf("rules: []", added, 300);
+    const results = {};
+    for (let at = 0; at < 420; at += 5) {
+      const batch = batchOf([pod("x", `${at % 15}`, at)]);
+      const arrival = { tenant: "", receivedMillis: 1_000 * at, canRepeat: true };
+      it.ingest(batch, arrival, { use: isRouted ? "results" : "all" });
+      if (isRouted) other.ingest(batch, arrival, { use: "originals" });
+      Object.assign(results, it.close(at - 15));
+    }
+    const stored = Object.entries({ ...it.passed, ...other.passed, ...results })
+      .map(([id, value]) => ({ series: id.split(" @")[0], at: Number(id.split("@")[1]), value }))
+      .sort((one, another) => one.at - another.at);
+    for (const { at } of stored.filter((each) => each.at >= 10)) {
+      const latest = new Map(
+        stored.filter((each) => each.at <= at).map((each) => [each.series, each.value]),
+      );
+      const values = [...latest.values()].filter((value) => typeof value === "number");
+      assert.equal(
+        values.reduce((sum, value) => sum + value, 0),
+        3,
+        `at ${at}`,
+      );
+    }
+    assert.ok(Object.keys(results).length > 0);
+  });
