@@ -203,7 +203,7 @@ suite("gauges", () => {
     const typeOf = (tenant: string) => it.aggregation.binder.types.typeOf(tenant, "x");
     for (const tenant of ["a", "b", "c"]) it.add([], { tenant }, Buffer.of(8, 1, 0x12, 1, 0x78));
     for (const tenant of ["b", "c"]) it.add([["x_total", 1, 1]], { tenant });
-    assert.deepEqual(["a", "b", "c"].map(typeOf), ["counter", "gauge", "gauge"]);
+    assert.deepEqual(["a", "b", "c"].map(typeOf), ["counter", undefined, undefined]);
   });
 
   test("are also recognized by the label __type__", () => {

@@ -3,7 +3,7 @@ import { parseMetric, prometheusMetric } from "@quorate/rules";
 import { encodeLabels } from "@quorate/samples";
 import * as fc from "fast-check";
 import { fuzz } from "../../../../test/support/fuzz.ts";
-import { type Plan, predict } from "@quorate/planner";
+import { labelledType, type Plan, predict } from "@quorate/planner";
 import { SeriesRef } from "../../src/series/series-ref.ts";
 import { Harness } from "./harness.ts";
 import { names, ruleFile, values } from "./random-rules.ts";
@@ -32,7 +32,9 @@ fuzz(
       ]);
       const tenant = at % 3 === 0 ? "shop" : "";
       assert.deepEqual(plansOf(shared, id, tenant), plansOf(new Harness(rules), id, tenant), id);
-      const { results } = predict(new Map([["default", rules]]), parseMetric(id), options);
+      const metric = parseMetric(id);
+      const type = labelledType(metric) ?? shared.aggregation.binder.types.typeOf(tenant, name);
+      const { results } = predict(new Map([["default", rules]]), metric, options, type);
       const keysOf = (plans: readonly (Plan | undefined)[]) =>
         new Set(plans.map((plan) => plan?.key));
       assert.deepEqual(

@@ -58,7 +58,7 @@ export function batchOf(
   return rereadBatch(writer.finish());
 }
 
-function gaugesIn(samples: readonly Given[]): readonly Uint8Array[] {
+export function gaugesIn(samples: readonly Given[]): readonly Uint8Array[] {
   const plain = samples.filter(([, , value, notes]) => typeof value !== "object" && !notes?.kind);
   return [...new Set(plain.map(([series]) => /^\w+/.exec(series)?.[0] ?? ""))]
     .filter((name) => name !== "" && !/_(total|sum|count|bucket)$/.test(name))

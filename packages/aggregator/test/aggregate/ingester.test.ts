@@ -132,11 +132,16 @@ test("samples pass through unchanged, or as the last of each window under a mapp
 
 test("a pass-through series that a new rule drops gets one staleness marker", () => {
   const drop = `mappingRules: [{ name: drop, filter: "name:up env:dev", dropPolicy: drop_must }]`;
-  for (const rule of [drop, "rules: [{ match: up, without: [env], interval: 1m }]"]) {
+  // A gauge ends where the first result with its name begins.
+  const sum = "rules: [{ match: up, without: [env], interval: 1m }]";
+  for (const [rule, end] of [
+    [drop, 65],
+    [sum, 120],
+  ] as const) {
     const it = new Harness(rollup(), { passesOriginals: true });
     it.rules = rulesOf(rule, it.rules, 60);
     for (const seconds of [50, 65, 80, 70, 125]) it.add([['up{env="dev"}', seconds, 1]]);
-    assert.deepEqual(it.passed, { "up{env=dev} @50": 1, "up{env=dev} @65": "stale" });
+    assert.deepEqual(it.passed, { "up{env=dev} @50": 1, [`up{env=dev} @${end}`]: "stale" });
   }
 });
 

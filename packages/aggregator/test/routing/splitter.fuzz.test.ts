@@ -7,7 +7,7 @@ import { fuzz } from "../../../../test/support/fuzz.ts";
 import { Ownership } from "../../src/model/ownership.ts";
 import { Splitter } from "../../src/routing/splitter.ts";
 import { uncompress } from "../../src/storage/state-format.ts";
-import { batchOf, type Given, Harness } from "../aggregate/harness.ts";
+import { batchOf, gaugesIn, type Given, Harness } from "../aggregate/harness.ts";
 import { names, ruleFile, values } from "../aggregate/random-rules.ts";
 import { rulesOf } from "../aggregate/rules-of.ts";
 
@@ -31,10 +31,12 @@ fuzz(
       fc.tuple(ruleFile, ruleFile, fc.constantFrom(120, 180, 240)),
       fc.subarray(names),
       fc.array(values, { minLength: 12, maxLength: 12 }),
+      // When the sender's metadata arrives.
+      fc.constantFrom(20, 80, 200, Infinity),
     ),
     runs: 10,
   },
-  ([[before, after, seconds], present, all]) => {
+  ([[before, after, seconds], present, all, typedAt]) => {
     const rules = rulesOf(after, rulesOf(before), seconds);
     const placement = addInstances(first, [instanceOf("c")], { nowMillis: 125_000 });
     const splitter = new Splitter(new Map([["default", rules]]), placement);
@@ -60,7 +62,13 @@ fuzz(
         [at, at + 15].map((time): Given => [id, time, 1_000 + time * pod]),
       );
       const arrival = { tenant: "", receivedMillis: 1_000 * (at + 16), canRepeat: true };
-      for (const each of [...direct, alone]) each.add(samples);
+      if (at === typedAt) {
+        const metadata = batchOf([], ...gaugesIn(samples));
+        for (const each of [...direct, alone]) each.ingest(metadata, arrival);
+        for (const part of splitter.split(metadata, true, arrival.receivedMillis))
+          routed[part.shardSet - 1]?.ingest(metadata, arrival, part);
+      }
+      for (const each of [...direct, alone]) each.ingest(batchOf(samples), arrival);
       const parts = splitter.split(batchOf(samples), true, arrival.receivedMillis);
       const sets = parts.filter(({ use }) => use === "results").map(({ shardSet }) => shardSet);
       assert.deepEqual(sets, [...new Set(sets)], "two parts could overtake each other");
