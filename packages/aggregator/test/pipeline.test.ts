@@ -132,6 +132,13 @@ test("acknowledged pass-through samples survive a power cut, and their retry is 
   assert.deepEqual(rowsOf((await log.queue.next())?.requests ?? []), [[key("up"), 999_000, 1]]);
 });
 
+test("acknowledged samples that a rule replaces survive a power cut", async () => {
+  const { log, recover, write } = await begin();
+  for (const name of [1, 2, 3]) await write(pod(name));
+  assert.equal(log.state.aggregation.seriesCount, 3);
+  assert.deepEqual(standOf(await recover((disk) => disk.crash("drop-all"))), standOf(log));
+});
+
 test("a copy of a pass-through sample is not queued after a restart from a checkpoint", async () => {
   const { settle, lead, recover, write, end, log } = await begin({ passesOriginals: true });
   await write("up", 999_000);

@@ -93,14 +93,11 @@ async function start(
   return { write, levels, queued, missing };
 }
 
-test("Sequencer waits for a sync only for pass-through samples, and for their copies", async () => {
-  for (const [passesOriginals, level] of [
-    [true, "synced"],
-    [false, "written"],
-  ] as const) {
+test("Sequencer waits for a sync for all samples, and for their copies", async () => {
+  for (const passesOriginals of [true, false]) {
     const { write, levels } = await start(passesOriginals);
     await Promise.all([write(0), write(0)]);
-    assert.deepEqual(levels, [level, level]);
+    assert.deepEqual(levels, ["synced", "synced"]);
   }
 });
 

@@ -243,10 +243,8 @@ export class Sequencer {
       learnt: types.changes.length > 0 ? [...types.changes] : undefined,
       originals,
     });
-    // Even a duplicate pass-through sample needs the sync, because the original may still be
-    // waiting for it.
-    if (canRepeat || log.diskProblem === undefined)
-      await this.#committed(passing === undefined ? "written" : "synced");
+    // Even a duplicate needs the sync, because the original may still be waiting for it.
+    if (canRepeat || log.diskProblem === undefined) await this.#committed();
     return counts;
   }
 
@@ -321,9 +319,9 @@ export class Sequencer {
     senders.note(request);
   }
 
-  async #committed(level: "written" | "synced" = "synced"): Promise<void> {
+  async #committed(): Promise<void> {
     const { term, timers } = this.#dependencies;
-    const committed = term.committed(level).then(() => true);
+    const committed = term.committed("synced").then(() => true);
     if ((await within(timers, requestMillis, committed)) === true) return;
     // Further requests would only pile up in memory.
     this.#overdue ??= committed.catch(() => undefined).finally(() => (this.#overdue = undefined));

@@ -369,9 +369,10 @@ export const recordCodec: Codec<LogRecord> = record<LogRecord>({
 });
 
 /**
- * Whether an entry must be synced before it counts: pass-through samples, and totals that receivers
- * will get.
+ * Whether an entry must be synced before it counts: all that a sender will not send again, and
+ * totals that receivers will get.
  */
 export function needsSync(entry: Entry): boolean {
-  return entry.kind === "done" || (entry.kind === "request" && entry.originals !== undefined);
+  if (entry.kind !== "request") return entry.kind === "done";
+  return (entry.batch ?? entry.originals ?? entry.learnt) !== undefined;
 }
