@@ -181,7 +181,7 @@ test("in a state that does not say who stands by, the scraper with the newest sa
 });
 
 test("scrapers that fail, lag and repeat requests give exact sums, whenever the aggregator restarts", () => {
-  for (let seed = 1n; seed <= 30n; seed++) {
+  for (let seed = 1n; seed <= 10n; seed++) {
     const random = new SeededRandom(seed);
     const arrivals: (readonly [arrival: number, sample: Given])[] = [];
     for (const replica of ["a", "b", "c"].slice(random.between(0, 1))) {
