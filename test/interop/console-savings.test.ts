@@ -246,10 +246,11 @@ describe("the page Savings", () => {
     await button("Apply anyway").click();
     await see("The stored readers have changed");
     await see(/That breaks .*late\.json/, page.getByRole("dialog"));
+    await see(/refused.*set-aside "late\.json"/, page.getByRole("dialog"));
     await button("Cancel").click();
   });
 
-  test("an upload replaces only files of the same name, and what cannot be read is named", async () => {
+  test("an upload replaces only an equal file, and what cannot be read is named", async () => {
     const upload = (...dashboards: object[]): Promise<number> =>
       statusOf(page, "rules/readers", { dashboards });
     const statuses = await Promise.all([
@@ -262,7 +263,7 @@ describe("the page Savings", () => {
     await see(/Nothing was stored\.\s+one\.json:1: /);
     await see(/Not checked against the rules: .*typo\.json.*no PromQL/);
     await button("Suggest dropping them").waitFor();
-    for (const name of ["late.json", "one.json", "typo.json"]) {
+    for (const name of ["late.json (2)", "late.json", "one.json", "typo.json"]) {
       await see(
         /^1$/,
         page.getByLabel("Stored readers").getByRole("row").filter({ hasText: name }),
