@@ -72,7 +72,8 @@ export class FamilyTypes {
    */
   typeOf(name: string): "counter" | "gauge" | undefined {
     const role = this.roleOf(name);
-    if (role === undefined || role === "mixed" || role === "native-histogram") return undefined;
+    if (role === undefined || ["mixed", "native-histogram", "created"].includes(role))
+      return undefined;
     return role === "counter" || role === "histogram" || role === "summary" ? "counter" : "gauge";
   }
 

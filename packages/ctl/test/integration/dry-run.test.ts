@@ -305,6 +305,19 @@ threads_count{pod="2"}`;
     assert.match(warnings[1] ?? "", /^Rule "r" leaves 2 series of threads_count .*"type: gauge"/);
   });
 
+  test("knows a sum or count by its buckets or quantiles, in whatever order they come", async () => {
+    const text = [
+      'h_sum{a="1"}',
+      'h_bucket{le="1"}',
+      's{quantile="1"}',
+      's_count{a="1"}',
+      'g_count{a="1"}',
+    ];
+    const given = ["--series", file(text.join("\n"))];
+    const { appearing } = await dryRun(rule(`match: '{a="1"}', by: []`), given);
+    assert.deepEqual(appearing, ["h_sum", "s_count"]);
+  });
+
   test("does not pass a sum that it cannot check for lack of metadata", async () => {
     const given = ["--series", file('x{pod="1"}'), "--expressions", file("expr: x > 0")];
     const { code, stderr } = await rules([

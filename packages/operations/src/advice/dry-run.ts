@@ -2,7 +2,13 @@
  * Predicts what a change of rules does to real series, and to the dashboards and alerts that read
  * them.
  */
-import { predict, type Prediction, type PredictOptions, type SeriesType } from "@quorate/planner";
+import {
+  labelledType,
+  predict,
+  type Prediction,
+  type PredictOptions,
+  type SeriesType,
+} from "@quorate/planner";
 import { typeOfName } from "@quorate/planner/internal";
 import {
   EffectTally,
@@ -261,8 +267,8 @@ function rulesOf(request: DryRunRequest): {
 }
 
 /**
- * Visits each series with its type. In live traffic the metadata can arrive after a series, so a
- * series of unknown type that a rule matches is visited last.
+ * Visits each series with its type. In live traffic the metadata can arrive after a series, and in
+ * any source the buckets after their `_sum`, so such a series is visited last if a rule matches it.
  */
 async function visitSeries(
   sources: SeriesSources,
@@ -272,25 +278,38 @@ async function visitSeries(
 ): Promise<SeriesSummary> {
   const isTraffic = (sources.aggregator ?? sources.remoteWrite) !== undefined;
   const waiting: Buffer[] = [];
+  const families = new Set<string>();
   const summary = await streamSeries(sources, (given, type) => {
     // An id of M3 stands for the series with its name and tags.
     const metric =
       given.scheme.kind === "m3"
         ? prometheusMetric([{ name: "__name__", value: given.name }, ...given.labels])
         : given;
+    const family = histogramOrSummaryOf(metric, type);
+    if (family !== undefined && !families.has(family)) families.add(Buffer.from(family).toString());
     const isMatched = (rules: Namespaces): boolean => {
       const { results, passedDespite } = predict(rules, metric, options);
       return results.length + passedDespite.length > 0;
     };
-    if (isTraffic && type === undefined && namespaces.some(isMatched))
+    const mayLearn = isTraffic || /_(?:sum|count)$/.test(metric.name);
+    if (mayLearn && type === undefined && namespaces.some(isMatched))
       waiting.push(Buffer.from(metric.id));
     else visit(metric, type);
   });
   for (const id of waiting) {
     const metric = parseMetric(id.toString());
-    visit(metric, summary.types.typeOf(metric.name));
+    const { name } = metric;
+    const type = summary.types.typeOf(name) ?? labelledType(metric);
+    visit(metric, type ?? typeOfName(name, (family) => families.has(family)));
   }
   return summary;
+}
+
+/** The histogram or summary that a series is a bucket or quantile of, as the aggregator sees it. */
+function histogramOrSummaryOf({ name, labels }: Metric, type?: SeriesType): string | undefined {
+  if (labels.some((label) => label.name === "quantile")) return name;
+  const isBucket = name.endsWith("_bucket") && (type ?? "counter") === "counter";
+  return isBucket ? name.slice(0, -"_bucket".length) : undefined;
 }
 
 /** Whether a result is a total of counters that keeps their rate after a gap. */
