@@ -22,10 +22,9 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test, type TestContext } from "node:test";
-import { readExpressions, type VerifiedQuery } from "@quorate/operations/advice";
+import { checkRules, readExpressions, type VerifiedQuery } from "@quorate/operations/advice";
 import { analyzeExpression, type PlacedExpression } from "@quorate/rule-tools";
-import { ConflictCheck } from "@quorate/rule-tools/internal";
-import { parseMetric, parseRules } from "@quorate/rules";
+import { type AggregationDefinition, parseMetric, parseRules } from "@quorate/rules";
 import { Harness } from "../../packages/aggregator/test/aggregate/harness.ts";
 import { quoratectl } from "../../packages/ctl/test/host.ts";
 import { Prometheus, prometheusBinaries, remoteWrite } from "../support/prometheus.ts";
@@ -121,19 +120,19 @@ test(
     const text = JSON.stringify({
       rules: (await suggest(fleet)).suggestions.map(({ rule }) => rule),
     });
-    const check = new ConflictCheck(
-      (await readExpressions([join(folder, "expressions")])).expressions,
-    );
+    const { expressions } = await readExpressions([join(folder, "expressions")]);
+    const find = (aggregationRules: readonly AggregationDefinition[]) =>
+      checkRules(new Map([["default", { aggregationRules }]]), expressions).conflicts;
     const suggested = parseRules(text)[0]?.aggregationRules ?? [];
     assert.ok(suggested.length >= 50);
-    assert.deepEqual(check.find(new Map([["default", suggested]])), []);
+    assert.deepEqual(find(suggested), []);
     for (const harm of ["without: [instance, pod]", "by: [job, le]", "outputs: []"]) {
       const match = '{__name__=~"(istio|node|container)_.+"}';
       const rules =
         parseRules(`rules: [{ match: '${match}', ${harm} }]`)[0]?.aggregationRules ?? [];
-      const [conflict] = check.find(new Map([["default", rules]]));
+      const [conflict] = find(rules);
       assert.ok(conflict?.mend.rule, harm);
-      assert.deepEqual(check.find(new Map([["default", [conflict.mend.rule]]])), [], harm);
+      assert.deepEqual(find([conflict.mend.rule]), [], harm);
     }
   },
 );
@@ -166,10 +165,7 @@ test(
 
     const { expressions } = await readExpressions(paths);
     const rules = parseRules(JSON.stringify({ rules: advice.suggestions.map(({ rule }) => rule) }));
-    assert.deepEqual(
-      new ConflictCheck(expressions).find(new Map([["default", rules[0]?.aggregationRules ?? []]])),
-      [],
-    );
+    assert.deepEqual(checkRules(new Map([["default", rules[0] ?? {}]]), expressions).conflicts, []);
     const announced = advice.suggestions.flatMap(({ changes = [] }) => changes).join("\n");
     assert.match(announced, /untidy\.log:7\): it was logged only once/);
     await assertAgreement(context, fleet, advice, expressions, paths);

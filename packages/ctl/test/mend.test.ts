@@ -13,7 +13,7 @@ test("a reader that needs a removed label is named, and rules mend brings the la
   await using client = connect({ endpoints: cluster.endpoints });
   const { run, ok } = atStore(() => cluster.endpoints.join());
   const apply = async (without: string): Promise<string> => {
-    const input = `rules: [{ match: 'hits_total{job="api"}', without: [${without}], interval: 1m }]`;
+    const input = `rules: [{ match: 'hits_total{job="api"}', without: [${without}], interval: 30s }]`;
     const { code, stderr } = await run("rules apply -f -", { input });
     assert.equal(code, 0, stderr);
     return stderr;

@@ -2,7 +2,7 @@ export { DelayCheck, describeDelay, type ExpressionDelay } from "./delay/delay-c
 export { rawStream, type Stream } from "./delay/result-age.ts";
 export { type Drops, findDrops } from "./drops/drops.ts";
 export { formatDrops, seriesOf, type Spelling } from "./drops/relabel-file.ts";
-export { type Conflict, ConflictCheck, type RulesByNamespace } from "./expressions/conflicts.ts";
+export { type Conflict, conflictsOf, type Harm } from "./expressions/conflicts.ts";
 export { offsetFor } from "./delay/result-age.ts";
 export { readerNameOf } from "./expressions/policy.ts";
 export { seriesMatching } from "./expressions/supposed-series.ts";

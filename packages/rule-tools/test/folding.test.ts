@@ -6,7 +6,6 @@ import {
   parseSelector,
   validateRules,
 } from "@quorate/rules";
-import { ConflictCheck } from "../src/expressions/conflicts.ts";
 import type { PlacedExpression } from "../src/expressions/find-expressions.ts";
 import { FamilyTypes } from "../src/family-types.ts";
 import { Readers } from "../src/suggest/readers.ts";
@@ -64,29 +63,4 @@ test("each route gets a rule, and each series is matched by exactly one", () => 
   for (const path of ["/users/me", "/axb/7"]) assert.deepEqual(routesOf(path), [undefined]);
   assert.deepEqual(routesOf("/users/:id"), ["/users/:id"]);
   assert.deepEqual(validateRules({ aggregationRules: rules }), []);
-});
-
-test("suggestions and the check of conflicts agree on which readers prevent folding", () => {
-  const all = new Map([["default", rulesFor([placed(panel)])]]);
-  const record = { ...placed(panel), rule: { kind: "record", name: "r" } } as const;
-  const cases: readonly (readonly [PlacedExpression, boolean])[] = [
-    [placed(`topk(5, ${panel} * 60)`), true],
-    [placed('sum(rate(x_total{path!="/health"}[5m]))'), true],
-    [placed('sum(rate(x_total{path="/users/me"}[5m]))'), true],
-    [placed(`${panel} / sum by (path) (rate(x_total[1h]))`), true],
-    [placed('sum(rate(x_total{path="/users/11"}[5m]))'), false],
-    [placed('sum(rate(x_total{path!="/users/11"}[5m]))'), false],
-    [placed('sum(rate(x_total{path=~"/users/1.*"}[5m]))'), false],
-    [placed('sum(rate(x_total{path="$path"}[5m]))'), false],
-    [placed(`count(${panel})`), false],
-    [placed(`${panel} > 5`), false],
-    [placed(`${panel} / sum by (path) (rate(y_total[5m]))`), false],
-    [record, false],
-  ];
-  for (const [reader, isFolded] of cases) {
-    const rules = rulesFor([reader, placed(`sort(${panel})`)]);
-    const hasRule = rules.some(({ tags }) => tags[0]?.value === "/users/:id");
-    assert.equal(hasRule, isFolded, reader.text);
-    assert.equal(new ConflictCheck([reader]).find(all).length === 0, isFolded, reader.text);
-  }
 });

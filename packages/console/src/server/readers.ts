@@ -56,6 +56,7 @@ export function readerRoutes({ get, post }: Endpoints, now: () => number): reado
       const key = JSON.stringify([
         sources,
         readers.setAside,
+        readers.timing,
         Array.from(stored, ([name, { version }]) => [name, version]),
       ]);
       if (last?.key !== key) last = { key, found: await compare(stored, readers) };
@@ -138,7 +139,9 @@ type Found = Pick<ReadersView, "conflicts" | "unchecked">;
 async function compare(stored: StoredRules, readers: StoredReaders): Promise<Found> {
   if (readers.sources.length === 0) return { conflicts: [], unchecked: [] };
   const { checkReaders } = await loadAdvice();
-  const { conflicts, unchecked } = checkReaders(stored, foundOf(readers).expressions);
+  const { conflicts, unchecked } = checkReaders(stored, foundOf(readers).expressions, {
+    timing: readers.timing,
+  });
   const byRule = new Map<object, Found["conflicts"][number]>();
   for (const each of conflicts) {
     const { losses = [], isPartial = true } = byRule.get(each.rule) ?? {};

@@ -20,10 +20,8 @@ import {
 import {
   foundOf,
   loadReaders,
-  readerTiming,
   type ReaderTiming,
   saveReaderTiming,
-  withTiming,
 } from "@quorate/operations/readers";
 import {
   applyFile,
@@ -354,7 +352,7 @@ export class RuleRoutes {
       files,
       prune: true,
       expressions: await expressionsOf(visitor, body.dashboards),
-      ...withTiming(await readerTiming(visitor.client).catch(ignoreDenial), timingOf(body)),
+      ...timingOf(body),
     });
     const gap =
       sample?.state.isListening === true

@@ -31,6 +31,7 @@ export async function conflictRecords(
 ): Promise<readonly ConflictRecord[]> {
   const checked = checkReaders(await readStoredRules(store), foundOf(readers).expressions, {
     parsesAll: true,
+    timing: readers.timing,
   });
   noteUnchecked(context, checked.unchecked);
   return checked.conflicts.map((each) => ({

@@ -2,6 +2,7 @@
 import { ServerError } from "@quorate/client";
 import {
   type FoundExpressions,
+  loadedQueryOffset,
   originName,
   type ReaderOrigin,
   readExpressions,
@@ -75,6 +76,11 @@ export async function refresh(context: Context, flags: RefreshFlags): Promise<vo
         context.now(),
         mayLack(before, origin.kind === "files" && flags["ignore-unreadable"]),
       );
+      if (origin.kind === "rules" && queryOffsetMillis === undefined) {
+        // A ruler that does not show its settings seems to have no offset.
+        const loadedMillis = await loadedQueryOffset(origin.server);
+        if (loadedMillis > 0) await saveReaderTiming(store, { queryOffsetMillis: loadedMillis });
+      }
     } catch (error) {
       if (!(error instanceof OperationError) || context.signal.aborted) throw error;
       context.output.note(describeError(error).message);

@@ -1,32 +1,33 @@
-/** Finds the dashboards, alerts and queries that need what stored rules remove or drop. */
+/** Finds the dashboards, alerts and queries that stored rules break, and the rules that do it. */
 import type { PlacedExpression } from "@quorate/rule-tools";
+import { type Conflict, conflictsOf, type Harm } from "@quorate/rule-tools/internal";
+import { definitionsOf, type RuleDifference, type RuleSet, sameName } from "@quorate/rules";
+import type { ReaderTiming } from "../readers/index.ts";
 import {
-  type Conflict,
-  ConflictCheck,
-  maySelect,
+  advisedOffsetMillis,
+  type BrokenReader,
+  concernedBy,
+  placedRules,
+  ReaderCheck,
   type RulesByNamespace,
-} from "@quorate/rule-tools/internal";
-import { definitionsOf, parseSelector, type RuleDifference, type RuleSet } from "@quorate/rules";
+} from "../readers/reader-check.ts";
 import type { StoredRules } from "../rules/namespaces.ts";
 
 export type { Conflict };
 
 const quicklyParsed = 10_000;
 
-/** How the rules of a namespace are about to change. */
+/** How the aggregation rules of a namespace are about to change. */
 export interface NamespaceDifferences {
   readonly namespace: string;
   readonly differences: readonly RuleDifference[];
 }
 
-/**
- * Finds the conflicts that changes add to those of the rules before, and the unchecked readers that
- * they concern.
- */
+/** Finds the conflicts that changes add to those of the rules before. */
 export type ConflictFinder = (
   ruleSets: readonly RuleSet[],
   changes: readonly NamespaceDifferences[],
-) => CheckedReaders;
+) => Pick<CheckedReaders, "conflicts">;
 
 /** What the rules take from readers, and the readers of which that is not known. */
 export interface CheckedReaders {
@@ -35,65 +36,152 @@ export interface CheckedReaders {
   readonly unchecked: readonly string[];
 }
 
+/** Options of {@link checkReaders}. */
+export interface ReaderCheckOptions {
+  /**
+   * Whether `unchecked` also has the expressions that no rule concerns.
+   * @default true, unless there are so many that it would take more than some seconds
+   */
+  readonly parsesAll?: boolean;
+  readonly timing?: ReaderTiming | undefined;
+}
+
 /**
  * Finds the conflicts of the newest rules, and the expressions that cannot be checked. No series
  * are needed.
- *
- * @param options - With `parsesAll`, `unchecked` also has the expressions that no rule concerns.
- *   That is the default, unless there are so many that it would take more than some seconds.
  */
 export function checkReaders(
   stored: StoredRules,
   expressions: readonly PlacedExpression[],
-  { parsesAll = expressions.length <= quicklyParsed }: { readonly parsesAll?: boolean } = {},
+  options: ReaderCheckOptions = {},
 ): CheckedReaders {
-  const rules = rulesOf(Array.from(stored.values(), ({ ruleSet }) => ruleSet));
-  const check = new ConflictCheck(parsesAll ? expressions : concernedBy(rules, expressions));
-  return { conflicts: check.find(rules), unchecked: check.unchecked };
+  const ruleSets = Array.from(stored.values(), ({ ruleSet }) => ruleSet);
+  return checkRules(rulesOf(ruleSets), expressions, options);
 }
 
-/** Checks several changes. If all expressions are rules, they are parsed only once. */
-export function newConflictFinder(expressions: readonly PlacedExpression[]): ConflictFinder {
-  const shared = expressions.every(({ rule }) => rule) ? new ConflictCheck(expressions) : undefined;
+/** As {@link checkReaders}, for rules that need not be stored. */
+export function checkRules(
+  rules: RulesByNamespace,
+  expressions: readonly PlacedExpression[],
+  { parsesAll = expressions.length <= quicklyParsed, timing }: ReaderCheckOptions = {},
+): CheckedReaders {
+  const concerned = parsesAll ? expressions : concernedBy(placedRules(rules), expressions);
+  const check = checkOf(concerned, timing);
+  const { harms, broken } = harmsUnder(check, rules);
+  const first = conflictsOf(harms, broken, check.readers);
+  if (first.length === 0) return { conflicts: [], unchecked: check.unchecked };
+  // A reader that its mend would not satisfy needs the inputs themselves.
+  const left = new Set(harmsUnder(check, mended(rules, first)).harms.map(keyOf));
+  const judged = harms.map((each) => ({ ...each, needsInputs: left.has(keyOf(each)) }));
+  return { conflicts: conflictsOf(judged, broken, check.readers), unchecked: check.unchecked };
+}
+
+/**
+ * Checks several changes against explosions. Their rules have the interval of the scrapes, which so
+ * need not be stored.
+ */
+export function newConflictFinder(
+  expressions: readonly PlacedExpression[],
+  timing?: ReaderTiming,
+): ConflictFinder {
+  const checks = new Map<number | undefined, ReaderCheck>();
   return (ruleSets, changes) => {
+    const [written] = changes
+      .flatMap(({ differences }) => differences)
+      .flatMap((each) => (each.kind === "aggregation" ? (each.after ?? []) : []));
+    const scrapeIntervalMillis = timing?.scrapeIntervalMillis ?? written?.aggregate.intervalMillis;
+    const check =
+      checks.get(scrapeIntervalMillis) ?? checkOf(expressions, { ...timing, scrapeIntervalMillis });
+    checks.set(scrapeIntervalMillis, check);
     const before = rulesOf(ruleSets);
     const after = new Map(before);
     for (const { namespace, differences } of changes) {
       const own = differences.filter((each) => each.kind === "aggregation");
-      const gone = new Set(own.map((each) => (each.before ?? each.after)?.name));
-      const kept = (after.get(namespace) ?? []).filter(({ name }) => !gone.has(name));
-      after.set(namespace, [...kept, ...own.flatMap((each) => each.after ?? [])]);
+      const rules = after.get(namespace);
+      const present = rules?.aggregationRules ?? [];
+      const byName = new Map(present.map((rule) => [rule.name, rule]));
+      for (const { before: old, after: rule } of own) {
+        if (old !== undefined && old.name !== rule?.name) byName.delete(old.name);
+        if (rule !== undefined) byName.set(rule.name, rule);
+      }
+      after.set(namespace, { ...rules, aggregationRules: [...byName.values()] });
     }
-    const check = shared ?? new ConflictCheck(concernedBy(after, expressions));
-    const written = changes.flatMap(({ differences }) =>
-      differences.flatMap((each) => (each.kind === "aggregation" ? (each.after ?? []) : [])),
+    const broken = check.brokenBy(before, after);
+    if (broken.length === 0) return { conflicts: [] };
+    const texts = new Set(broken.map(({ text }) => text));
+    const harms = harmsUnder(check, after).harms.filter(({ reader }) =>
+      texts.has(reader.expression.text),
     );
-    const unchecked = [...new Set(written.flatMap((rule) => check.uncheckedOf(rule)))];
-    return { conflicts: check.find(after, before), unchecked };
+    return { conflicts: conflictsOf(harms, broken, check.readers) };
   };
 }
 
-/**
- * Leaves out the panels and queries that read no input of a rule. Parsing 10,000 dashboards takes
- * most of a minute.
- */
-function concernedBy(
+/** Nobody is there to be asked for the query offset, so without a stored one it is the advised. */
+function checkOf(expressions: readonly PlacedExpression[], timing: ReaderTiming = {}): ReaderCheck {
+  const { queryOffsetMillis = advisedOffsetMillis } = timing;
+  return new ReaderCheck(expressions, { ...timing, queryOffsetMillis });
+}
+
+/** Pairs each broken selector with the rules that replace or drop its series. */
+function harmsUnder(
+  check: ReaderCheck,
   rules: RulesByNamespace,
-  expressions: readonly PlacedExpression[],
-): readonly PlacedExpression[] {
-  const selectors = [...rules.values()].flat().map(({ filter }) => parseSelector(filter));
-  const known = new Map<string, boolean>();
-  const isInput = (name: string): boolean => {
-    const isAdmitted = known.get(name) ?? selectors.some((each) => each.admitsName(name));
-    known.set(name, isAdmitted);
-    return isAdmitted;
+): { readonly harms: readonly Harm[]; readonly broken: readonly BrokenReader[] } {
+  const { broken, inputs } = check.brokenUnder(rules);
+  const byText = Map.groupBy(broken, ({ text }) => text);
+  const harms = [...Map.groupBy(inputs, ({ reader }) => reader.expression.text)].flatMap(
+    ([text, own]) => {
+      const reasons = byText.get(text)?.flatMap((each) => each.reasons) ?? [];
+      const acting = own.filter(
+        ({ rule, prediction: { isPassedOn, aggregations } }) =>
+          !isPassedOn &&
+          (!("aggregate" in rule) ||
+            (rule.aggregate.dropsInputs &&
+              aggregations.some(({ snapshot }) => snapshot.name === rule.name))),
+      );
+      // A reason begins with its selector, unless it is about the delay of the whole expression.
+      const named = acting.filter(({ reader: { use } }) =>
+        reasons.some((reason) => [" ", ","].some((end) => reason.startsWith(use.text + end))),
+      );
+      return [named, acting, own].find((each) => each.length > 0) ?? [];
+    },
+  );
+  return {
+    broken,
+    harms: harms.map(({ prediction, ...harm }) => ({
+      ...harm,
+      scrapeIntervalMillis: check.timing.scrapeIntervalMillis,
+      replacedBy: prediction.aggregations
+        .map(({ snapshot }) => snapshot)
+        .find(({ aggregate }) => aggregate.record === sameName && aggregate.outputs.length > 0),
+    })),
   };
-  return expressions.filter(
-    ({ rule, text, isFragment }) => rule ?? isFragment ?? maySelect(text, isInput),
+}
+
+/** The rules after the mends of their conflicts. */
+export function mended(rules: RulesByNamespace, conflicts: readonly Conflict[]): RulesByNamespace {
+  const mends = new Map(conflicts.map(({ rule, mend }) => [rule, mend]));
+  return new Map(
+    Array.from(rules, ([namespace, own]) => {
+      const { aggregationRules = [], mappingRules = [], rollupRules = [] } = own;
+      const after = {
+        aggregationRules: aggregationRules.flatMap(
+          (rule) => (mends.get(rule) ?? { rule }).rule ?? [],
+        ),
+        mappingRules: mappingRules.filter((rule) => !mends.has(rule)),
+        rollupRules: rollupRules.filter((rule) => !mends.has(rule)),
+      };
+      return [namespace, after];
+    }),
   );
 }
 
-function rulesOf(ruleSets: readonly RuleSet[]): RulesByNamespace {
+/** The rules of the namespaces that are not deleted. */
+export function rulesOf(ruleSets: readonly RuleSet[]): RulesByNamespace {
   const live = ruleSets.filter(({ tombstoned }) => !tombstoned);
-  return new Map(live.map((each) => [each.namespace, definitionsOf(each).aggregationRules ?? []]));
+  return new Map(live.map((each) => [each.namespace, definitionsOf(each)]));
+}
+
+function keyOf({ namespace, rule, reader, series }: Harm): string {
+  return JSON.stringify([namespace, rule.name, reader.expression.text, series.name]);
 }

@@ -29,7 +29,7 @@ import type { StoredRules } from "../rules/namespaces.ts";
 import { changedRuleSet, planFile } from "../rules/planned-change.ts";
 import type { RuleFile } from "../rules/rule-file.ts";
 import { type SeriesSources, type SeriesSummary, streamSeries } from "../series/stream-series.ts";
-import { withSetAside } from "../readers/index.ts";
+import { withSetAside, withTiming } from "../readers/index.ts";
 import { expressionSource } from "../text/index.ts";
 import { AggregatedInputs } from "./aggregated-inputs.ts";
 import type { AggregatorSettings } from "./aggregator-settings.ts";
@@ -57,9 +57,9 @@ export interface DryRunRequest {
   readonly expressions?: FoundExpressions | undefined;
   /** Whether `expressions` already has the rules that the source has loaded. @default false */
   readonly hasLoadedRules?: boolean;
-  /** The scrape interval of Grafana's data source, for `$__rate_interval`. @default 15000 */
+  /** The scrape interval of Grafana's data source, for `$__rate_interval`. @default the stored one, else 15000 */
   readonly scrapeIntervalMillis?: number | undefined;
-  /** Prometheus' `rule_query_offset`. @default that of a Prometheus source, else 0 */
+  /** Prometheus' `rule_query_offset`. @default the stored one, or that of a Prometheus source, else 0 */
   readonly queryOffsetMillis?: number | undefined;
   /** How many ids each list of series holds at most. The counts are always complete. */
   readonly maxIds: number;
@@ -130,14 +130,17 @@ const noMetadata: Unchecked = {
  * @throws {@link OperationError} if the series cannot be read; {@link InvalidRulesError}
  */
 export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
-  const { files, settings, sources, expressions: found, scrapeIntervalMillis = 15_000 } = request;
+  const { files, settings, sources, expressions: found } = request;
+  const { scrapeIntervalMillis = 15_000, queryOffsetMillis: statedMillis } = withTiming(
+    found?.timing,
+    request,
+  );
   const { before, after, atMillis, effects } = rulesOf(request);
   const options = { ...settings, storagePolicies: [], atMillis };
   const loader = request.hasLoadedRules ? undefined : sources.prometheus;
   const ruler = await loadedRules(loader, found?.expressions);
   const loaded = withSetAside(ruler.expressions, found?.setAside);
-  const queryOffsetMillis =
-    request.queryOffsetMillis ?? (await loadedQueryOffset(sources.prometheus));
+  const queryOffsetMillis = statedMillis ?? (await loadedQueryOffset(sources.prometheus));
   const rules = files.flatMap((file) => file.rules.aggregationRules ?? []);
   const all = found || loaded.length > 0 ? [...(found?.expressions ?? []), ...loaded] : undefined;
   const checkOptions = { ...settings, scrapeIntervalMillis, queryOffsetMillis, rules };

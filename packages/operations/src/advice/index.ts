@@ -1,10 +1,11 @@
 export { type AggregatorSettings, aggregatorSettings } from "./aggregator-settings.ts";
-export { checkReaders, type Conflict } from "./conflicts.ts";
+export { checkReaders, checkRules, type Conflict } from "./conflicts.ts";
 export { dryRun, type DryRunRequest, type DryRunResult, type Unchecked } from "./dry-run.ts";
 export { type ExplainedOutput, explainSeries, type SeriesExplanation } from "./explain.ts";
 export type { RuleVerdict } from "./explain-aggregations.ts";
 export { type FoundExpressions, parseExpressions, readExpressions } from "./read-expressions.ts";
 export { readGrafana } from "./grafana.ts";
+export { loadedQueryOffset } from "./loaded-rules.ts";
 export { planMend } from "./mend.ts";
 export { originName, type ReaderOrigin, refreshReaders } from "./refresh-readers.ts";
 export { compileFiles, compileStored, type RuleSource } from "./rule-source.ts";

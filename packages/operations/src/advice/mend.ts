@@ -1,11 +1,17 @@
 import type { RuleStore } from "@quorate/rule-store";
-import { definitionsOf, diffRules, planChanges, type RuleDifference } from "@quorate/rules";
+import {
+  allRules,
+  definitionsOf,
+  diffRules,
+  planChanges,
+  type RuleDifference,
+} from "@quorate/rules";
 import { OperationError } from "../io/index.ts";
 import { foundOf, loadReaders } from "../readers/index.ts";
 import { changeOptionsOf, type ChangeRequest } from "../rules/cutover.ts";
 import { readStoredRules } from "../rules/namespaces.ts";
 import { checkVersion, type NamespaceVersion, versionOf } from "../rules/versions.ts";
-import { checkReaders } from "./conflicts.ts";
+import { checkRules, mended, rulesOf } from "./conflicts.ts";
 
 /** The change that gives the stored readers the labels and metrics that they need. */
 export interface MendPlan {
@@ -29,32 +35,27 @@ export async function planMend(
 ): Promise<MendPlan> {
   const present = await store.get(namespace);
   checkVersion(namespace, present.version, ifVersion);
-  const { aggregationRules: rules = [] } = definitionsOf(present.ruleSet);
-  const unknown = names.find((name) => !rules.some((rule) => rule.name === name));
+  const before = definitionsOf(present.ruleSet);
+  const unknown = names.find((name) => !allRules(before).some(({ rule }) => rule.name === name));
   if (unknown !== undefined)
     throw new OperationError(
       "not-found",
       `Cannot mend "${unknown}": "${namespace}" has no such rule`,
     );
-  const { expressions } = foundOf(await loadReaders(store));
+  const readers = await loadReaders(store);
+  const { expressions } = foundOf(readers);
   if (expressions.length === 0)
     throw new OperationError(
       "not-found",
       "Cannot mend rules: no readers are stored; see rules readers refresh",
     );
   const stored = new Map(await readStoredRules(store)).set(namespace, present);
-  const { conflicts, unchecked } = checkReaders(stored, expressions);
-  const mends = new Map(
-    conflicts
-      .filter((each) => each.namespace === namespace)
-      .filter(({ rule }) => names.length === 0 || names.includes(rule.name))
-      .map((each) => [each.rule.name, each.mend]),
-  );
-  const after = {
-    aggregationRules: rules.flatMap((rule) => (mends.get(rule.name) ?? { rule }).rule ?? []),
-  };
+  const rules = rulesOf(Array.from(stored.values(), ({ ruleSet }) => ruleSet));
+  const { conflicts, unchecked } = checkRules(rules, expressions, { timing: readers.timing });
+  const chosen = conflicts.filter(({ rule }) => names.length === 0 || names.includes(rule.name));
+  const after = mended(rules, chosen).get(namespace) ?? {};
   return {
-    differences: diffRules({ aggregationRules: rules }, after),
+    differences: diffRules(before, after),
     unchecked,
     apply: async ({ reason = "readers need it", ...request }) => {
       const options = {

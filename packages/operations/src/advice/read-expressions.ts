@@ -5,6 +5,7 @@ import { createGunzip, gunzipSync } from "node:zlib";
 import { decodeText, toFields } from "@quorate/platform";
 import { ExpressionFinder, type PlacedExpression } from "@quorate/rule-tools";
 import { OperationError, reasonOf } from "../io/index.ts";
+import type { ReaderTiming } from "../readers/timing.ts";
 import { fileSource, type TextSource } from "../series/read-series.ts";
 import { isQueryLog, LoggedQueries } from "./query-log.ts";
 
@@ -19,6 +20,8 @@ export interface FoundExpressions {
    * The names of the readers that are set aside. They also apply to rules that are fetched later.
    */
   readonly setAside?: readonly string[] | undefined;
+  /** The settings that are stored with the readers. */
+  readonly timing?: ReaderTiming | undefined;
 }
 
 /**

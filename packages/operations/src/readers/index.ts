@@ -6,7 +6,6 @@ export {
   foundOf,
   loadReaders,
   type ReaderSource,
-  readerTiming,
   reinstateReader,
   saveReaders,
   saveReaderTiming,

@@ -61,14 +61,14 @@ export const advisedOffsetMillis: number = offsetFor(latenessMillis);
 /** Judges a set of readers under different rules. */
 export class ReaderCheck {
   readonly readers: Readers;
+  readonly timing: ReaderTiming;
   readonly #expressions: readonly PlacedExpression[];
-  readonly #timing: ReaderTiming;
   /** The names that Prometheus' recording rules make. They are no inputs of the aggregator. */
   readonly #recorded: ReadonlySet<string>;
 
   constructor(expressions: readonly PlacedExpression[], timing: ReaderTiming) {
     this.#expressions = expressions;
-    this.#timing = timing;
+    this.timing = timing;
     this.readers = new Readers(expressions);
     this.#recorded = new Set(
       expressions.flatMap(({ rule }) => (rule?.kind === "record" ? rule.name : [])),
@@ -172,7 +172,7 @@ export class ReaderCheck {
     const texts = new Set(inputs.map(({ reader }) => reader.expression.text));
     const concerned = this.#expressions.filter(({ rule, text }) => rule ?? texts.has(text));
     const rules = [...after.values()].flatMap(({ aggregationRules = [] }) => aggregationRules);
-    const { scrapeIntervalMillis = 15_000, queryOffsetMillis } = this.#timing;
+    const { scrapeIntervalMillis = 15_000, queryOffsetMillis } = this.timing;
     const options = { ...planOptions, scrapeIntervalMillis, queryOffsetMillis, rules };
     const check = new ExpressionCheck(concerned, options);
     const [old, current] = [compile(before), compile(after)];

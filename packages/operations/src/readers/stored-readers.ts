@@ -150,11 +150,6 @@ export async function saveReaders(
   );
 }
 
-/** Reads the settings under which the readers run. */
-export async function readerTiming(store: Store): Promise<ReaderTiming> {
-  return await readTiming(locate(store), {});
-}
-
 /** Stores the settings under which the readers run. Those that are not given stay. */
 export async function saveReaderTiming(store: Store, timing: ReaderTiming): Promise<void> {
   await writeTiming(locate(store), timing);
@@ -276,7 +271,7 @@ export async function forgetReaders(
  * marked.
  */
 export function foundOf(
-  { sources, setAside }: StoredReaders,
+  { sources, setAside, timing }: StoredReaders,
   ...given: readonly FoundExpressions[]
 ): FoundExpressions {
   const all = [...given, ...sources];
@@ -289,6 +284,7 @@ export function foundOf(
     problems: all.flatMap(({ problems }) => problems),
     warnings: given.flatMap(({ warnings }) => warnings),
     setAside: names,
+    timing,
   };
 }
 

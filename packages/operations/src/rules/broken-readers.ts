@@ -6,6 +6,7 @@ import type { RuleStore } from "@quorate/rule-store";
 import type { PlacedExpression } from "@quorate/rule-tools";
 import type { RuleDifference } from "@quorate/rules";
 import type { Conflict, ConflictFinder } from "../advice/conflicts.ts";
+import type { FoundExpressions } from "../advice/read-expressions.ts";
 import { foundOf, loadReaders } from "../readers/index.ts";
 import { expressionSource, listed } from "../text/index.ts";
 import { type CutOverEffect, cutOverEffects } from "./cut-over-effects.ts";
@@ -16,15 +17,15 @@ import { type CutOverEffect, cutOverEffects } from "./cut-over-effects.ts";
  */
 const lastFinders = new WeakMap<RuleStore, { key: string; find: ConflictFinder | undefined }>();
 
-/** The expressions of the stored readers; none if the user may not read them. */
-async function knownExpressions(
+/** The stored alerts and recording rules; none if the user may not read them. */
+async function knownRules(
   store: RuleStore,
-  call: CallOptions & { readonly onlyRules?: boolean } = {},
-): Promise<readonly PlacedExpression[]> {
+  call: CallOptions = {},
+): Promise<Pick<FoundExpressions, "expressions" | "timing">> {
   try {
-    return foundOf(await loadReaders(store, call)).expressions;
+    return foundOf(await loadReaders(store, { ...call, onlyRules: true }));
   } catch (error) {
-    if (isDenied(error)) return [];
+    if (isDenied(error)) return { expressions: [] };
     throw error;
   }
 }
@@ -37,8 +38,8 @@ export async function alertConflictFinder(
   store: RuleStore,
   call: CallOptions,
 ): Promise<ConflictFinder | undefined> {
-  const rules = await knownExpressions(store, { ...call, onlyRules: true });
-  const key = JSON.stringify(rules);
+  const rules = await knownRules(store, call);
+  const key = JSON.stringify([rules.expressions, rules.timing]);
   const last = lastFinders.get(store);
   const find = last?.key === key ? last.find : await finderOf(rules);
   lastFinders.set(store, { key, find });
@@ -55,23 +56,27 @@ export async function cutOverEffectsOnAlerts(
   given?: readonly PlacedExpression[],
 ): Promise<readonly CutOverEffect[]> {
   const effects = cutOverEffects(differences);
-  const known = effects.length > 0 ? await knownExpressions(store, { onlyRules: true }) : [];
+  const known = effects.length > 0 ? (await knownRules(store)).expressions : [];
   if (given === undefined && known.length === 0) return effects;
   const { withConcernedAlerts } = await import("../advice/concerned-alerts.ts");
   return withConcernedAlerts(effects, [...(given ?? []), ...known]);
 }
 
 /** What the rule of a conflict does, as a phrase: `the rule "r" of "default" drops up`. */
-export function describeLoss({ namespace, rule, metric, loss, labels }: Conflict): string {
+export function describeLoss(conflict: Conflict): string {
+  const { namespace, rule, metric, loss, labels, readers } = conflict;
   const removed = labels.length > 0 ? listed(labels) : "labels";
+  const seconds = "aggregate" in rule ? rule.aggregate.intervalMillis / 1_000 : 0;
   const verbs = {
     metric: "drops",
     series: "drops series of",
     labels: `removes ${removed} from`,
-    samples: `leaves only a sample every ${rule.aggregate.intervalMillis / 1_000}s of`,
+    samples: `leaves only a sample every ${seconds}s of`,
+    values: "changes the values of",
   };
   const name = `${JSON.stringify(rule.name)} of ${JSON.stringify(namespace)}`;
-  return `the rule ${name} ${verbs[loss]} ${metric}`;
+  const why = loss === "values" ? ` (${readers[0]?.reasons[0]})` : "";
+  return `the rule ${name} ${verbs[loss]} ${metric}${why}`;
 }
 
 /** Names all alerts of a conflict, and its other readers by their dashboard, file or log. */
@@ -89,11 +94,12 @@ export function readerNames({ alerts, readers }: Conflict): readonly string[] {
   return [...alerts.map((name) => `the alert ${JSON.stringify(name)}`), ...others];
 }
 
-async function finderOf(
-  expressions: readonly PlacedExpression[],
-): Promise<ConflictFinder | undefined> {
+async function finderOf({
+  expressions,
+  timing,
+}: Pick<FoundExpressions, "expressions" | "timing">): Promise<ConflictFinder | undefined> {
   if (expressions.length === 0) return undefined;
-  return (await import("../advice/conflicts.ts")).newConflictFinder(expressions);
+  return (await import("../advice/conflicts.ts")).newConflictFinder(expressions, timing);
 }
 
 export function isDenied(error: unknown): boolean {

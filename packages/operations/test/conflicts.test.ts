@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type AggregationDefinition, parseRules, validateRules } from "@quorate/rules";
-import { ConflictCheck } from "../src/expressions/conflicts.ts";
-import type { PlacedExpression } from "../src/expressions/find-expressions.ts";
+import type { PlacedExpression } from "@quorate/rule-tools";
+import { checkRules, type Conflict } from "../src/advice/conflicts.ts";
+import { ReaderCheck } from "../src/readers/reader-check.ts";
 
 function rulesOf(text: string): readonly AggregationDefinition[] {
   return parseRules(`rules: [${text}]`)[0]?.aggregationRules ?? [];
@@ -12,12 +13,23 @@ function placed(text: string, rule?: PlacedExpression["rule"]): PlacedExpression
   return { file: "f", line: 1, place: "", text, ...(rule && { rule }) };
 }
 
+function inNamespace(aggregationRules: readonly AggregationDefinition[], namespace = "default") {
+  return new Map([[namespace, { aggregationRules }]]);
+}
+
+function find(
+  expressions: readonly PlacedExpression[],
+  rules: readonly AggregationDefinition[],
+): readonly Conflict[] {
+  return checkRules(inNamespace(rules), expressions).conflicts;
+}
+
 const pods = "{ name: r, match: a, without: [node, pod] }";
 const jobs = "{ name: r, match: a, by: [job] }";
 const drop = (match: string): string => `{ name: d, match: '${match}', outputs: [] }`;
 const all = drop('{__name__=~"a.*"}');
 
-test("ConflictCheck finds what a reader needs of a rule, and the mend ends the conflict", () => {
+test("the check of readers finds what a reader needs of a rule, and the mend ends the conflict", () => {
   const cases: readonly (readonly [rules: string, text: string, ...found: string[]])[] = [
     [pods, "sum by (job) (a) / sum without (node, pod) (a) or absent(a) or b"],
     [pods, 'sum(a{pod=~".*"}) + count({job="api"})'],
@@ -25,7 +37,16 @@ test("ConflictCheck finds what a reader needs of a rule, and the mend ends the c
     [pods, "a > 1", 'a labels node,pod: Delete the rule "r".'],
     [pods, "max(a)", 'a labels node,pod: Delete the rule "r".'],
     [pods, "sum(rate(a[1m]))", 'a samples : Let the rule "r" send every 15s.'],
-    [pods, "sum(rate(a[2m])) + sum(sum_over_time(a[1m])) + sum(rate(a[$__rate_interval]))"],
+    [pods, "sum(rate(a[4m]))"],
+    [pods, "sum(rate(a[2m]))", 'a samples : Let the rule "r" send every 30s.'],
+    [pods, "sum(rate(a[$__rate_interval]))", 'a samples : Let the rule "r" send every 15s.'],
+    [pods, "sum(irate(a[5m]))", 'a values : Let the rule "r" send every 15s.'],
+    [pods, "sum(sum_over_time(a[5m]))", 'a values : Delete the rule "r".'],
+    [
+      "{ name: r, match: a, without: [pod], outputs: [avg] }",
+      "sum(a)",
+      'a values : Delete the rule "r".',
+    ],
     [
       pods,
       "sum by (pod) (rate(a[90s]))",
@@ -60,8 +81,7 @@ test("ConflictCheck finds what a reader needs of a rule, and the mend ends the c
   ];
   for (const [text, expression, ...expected] of cases) {
     const rules = rulesOf(text);
-    const check = new ConflictCheck([placed(expression)]);
-    const conflicts = check.find(new Map([["default", rules]]));
+    const conflicts = find([placed(expression)], rules);
     assert.deepEqual(
       conflicts.map((c) => `${c.metric} ${c.loss} ${c.labels.join()}: ${c.mend.sentence}`),
       expected,
@@ -70,49 +90,52 @@ test("ConflictCheck finds what a reader needs of a rule, and the mend ends the c
     const mended = rules.flatMap(
       (rule) => (conflicts.find((each) => each.rule === rule)?.mend ?? { rule }).rule ?? [],
     );
-    assert.deepEqual(check.find(new Map([["default", mended]])), [], `${text} mended`);
+    assert.deepEqual(find([placed(expression)], mended), [], `${text} mended`);
     const problems = validateRules({ aggregationRules: mended });
     assert.ok(!problems.some(({ severity }) => severity === "error"), `${text} mended`);
   }
 });
 
-test("ConflictCheck names equal expressions, and the alerts behind recording rules", () => {
+test("the check of readers names equal expressions, and the alerts behind recording rules", () => {
   const text = "sum by (pod) (a)";
-  const check = new ConflictCheck([
+  const expressions = [
     placed(text),
     placed(text, { kind: "record", name: "a:pods" }),
     placed("a:pods > 1", { kind: "alert", name: "Busy" }),
     placed("sum(a) > 1", { kind: "alert", name: "Unharmed" }),
-  ]);
-  const [conflict] = check.find(new Map([["default", rulesOf(pods)]]));
+  ];
+  const [conflict] = find(expressions, rulesOf(pods));
   assert.deepEqual([conflict?.readers.length, conflict?.alerts], [2, ["Busy"]]);
 });
 
-test("ConflictCheck leaves out what was broken before, and the series of other namespaces", () => {
-  const check = new ConflictCheck([placed('sum by (pod) (a{namespace="shop"})')]);
+test("the check of readers leaves out what was broken before, and the series of other namespaces", () => {
+  const check = new ReaderCheck([placed('sum by (pod) (a{namespace="shop"})')], {});
   const count = (namespace: string, after: string, before = ""): number =>
-    check.find(new Map([[namespace, rulesOf(after)]]), new Map([[namespace, rulesOf(before)]]))
+    check.brokenBy(inNamespace(rulesOf(before), namespace), inNamespace(rulesOf(after), namespace))
       .length;
   assert.deepEqual([count("shop", pods), count("bank", pods)], [1, 0]);
   assert.equal(count("default", pods, "{ match: a, without: [pod] }"), 0);
   assert.deepEqual([count("default", drop("a"), pods), count("default", pods, drop("a"))], [1, 0]);
 });
 
-test("ConflictCheck lists the expressions that it cannot check", () => {
+test("the check of readers lists the expressions that it cannot check", () => {
   const texts = ["sum(a) default 0", "sum by (pod) (rate($metric[5m]))", "a", 'group({job="a"})'];
-  assert.deepEqual(new ConflictCheck(texts.map((text) => placed(text))).unchecked, [
-    'f:1: it is no PromQL: unexpected "default 0"',
-    "f:1: it names no metric",
-  ]);
+  assert.deepEqual(
+    new ReaderCheck(
+      texts.map((text) => placed(text)),
+      {},
+    ).unchecked,
+    ['f:1: it is no PromQL: unexpected "default 0"', "f:1: it names no metric"],
+  );
 });
 
-test("ConflictCheck obeys the policy for who may prevent a rule", () => {
+test("the check of readers obeys the policy for who may prevent a rule", () => {
   const text = "sum by (pod) (a)";
   const nameless = 'sum by (pod) ({job="mail"})';
   const alert = { kind: "alert", name: "A" } as const;
   const record = placed(nameless, { kind: "record", name: "r:x" });
   const mendFor = (expressions: readonly PlacedExpression[], rules = pods): string | undefined =>
-    new ConflictCheck(expressions).find(new Map([["default", rulesOf(rules)]]))[0]?.mend.sentence;
+    find(expressions, rulesOf(rules))[0]?.mend.sentence;
   assert.equal(mendFor([{ ...placed(text), isLoggedOnce: true }]), undefined);
   assert.equal(mendFor([{ ...placed(text, alert), setAside: true }]), undefined);
   assert.equal(mendFor([placed(nameless), record]), undefined);
@@ -123,9 +146,12 @@ test("ConflictCheck obeys the policy for who may prevent a rule", () => {
     'Let the rule "d" leave out {job="mail"}.',
   );
   assert.equal(mendFor([placed(nameless, alert)], drop('a{job!="mail"}')), undefined);
-  const check = new ConflictCheck([placed(nameless), placed("sum(a) default 0"), placed("sum(ab")]);
-  assert.deepEqual(
-    rulesOf(pods).flatMap((rule) => check.uncheckedOf(rule)),
-    ["f:1: it mentions a, and cannot be read", "f:1: it names no metric"],
+  const check = new ReaderCheck(
+    [placed(nameless), placed("sum(a) default 0"), placed("sum(ab")],
+    {},
   );
+  assert.deepEqual(check.uncheckedBy(new Map(), inNamespace(rulesOf(pods))), [
+    "f:1: it mentions a, and cannot be read",
+    "f:1: it names no metric",
+  ]);
 });
