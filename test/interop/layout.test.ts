@@ -87,7 +87,7 @@ describe("layouts", () => {
 
   for (const binary of prometheusBinaries) {
     test(`the ${binary} that scrapes gets nothing that would double its sums`, async () => {
-      const doubled = /results of "connections_open": they keep their name.*a second store/;
+      const doubled = /results of .*"connections_open": they keep their name.*a second store/;
       const rule = { match: "orders_total", by: [], interval: "2s" };
       await using prometheus = await Prometheus.start({}, { binary });
       await using aggregator = await AggregatorProgram.start({
