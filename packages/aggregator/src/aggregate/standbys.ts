@@ -31,7 +31,7 @@ export type Continue = (row: number, binding: Binding, before: SeriesState, samp
 /** A leader that ends looks for its successor among at most this many twins. */
 const maxTwins = 100;
 
-const { hasEnded } = seriesFlags;
+const { hasEnded, mayBeNew } = seriesFlags;
 
 export class Standbys {
   readonly #table: SeriesTable;
@@ -52,7 +52,7 @@ export class Standbys {
     this.#continue = next;
   }
 
-  /** Whether a standby may take over with its next sample, which then can take no shortcut. */
+  /** Whether a standby's next sample can matter to its twins, and so can take no shortcut. */
   // Hot: test/bench/aggregator.
   mayLead(row: number, { lastMillis, baseline }: SeriesState, sample: Sample): boolean {
     const leader = this.#twins.leaderOf(row);
@@ -96,26 +96,29 @@ export class Standbys {
     return binding === own ? binding : this.#forRole(row, binding, atMillis);
   }
 
-  /** Lets a standby take over if the sample that has just been applied calls for that at once. */
+  /** Lets a standby take over with the sample that has just been applied, if its leader is gone. */
   finish(row: number, binding: Binding, { atMillis, value, isMarker }: Sample): void {
     const before = this.#before;
     if (!this.#twins.standsBy(row) || !isScraped(binding)) return;
     if (isMarker || atMillis <= before.lastMillis) return;
+    const { states } = this.#table;
     const leader = this.#twins.leaderOf(row);
     if (leader === absent) return;
-    const hasFallen = value < before.baseline && this.#rises(leader);
-    if (!hasFallen && !this.#isGone(leader, atMillis)) return;
-    const last = this.#table.states.read(leader, new SeriesState());
-    // Only now is it known that the counter was reset. A leader with a lower value has seen it too.
-    const isReset = hasFallen && last.baseline >= before.baseline;
-    if (!isReset && !this.#isGone(leader, atMillis)) return;
+    if (value < before.baseline && this.#rises(leader)) {
+      // A leader that is alive sees the reset itself. Otherwise the next sample needs to know of it.
+      const state = states.read(row, new SeriesState());
+      state.flags |= mayBeNew;
+      states.write(row, state, state.owner);
+    }
+    if (!this.#isGone(leader, atMillis)) return;
+    const last = states.read(leader, new SeriesState());
     if (!isAhead(atMillis, last)) return;
     // The series has not been stale since the leader's marker if this scraper has read it meanwhile.
     if ((before.flags & hasEnded) === 0 && before.lastMillis > last.beforeMarkerMillis) {
       last.flags &= ~hasEnded;
       last.lastValue = before.lastValue;
     }
-    this.#takeOver(row, leader, last, isReset);
+    this.#takeOver(row, leader, last);
     this.#binder.revalidate(binding, atMillis);
   }
 
@@ -155,14 +158,14 @@ export class Standbys {
     const heir = standsBy ? row : this.#newestTwin(row);
     if (heir === absent || states.hasEndedAt(heir)) return false;
     if (states.lastMillisAt(heir) <= states.lastMillisAt(leader)) return false;
-    return this.#takeOver(heir, leader, states.read(leader, new SeriesState()), false);
+    return this.#takeOver(heir, leader, states.read(leader, new SeriesState()));
   }
 
   /**
    * Counts a standby's last sample as the one after the leader's state `last`, and swaps their
    * roles. @returns False if the standby must wait for a better sample.
    */
-  #takeOver(row: number, leader: number, last: SeriesState, isReset: boolean): boolean {
+  #takeOver(row: number, leader: number, last: SeriesState): boolean {
     const { states, histograms } = this.#table;
     const state = states.read(row, new SeriesState());
     const [own, led] = [this.#bindingOf(row), this.#bindingOf(leader)];
@@ -171,13 +174,13 @@ export class Standbys {
     const whole = this.#wholeBinding(row, own, atMillis);
     const former = this.bindingAt(leader, led, atMillis);
     const shared = whole.outputs.filter((output) => isShared(output, former));
-    if (shared.some(sumsIncreases) && !isReset && !mayFollow(state, last)) return false;
+    if (shared.some(sumsIncreases) && !mayFollow(state, last)) return false;
     const sample = new Sample();
     sample.atMillis = atMillis;
     sample.value = state.lastValue;
     const histogram = whole.type.endsWith("-histogram") ? histograms.get(row) : undefined;
     // The leader may have counted the reset that this scraper's hint is about.
-    sample.histogram = histogram && { ...histogram, hasReset: isReset };
+    sample.histogram = histogram && { ...histogram, hasReset: false };
     const common = shared.length === whole.outputs.length ? whole : new Binding(whole, shared);
     this.#binder.revalidate(common, atMillis);
     this.#continue(leader, common, last, sample);
@@ -294,7 +297,7 @@ function isAhead(atMillis: number, { lastMillis, flags }: SeriesState): boolean 
  */
 function mayFollow(standby: SeriesState, leader: SeriesState): boolean {
   if (!Number.isFinite(standby.lastValue)) return false;
-  if (!(standby.lastValue < leader.baseline)) return true;
+  if (!(standby.lastValue < leader.baseline) || (standby.flags & mayBeNew) !== 0) return true;
   if (standby.lastMillis - leader.lastMillis > lookbackMillis) return true;
   // A scraper without gaps would have seen a reset. Otherwise one shows by a value nearer to 0.
   if (standby.isRegular) return false;

@@ -90,10 +90,15 @@ test("a counter reset counts once, whichever scraper sees it first", () => {
     const value = (at: number) => (at < reset ? 1_000 + at : at - reset);
     const a = scrapes(of("x_total", "a"), 1, 111, value);
     const b = scrapes(of("x_total", "b"), 4, 114, value);
-    // Until 61 s, and from the reset to the last sample of the scraper that leads.
-    const total = 60 + (reset === 62 ? 114 : 111) - reset;
-    assert.equal(play(new Harness(rules()), 120, a, b)["x_total @120"], total);
+    // Until 61 s, and from the reset to the last sample of the first scraper, which still leads.
+    assert.equal(play(new Harness(rules()), 120, a, b)["x_total @120"], 60 + 111 - reset);
   }
+});
+
+test("a counter reset that only the standby sees counts, even if the counter falls little", () => {
+  const a = scrapes(of("x_total", "a"), 1, 61, () => 10);
+  const b = scrapes(of("x_total", "b"), 4, 114, (at) => (at < 62 ? 10 : 8));
+  assert.equal(play(new Harness(rules()), 120, a, b)["x_total @120"], 8);
 });
 
 test("a scraper whose clock is a minute ahead causes no counter reset", () => {
