@@ -62,6 +62,9 @@ export function collectMetrics(
   i.quorate_aggregator_shard_sets.set(new Set(owners?.map((each) => each.shardSet) ?? [0]).size);
   i.quorate_aggregator_clock_step_seconds.set(senders.clock.stepMillis() / 1_000);
   i.quorate_aggregator_series.set(aggregation?.seriesCount ?? 0);
+  i.quorate_aggregator_unaggregated_series.clear();
+  for (const { rule, cause, series } of status.passed() ?? [])
+    i.quorate_aggregator_unaggregated_series.with({ rule, cause }).set(series);
   i.quorate_aggregator_outputs.clear();
   for (const [metric, count] of aggregation?.outputCounts ?? [])
     i.quorate_aggregator_outputs.with({ metric }).set(count);

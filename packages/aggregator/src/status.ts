@@ -86,6 +86,7 @@ export class Status {
       series: aggregation?.seriesCount,
       outputs: this.#outputs(),
       capacity: this.capacity(),
+      passed: this.passed(),
       samples: senders.tally.samples,
       refusedSamples: senders.tally.rejected,
       lastRefusedMillis: senders.tally.lastRejectedMillis,
@@ -134,6 +135,12 @@ export class Status {
     return capacity.limit === "max-series" && table
       ? { ...capacity, endedSeries: countEnded(table) }
       : capacity;
+  }
+
+  /** The series that rules match, but do not aggregate; undefined unless this instance leads. */
+  passed(): AggregatorStatus["passed"] {
+    const { leadership, senders, log } = this.#sources.replica;
+    return leadership && log?.state.aggregation.binder.passed.counts(senders.clock.wallMillis());
   }
 
   /**
