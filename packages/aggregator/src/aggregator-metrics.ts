@@ -6,7 +6,7 @@ export const aggregatorCatalogue = {
   },
   quorate_aggregator_refused_samples_total: {
     type: "counter",
-    help: "Samples that the aggregator rejected or skipped, by cause: repeated, late for their window, too far in the future, in conflict with another sample of their series, over a budget, --max-series or 64 KiB of labels, native histograms that a rule cannot sum, invalid or unsupported input, and StatsD lines that arrived too fast.",
+    help: "Samples that the aggregator rejected or skipped, by cause: repeated, late for their window, too far in the future, in conflict with another sample of their series, over a budget or 64 KiB of labels, missing from a result because of --max-series, native histograms that a rule cannot sum, invalid or unsupported input, and StatsD lines that arrived too fast.",
     labels: {
       cause: [
         "repeated",

@@ -84,3 +84,17 @@ test("an instance stays ready while a store that is back has confirmed only the 
   await world.wait(1);
   assert.equal(replica.isReady, true);
 });
+
+test("the leader's status counts the series that a rule leaves alone, and hides the rule", async () => {
+  const world = new Replicas();
+  await world.setRules("rules: [{ name: secret, match: open, without: [pod], interval: 1m }]");
+  const a = await world.start("a");
+  const b = await world.start("b");
+  const now = a.clock.wallMillis() / 1_000;
+  await world.settle(b.write([1, 2, 3].map((pod) => [`open{pod="${pod}"}`, now, 1])));
+  const passed = [{ rule: "secret", cause: "unknown_type", series: 3, isMissing: false }];
+  assert.deepEqual([reportOf(a).passed, reportOf(b).passed], [passed, undefined]);
+  assert.doesNotMatch(JSON.stringify(redactStatus(reportOf(a), "hidden")), /secret/);
+  await world.wait(301);
+  assert.deepEqual(reportOf(a).passed, []);
+});

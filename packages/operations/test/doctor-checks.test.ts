@@ -279,7 +279,7 @@ const cases: readonly (readonly [name: string, facts: Partial<Facts>, codes: str
   ["a budget that was used up", aggregator({ budgets: [{ budget: "jobs", pool: "", share: 5, series: 5, isEnforced: true, rejectedSamples: 3, exceeded: { lastMillis: now - 2 * minute, metric: "visits", label: "pod" } }] }), "budget-exceeded", /rejected visits by pod until 120 s ago/],
   ["rejected samples", refusing("tooManySeries", minute), "samples-rejected", /4 samples as too_many_series/],
   ["series without a type", aggregator({ passed: [{ rule: "open", cause: "unknown_type", series: 7, isMissing: false }] }), "series-not-aggregated", /notice.*open.*: 7 series, passed through.*type: gauge/],
-  ["series beyond the limit", aggregator({ passed: [{ rule: "mean", cause: "series_limit", series: 7, isMissing: true }] }), "series-not-aggregated", /warning.*missing from its results.*Raise --max-series/],
+  ["series beyond the limit", aggregator({ lastRefusedMillis: { tooManySeries: now }, passed: [{ rule: "mean", cause: "series_limit", series: 7, isMissing: true }] }), "series-not-aggregated", /warning.*missing from its results.*Raise --max-series/],
   ["quantiles", aggregator({ passed: [{ rule: "all", cause: "quantile", series: 7, isMissing: true }] }), "series-not-aggregated", /notice.*Nothing is wrong/],
   ["samples rejected yesterday", refusing("late", day), ""],
   ["repeated samples", refusing("repeated", minute), ""],

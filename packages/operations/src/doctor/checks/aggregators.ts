@@ -250,10 +250,11 @@ function lagOf({ id, windows = [], windowsWaitFor }: AggregatorStatus): readonly
 }
 
 function rejectionsOf(status: AggregatorStatus, nowMillis: number): readonly string[] {
-  const { id, refusedSamples = {}, lastRefusedMillis = {} } = status;
+  const { id, refusedSamples = {}, lastRefusedMillis = {}, passed = [] } = status;
+  const isCounted = passed.some(({ cause }) => cause === "series_limit");
   return Object.entries(lastRefusedMillis).flatMap(([cause, atMillis]) => {
-    // Budgets have a finding of their own.
-    if (cause === "overBudget") return [];
+    // Budgets, and series that a rule leaves alone, have findings of their own.
+    if (cause === "overBudget" || (cause === "tooManySeries" && isCounted)) return [];
     if (cause === "repeated" || nowMillis - atMillis > recentMillis) return [];
     const samples = counted(refusedSamples[cause] ?? 0, "sample");
     const label = cause.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
