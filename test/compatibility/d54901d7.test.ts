@@ -53,7 +53,7 @@ suite("an aggregator with one file", { concurrency: true }, () => {
       await using aggregator = programs.start("quorate-aggregator", [
         ...["--id=a", `--data-dir=${join(folder, directory)}`, `--rules-file=${folder}/rules.yaml`],
         ...["--listen-url=http://127.0.0.1:0", `--remote-write-url=${await receiver.listen()}`],
-        ...["--originals=send", "--lateness=3s"],
+        "--lateness=3s",
       ]);
       const url = await urlOf(aggregator);
       const endSecond = 40;
@@ -63,7 +63,10 @@ suite("an aggregator with one file", { concurrency: true }, () => {
           .filter(([second]) => second >= 6 && second <= endSecond);
       const nowSecond = (programs.nowMillis - beginMillis) / 1_000;
       const backlog = steps(lastSecond + 1, nowSecond, 1).flatMap(scrapeOf);
-      assert.deepEqual(await write(url, backlog), { status: 204, text: "" });
+      assert.deepEqual(await write(url, backlog, { queue_length: "gauge" }), {
+        status: 204,
+        text: "",
+      });
       const names = ["hits_total", "queue_length", "up,a"];
       const isDone = () => names.every((name) => pointsOf(name).at(-1)?.[0] === endSecond);
       // Windows wait for a sender that has fallen silent.
@@ -88,5 +91,6 @@ suite("an aggregator with one file", { concurrency: true }, () => {
         steps(6, endSecond, 1).map((second) => [second, 1]),
       );
       assert.deepEqual(receiver.rejected, []);
+      await aggregator.errorOutput(/the last rules stay.*\\"interval\\" is missing.*interval: /);
     });
 });

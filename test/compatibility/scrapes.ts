@@ -8,7 +8,12 @@ import type { AddressInfo } from "node:net";
 import { buffer } from "node:stream/consumers";
 import { setTimeout as pause } from "node:timers/promises";
 import { compressSync, uncompressSync } from "snappy";
-import { decodeSamples, encodeSamples, type Sample } from "../support/traffic/write-request.ts";
+import {
+  decodeSamples,
+  encodeMetadata,
+  encodeSamples,
+  type Sample,
+} from "../support/traffic/write-request.ts";
 
 export const scrapeMillis = 200;
 export const windowMillis = 2_000;
@@ -38,13 +43,17 @@ export function scrapeAt(atMillis: number): Sample[] {
   );
 }
 
-/** Sends one request of remote write. The status is 0 if there was no response. */
-export async function write(url: string, samples: readonly Sample[]) {
+/** Sends one request of remote write, with the types of its gauges. The status is 0 if there was no response. */
+export async function write(
+  url: string,
+  samples: readonly Sample[],
+  types: Parameters<typeof encodeMetadata>[0] = { load: "gauge" },
+) {
   try {
     const response = await fetch(`${url}/api/v1/write`, {
       method: "POST",
       headers: { "content-encoding": "snappy", "content-type": "application/x-protobuf" },
-      body: compressSync(Buffer.from(encodeSamples(samples))),
+      body: compressSync(Buffer.concat([encodeSamples(samples), encodeMetadata(types)])),
       signal: AbortSignal.timeout(30_000),
     });
     return { status: response.status, text: await response.text() };
