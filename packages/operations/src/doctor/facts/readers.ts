@@ -19,6 +19,6 @@ export async function readReaderFacts(client: Client, call: CallOptions): Promis
   // The PromQL parser is slow to load.
   const { checkReaders } = await import("../../advice/conflicts.ts");
   const { expressions, problems } = foundOf(readers);
-  const { conflicts, unchecked } = checkReaders(stored, expressions);
+  const { conflicts, unchecked } = checkReaders(stored, expressions, { timing: readers.timing });
   return { sources, conflicts, unchecked: [...problems, ...unchecked] };
 }
