@@ -137,7 +137,7 @@ export class AggregatorProcess {
       layout: this.#layout,
       labelOf: (metric: string) => leadingLabelOf(this.counting.counts, metric),
       writers: this.#writers,
-      room: () => roomOfProcess(options.workers),
+      room: () => roomOfProcess(options.workers, dependencies.nodeFlags),
     };
     this.#status = new Status(options, sources);
     collectProcessMetrics(this.registry);

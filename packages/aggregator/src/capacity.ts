@@ -39,15 +39,11 @@ const typical: Held = { series: 1_000, outputs: 20, indexFullness: (1_000 * 48) 
  *
  * @param nodeFlags - Those that Node was started with, of which the last counts.
  */
-export function roomOfProcess(workers: number = 1, nodeFlags: string = ownNodeFlags()): Room {
+export function roomOfProcess(workers: number = 1, nodeFlags: string = ""): Room {
   return {
     memoryBytes: memoryLimitBytes() / workers,
     heapBytes: heapBytesOf(nodeFlags),
   };
-}
-
-function ownNodeFlags(): string {
-  return [process.env["NODE_OPTIONS"], ...process.execArgv].join(" ");
 }
 
 /**

@@ -48,7 +48,8 @@ await runService(commandLine, process, async (options, logger) => {
   const files = new NodeFileSystem();
   const isRouter = role === "router";
   const Process = isRouter ? RouterProcess : AggregatorProcess;
-  const dependencies = { client, files, logger, warmsUp: true };
+  const nodeFlags = [process.env["NODE_OPTIONS"], ...process.execArgv].join(" ");
+  const dependencies = { client, files, logger, warmsUp: true, nodeFlags };
   const aggregator =
     worker > 0
       ? new WorkerProcess(worker, options, dependencies)

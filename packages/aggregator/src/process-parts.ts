@@ -37,6 +37,8 @@ export interface ProcessDependencies {
    * @default false
    */
   readonly warmsUp?: boolean;
+  /** The flags that Node was started with: those of `NODE_OPTIONS`, and then of the command line. */
+  readonly nodeFlags?: string;
   /** The file of rules of an aggregator that runs alone, and why that file is not in force. */
   readonly rulesFile?: { readonly problem: string | undefined };
   /** Lists the arriving series of both the router and the instance of a worker. */

@@ -38,7 +38,7 @@ interface PrometheusConfig {
 /** A receiver whose URL is like that of a Prometheus. */
 interface Watched {
   readonly connection: ReceiverConnection;
-  /** Its last response; undefined before the first. */
+  /** The receiver's last response; undefined before the first. */
   config?: PrometheusConfig | "none";
   /** The request that flushes wait for, and whether it got a response; undefined before the first. */
   asked?: Promise<boolean>;
