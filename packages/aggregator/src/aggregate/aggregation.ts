@@ -27,9 +27,8 @@ import { admit } from "./feeds/cap-feeder.ts";
 import type { HistogramAdjustment } from "./histogram-total.ts";
 import { acceptedMillis } from "../model/times.ts";
 import { findLags } from "./lags.ts";
-import type { Output, WindowGroup } from "./output.ts";
+import type { Output, Results, WindowGroup } from "./output.ts";
 import { endWith, OutputSet } from "./output-set.ts";
-import type { Results } from "./results.ts";
 import { Tracker, type TrackerOptions } from "./tracker.ts";
 
 export interface AggregationOptions extends BinderOptions, TrackerOptions {

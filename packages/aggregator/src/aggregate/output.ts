@@ -10,7 +10,7 @@ import { countAtOnce, hasGaps, isInGap } from "./gaps.ts";
 import { addToTotal, maxBuckets, needsRestart, windowsBetweenRestarts } from "./histogram-total.ts";
 import type { OutputKind, Period, Window } from "./kinds/accumulator.ts";
 import { outputKinds } from "./kinds/index.ts";
-import type { Results } from "./results.ts";
+import type { ResultsOf } from "./results.ts";
 import {
   isAhead,
   type SentTotal,
@@ -38,6 +38,8 @@ export interface WindowGroup extends Pick<Plan, "windowMillis" | "delayMillis" |
    */
   lastPeriod: Period | undefined;
 }
+
+export type Results = ResultsOf<Output>;
 
 /** The part of an output's state that its next results continue from. */
 export interface OutputTotals {

@@ -2,10 +2,9 @@ import type { NativeHistogram, SeriesKey } from "@quorate/samples";
 import type { CompanionContext } from "./companions.ts";
 import type { FeedContext } from "./feeds/feeder.ts";
 import type { HistogramAdjustment } from "./histogram-total.ts";
-import type { Output } from "./output.ts";
 
 /** What an output needs from the aggregation while it closes a window, and where its results go. */
-export interface Results {
+export interface ResultsOf<Output> {
   /** A total restarts from 0 if its output had no samples for this long. */
   readonly ttlMillis: number;
   /**
