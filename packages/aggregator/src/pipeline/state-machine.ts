@@ -25,6 +25,7 @@ import {
 import { Aggregation, type AggregationOptions, type Emit } from "../aggregate/aggregation.ts";
 import { isCompanion } from "../aggregate/companions.ts";
 import { type Arrival, Ingester, type IngestResult } from "../aggregate/ingester.ts";
+import { guessedTypeOf } from "../aggregate/matching/series-type.ts";
 import { Budgets } from "../budgets/budgets.ts";
 import {
   type Flush,
@@ -279,8 +280,8 @@ export class StateMachine {
   }
 
   /**
-   * Begins or ends guessing types, as the releases up to 0.6.0 did. At the end, the sums and counts
-   * that are being totalled become known counters, so that their totals go on.
+   * Begins or ends guessing types, as the releases up to 0.6.0 did. At the end, the metrics that are
+   * being aggregated inherit their types, so that an upgrade stops no result.
    */
   guessTypes(isGuessing: boolean): void {
     const { binder, bindings } = this.#aggregation;
@@ -291,8 +292,8 @@ export class StateMachine {
     for (const binding of bindings.all) {
       if (binding?.isTracked !== true || binding.statedType !== undefined) continue;
       const { tenant, name, type } = binding;
-      if (type === "counter" && binder.types.typeOf(tenant, name) === undefined)
-        binder.adoptTypes([{ tenant, name, type }]);
+      if (type === guessedTypeOf(name) && binder.types.typeOf(tenant, name) === undefined)
+        binder.adoptTypes([{ tenant, name, type, isInherited: true }]);
     }
   }
 

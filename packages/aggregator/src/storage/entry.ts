@@ -205,6 +205,7 @@ const exceptions = list(
     tenant: ["tenant", text],
     name: ["name", text],
     type: ["type", optional(oneOf("counter", "gauge"))],
+    isInherited: ["isInherited", optional(boolean)],
   }),
 );
 

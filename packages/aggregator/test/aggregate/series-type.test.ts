@@ -29,7 +29,7 @@ test("stored types load, and 0.6.0 finds in them only its own exceptions", () =>
   ] as const;
   const all = [...own, { tenant: "a", name: "y", type: "gauge" }] as const;
   const stored = typesCodec.write(all);
-  assert.deepEqual(typesCodec.read(stored), all);
+  assert.partialDeepStrictEqual(typesCodec.read(stored), all);
   const earlier = list(record({ tenant: ["tenant", text], name: ["name", text] }));
   const names = own.map(({ tenant, name }) => ({ tenant, name }));
   assert.deepEqual(earlier.read(stored), [...names, { tenant: "", name: "" }]);

@@ -11,6 +11,11 @@ export interface TypeException {
   readonly name: string;
   /** Undefined in a change that takes a type back. */
   readonly type?: MetricType | undefined;
+  /**
+   * Whether an earlier release has guessed the type and aggregated the metric so. Its results go on
+   * until metadata says something else, such as "untyped".
+   */
+  readonly isInherited?: boolean | undefined;
 }
 
 /**
@@ -44,12 +49,18 @@ export class MetricTypes {
   /** Whether unknown types are guessed, to follow the log of a release that did so. */
   isGuessing = false;
   #exceptions = new TenantNames<MetricType>();
+  #inherited = new TenantNames<MetricType>();
   /** The metric names seen with the suffix `_total`, stored without it. */
   readonly #totals = new TenantNames<true>();
   #changes: TypeException[] = [];
 
   get exceptions(): readonly TypeException[] {
-    return this.#exceptions.list().map(([tenant, name, type]) => ({ tenant, name, type }));
+    return [
+      ...this.#exceptions.list().map(([tenant, name, type]) => ({ tenant, name, type })),
+      ...this.#inherited
+        .list()
+        .map(([tenant, name, type]) => ({ tenant, name, type, isInherited: true })),
+    ];
   }
 
   /** What has been learnt since {@link MetricTypes.forgetChanges}, in order. */
@@ -63,7 +74,7 @@ export class MetricTypes {
 
   typeOf(tenant: string, name: string): MetricType | undefined {
     const known = this.#exceptions.get(tenant, name) ?? typeOfName(name);
-    return known ?? (this.isGuessing ? guessedTypeOf(name) : undefined);
+    return known ?? (this.isGuessing ? guessedTypeOf(name) : this.#inherited.get(tenant, name));
   }
 
   /** The type of a metric, if it is known from more than its name. */
@@ -76,7 +87,7 @@ export class MetricTypes {
     // OpenMetrics calls the family of the counter `x_total` just `x`, and Go's client has gauges
     // named `x` too.
     if (type === 1 && this.#totals.get(tenant, name) === true) return false;
-    let hasChanged = false;
+    let hasChanged = this.set({ tenant, name, isInherited: true });
     for (const [suffix, each] of Object.entries(familyTypes[type] ?? {}))
       hasChanged = this.set({ tenant, name: name + suffix, type: each }) || hasChanged;
     return hasChanged;
@@ -101,17 +112,20 @@ export class MetricTypes {
   }
 
   /** Records the type of one metric. @returns Whether it has changed. */
-  set({ tenant, name, type }: TypeException): boolean {
+  set({ tenant, name, type, isInherited }: TypeException): boolean {
     const exception = type === typeOfName(name) ? undefined : type;
-    if (!this.#exceptions.set(tenant, name, exception)) return false;
-    this.#changes.push({ tenant, name, type: exception });
+    const names = isInherited === true ? this.#inherited : this.#exceptions;
+    if (!names.set(tenant, name, exception)) return false;
+    this.#changes.push({ tenant, name, type: exception, isInherited });
     return true;
   }
 
   /** Replaces the exceptions. */
   restore(exceptions: readonly TypeException[]): void {
     this.#exceptions = new TenantNames();
-    for (const { tenant, name, type } of exceptions) this.#exceptions.set(tenant, name, type);
+    this.#inherited = new TenantNames();
+    for (const each of exceptions) this.set(each);
+    this.forgetChanges();
   }
 
   /** The sum and count of a histogram or summary are counters, unless metadata says otherwise. */
