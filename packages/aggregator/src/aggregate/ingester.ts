@@ -408,6 +408,8 @@ export class Ingester {
     if (!selection.isTracked || onlyPasses) return selection;
     if (this.#isEcho(selection.metric.name)) return selection;
     if (table.index.size >= options.maxSeries || table.index.isFull) {
+      if (this.#aggregation.tracker.standbys.isCountedByTwin(series, this.#sample.atMillis))
+        return selection;
       if (!selection.passesAtLimit || !selection.addsUp || selection.isPassedThrough)
         this.#reject("tooManySeries", histogram !== undefined);
       passing.selection = selection;
