@@ -354,8 +354,8 @@ export const serviceMutants: readonly Mutant[] = [
     row: "R9",
     fault: "confirms samples that only the leader has",
     file: "packages/aggregator/src/pipeline/sequencer.ts",
-    find: "    if (canRepeat || log.diskProblem === undefined)\n",
-    replace: "    if (false)\n",
+    find: "    if (canRepeat || log.diskProblem === undefined) await",
+    replace: "    if (false) await",
   },
   {
     name: "next-owner-not-fed",

@@ -408,8 +408,9 @@ export class Ingester {
     if (!selection.isTracked || onlyPasses) return selection;
     if (this.#isEcho(selection.metric.name)) return selection;
     if (table.index.size >= options.maxSeries || table.index.isFull) {
-      if (this.#aggregation.tracker.standbys.isCountedByTwin(series, this.#sample.atMillis))
-        return selection;
+      const { standbys } = this.#aggregation.tracker;
+      passing.isCountedByTwin = standbys.isCountedByTwin(series, sample.atMillis);
+      if (passing.isCountedByTwin) return selection;
       if (!selection.passesAtLimit || !selection.addsUp || selection.isPassedThrough)
         this.#reject("tooManySeries", histogram !== undefined);
       passing.selection = selection;

@@ -24,6 +24,7 @@ import type { Sample } from "../model/sample.ts";
 import { absent } from "../series/interner.ts";
 import { SeriesIndex } from "../series/series-index.ts";
 import type { SeriesRef } from "../series/series-ref.ts";
+import { seriesFlags, SeriesState } from "../series/series-state.ts";
 import type { Aggregation } from "./aggregation.ts";
 import { lookbackMillis } from "./counter.ts";
 import type { Disposition, Selection } from "./matching/selector.ts";
@@ -47,6 +48,8 @@ export class Passing {
   selection: Selection | undefined;
   /** Whether its series has found no room in the table. */
   isBeyondLimit = false;
+  /** Whether it has found none, but another scraper's copy of it is counted. */
+  isCountedByTwin = false;
   /** Whether its series has just got a row, or other outputs. */
   hasNewBinding = false;
   /** Whether several rules may count its series, so that a close may have changed its outputs. */
@@ -114,13 +117,14 @@ export class Passing {
    */
   // Hot: test/bench/aggregator.
   settle(disposition: Disposition, row: number, passThrough: BatchSelection): boolean {
-    const maySwitch = this.hasNewBinding || this.mayHaveNewBinding || disposition.wasPassedThrough;
-    if (this.selection === undefined && !maySwitch)
+    const mayBeCounted = this.hasNewBinding || this.mayHaveNewBinding || this.isCountedByTwin;
+    if (this.selection === undefined && !mayBeCounted && !disposition.wasPassedThrough)
       return disposition.isPassedThrough && this.passes(this.#sample.atMillis);
     // A follower finds what has passed through in the log.
     const passes = this.#untilMillis > -Infinity && this.#settle(disposition, row, passThrough);
     this.selection = undefined;
     this.isBeyondLimit = this.hasNewBinding = this.mayHaveNewBinding = false;
+    this.isCountedByTwin = false;
     this.beforeMillis = -Infinity;
     return passes;
   }
@@ -185,22 +189,25 @@ export class Passing {
     const isAtCutover = wasPassedThrough && atMillis < fromMillis + lookbackMillis;
     if (isAtCutover && this.passes(atMillis)) {
       const hasRow = row !== absent && isTracked && !isUnfit;
-      if (hasRow || this.#isFirstSince(fromMillis)) this.#end(this.passedMillis(), passThrough);
+      if (hasRow || this.#isFirstSince(fromMillis))
+        this.#end(row, this.passedMillis(), passThrough);
       return;
     }
     // Otherwise it may have lacked a type, or room.
     const mayBeTyped = this.mayHaveNewBinding && atMillis < this.#learntMillis + lookbackMillis;
-    if (!this.hasNewBinding && !mayBeTyped) return;
+    if (!this.hasNewBinding && !mayBeTyped && !this.isCountedByTwin) return;
     const millis = this.passedMillis();
     if (millis === -Infinity) return;
     // What has passed before a cut-over is ended by the shard set that had it then.
     if (isAtCutover && (millis < fromMillis || millis >= atMillis)) return;
-    if (!this.hasNewBinding && !this.#isFirstSince(this.#learntMillis)) return;
-    this.#end(millis, passThrough);
+    // The history takes a marker for a sample, so it cannot tell whether the series has had one.
+    const periodMillis = atMillis - (atMillis % (2 * lookbackMillis));
+    const sinceMillis = mayBeTyped ? this.#learntMillis : periodMillis;
+    if (this.hasNewBinding || this.#isFirstSince(sinceMillis)) this.#end(row, millis, passThrough);
   }
 
   /** Ends the current series at the receivers, whose last sample of it is at `passedMillis`. */
-  #end(passedMillis: number, passThrough: BatchSelection): void {
+  #end(row: number, passedMillis: number, passThrough: BatchSelection): void {
     const { binder, outputs, tracker } = this.#aggregation;
     const series = this.#series;
     const { atMillis, isMarker } = this.#sample;
@@ -210,16 +217,41 @@ export class Passing {
     const key = series.key();
     // No marker is sent if an output continues the series under the same labels.
     if (outputs.sending(key, series.tenant).length > 0) return;
-    // A request that is sent again may be counted after it has passed through.
-    let millis = Math.max(atMillis, passedMillis + 1);
+    let millis = atMillis;
     if (gaugeWindowMillis > 0 && !isMarker) {
       // The window in which ingestion began has no result.
       const first = Math.ceil(Math.min(tracker.beganMillis, atMillis) / gaugeWindowMillis);
-      const window = Math.max(first, Math.floor(atMillis / gaugeWindowMillis));
-      const resultMillis = Math.min((window + 1) * gaugeWindowMillis, atMillis + lookbackMillis);
-      millis = Math.max(millis, resultMillis);
+      const countedMillis = Math.min(atMillis, this.#twinMillis(row, scope.fromMillis));
+      const window = Math.max(first, Math.floor(countedMillis / gaugeWindowMillis));
+      millis = Math.min((window + 1) * gaugeWindowMillis, atMillis + lookbackMillis);
     }
-    passThrough.addMarker(key, millis);
+    // A request that is sent again may be counted after it has passed through.
+    passThrough.addMarker(key, Math.max(millis, passedMillis + 1));
+  }
+
+  /**
+   * The oldest recent sample from `fromMillis` on by which another scraper's copy of a series has
+   * counted in its place; Infinity if there is none.
+   */
+  #twinMillis(row: number, fromMillis: number): number {
+    const { table, bindings } = this.#aggregation;
+    const { index, states, history } = table;
+    if (row === absent || !index.twins.standsBy(row)) return Infinity;
+    const leader = index.twins.leaderOf(row);
+    const { outputs = [] } = bindings.get(states.ownerAt(row)) ?? {};
+    if (leader === absent || outputs.some(({ isRenamed }) => !isRenamed)) return Infinity;
+    const sinceMillis = Math.max(fromMillis, this.#sample.atMillis - lookbackMillis);
+    let millis = Infinity;
+    let state: SeriesState | undefined = states.read(leader, new SeriesState());
+    for (
+      ;
+      state !== undefined && state.lastMillis >= sinceMillis;
+      state = history.before(leader, state)
+    ) {
+      if ((state.flags & seriesFlags.hasEnded) !== 0) break;
+      millis = state.lastMillis;
+    }
+    return millis;
   }
 
   /**

@@ -62,6 +62,29 @@ test("a counter that is sent again after its type is known ends behind what has 
   assert.deepEqual(it.passed, { "x{pod=a} @610": 1, "x{pod=a} @610.001": "stale" });
 });
 
+const copy = (replica: string, at: number): Given => [
+  `x{pod="a",prometheus_replica="${replica}"}`,
+  at,
+  1,
+];
+
+test("both copies of a pair's gauge end at the first result that counts one of them", () => {
+  const it = harnessOf(rule("x"));
+  it.add([copy("a", 646)]);
+  it.add([copy("b", 653), copy("b", 668)], {}, metadata("x", 2));
+  it.add([copy("a", 661)]);
+  assert.deepEqual(it.close(660), { "x @660": 1 });
+  assert.equal(it.passed["x{pod=a,prometheus_replica=a} @660"], "stale");
+});
+
+test("a copy beyond the limit ends once its twin is counted", () => {
+  const it = harnessOf(rule("x", ", type: counter"), { maxSeries: 0 });
+  it.add([copy("a", 610)]);
+  Object.assign(it.aggregation.options, { maxSeries: 1 });
+  for (const sample of [copy("b", 615), copy("a", 625), copy("a", 640)]) it.add([sample]);
+  assert.deepEqual(Object.values(it.passed), [1, "stale"]);
+});
+
 test("a sum or count is a counter only beside buckets or quantiles, in any order", () => {
   const it = harnessOf(rule('{__name__=~".*_count"}'));
   const others: Given[] = [
