@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom, SimFileSystem } from "@quorate/platform/sim";
+import type { Emit } from "../src/aggregate/aggregation.ts";
 import { configOf } from "../src/pipeline/config.ts";
 import type { StateMachine } from "../src/pipeline/state-machine.ts";
 import { typesCodec } from "../src/storage/entry.ts";
@@ -50,10 +51,8 @@ test("what 0.6.0 has summed goes on, until metadata calls it untyped", async () 
   types.learn("", { name: "x", type: 0 });
   assert.deepEqual(typesOf(state), [undefined, "counter"]);
   const totals: unknown[] = [];
-  Array.from(
-    state.aggregation.close(10_000, 1_010_000, (key, _, value) => {
-      if (key.includes("h_count")) totals.push(value);
-    }),
-  );
+  const emit: Emit = (key, _, value) => void (key.includes("h_count") && totals.push(value));
+  for (let endMillis; (endMillis = state.aggregation.nextEnd(10_000, 1_010_000));)
+    Array.from(state.aggregation.close(10_000, endMillis, emit));
   assert.deepEqual(totals, [0, 7]);
 });

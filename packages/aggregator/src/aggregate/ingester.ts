@@ -368,7 +368,7 @@ export class Ingester {
       passing.selection = this.#select(type);
       if (!table.states.hasEndedAt(this.#row)) passing.beforeMillis = lastMillis;
     }
-    if (binding !== known) passing.hasNewBinding = true;
+    if (binding !== known && known?.isUntyped === true) passing.hasNewBinding = true;
     else if (!binding.scope.isSimple) passing.mayHaveNewBinding = true;
     const isMarked = lastMillis >= (binding === known ? binding.fromMillis : atMillis);
     if (binding.isTracked) this.#track(binding);

@@ -50,7 +50,7 @@ export class Passing {
   isBeyondLimit = false;
   /** Whether it has found none, but another scraper's copy of it is counted. */
   isCountedByTwin = false;
-  /** Whether its series has just got a row, or other outputs. */
+  /** Whether its series has just got a row, or has had no type until now. */
   hasNewBinding = false;
   /** Whether several rules may count its series, so that a close may have changed its outputs. */
   mayHaveNewBinding = false;
