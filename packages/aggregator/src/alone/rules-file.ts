@@ -8,6 +8,7 @@ import {
   planApply,
   type PlannedChange,
   type RuleFile,
+  withAllKinds,
   withAutomaticRules,
 } from "@quorate/operations/rules";
 import { rulesFileAuthor as author } from "@quorate/placement/internal";
@@ -24,9 +25,6 @@ const propagationDelayMillis = 2_000;
  * How long ago the first rules take effect, so that they cover samples that senders have queued.
  */
 const firstRulesAgeMillis = 24 * 3_600_000;
-
-/** Rules of a kind that the file leaves out are deleted too. */
-const noRules = { aggregationRules: [], mappingRules: [], rollupRules: [], budgets: [] };
 
 /** A file of rules that the stored rules follow, as with `quoratectl rules apply --prune`. */
 export class RulesFile {
@@ -135,7 +133,7 @@ export class RulesFile {
     const absent = (await listNamespaces(this.#store))
       .filter(({ namespace }) => given.every((file) => file.namespace !== namespace))
       .map(({ namespace }) => ({ namespace, rules: {}, text: undefined }));
-    return [...absent, ...given].map((file) => ({ ...file, rules: { ...noRules, ...file.rules } }));
+    return [...absent, ...given].map(withAllKinds);
   }
 
   /** Logs what was applied, and warns of deleted rules and of other authors' undone changes. */

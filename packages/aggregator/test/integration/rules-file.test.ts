@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { connect } from "@quorate/client";
+import { saveReaders, setReaderAside } from "@quorate/operations/readers";
 import { applyFile, parseNamespaceRules, ruleText } from "@quorate/operations/rules";
 import { automaticAuthor } from "@quorate/placement/internal";
 import { JsonLogger, type LogField, NodeClock } from "@quorate/platform";
@@ -108,5 +109,23 @@ test("the stored rules follow a file", async (t) => {
     assert.match(String(restarted.problem), /rules\.yaml:2.*"interval: 1m".*"type: gauge"/s);
     assert.deepEqual(await names(), ["sessions"]);
     assert.equal(ruleText(await store.get("default")), `${text}    interval: 1m\n`);
+  });
+
+  await t.test("a file that breaks a stored reader waits until that is set aside", async () => {
+    await settle(rulesFor("sessions"));
+    const expressions = [{ file: "web.json", line: 1, place: "", text: "sum by (pod) (carts)" }];
+    await saveReaders(store, {
+      kind: "files",
+      name: "a",
+      readMillis: 1,
+      expressions,
+      problems: [],
+    });
+    await settle(rulesFor("carts"));
+    assert.match(String(file.problem), /last rules stay.*set-aside web\.json/s);
+    assert.deepEqual(await names(), ["sessions"]);
+    await setReaderAside(store, { name: "web.json", reason: "old", author: "ann", atMillis: 1 });
+    await file.check();
+    assert.deepEqual([file.problem, await names()], [undefined, ["carts"]]);
   });
 });
