@@ -70,7 +70,10 @@ describe("quoratectl rules", () => {
     );
     const given = ["--expressions", alerts, "--propagation-delay", "1ms"];
     const applied = await rules(["apply", "-f", path, "-n", "same-name", ...given]);
-    assert.match(applied.stderr, /"sum" replace input series .* up to 1m .* metrics: Low\.\n/);
+    assert.match(
+      applied.stderr,
+      /"sum" replace input series .* too low for one range.* metrics: Low\.\n/,
+    );
     for (const words of [
       ["rollback", "same-name", "--dry-run"],
       ["delete", "same-name", "--all"],

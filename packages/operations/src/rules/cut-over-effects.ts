@@ -39,9 +39,9 @@ export function cutOverEffects(differences: readonly RuleDifference[]): readonly
     ...effectOf(
       "replaces-inputs",
       onlyIn("after", "before"),
-      (names, interval) =>
+      (names) =>
         `At the cut-over, results of ${names} replace input series of the same name. ` +
-        `Sums dip, or are absent, for up to ${interval} and the lateness, and rates are too low for one range. In VictoriaMetrics they can double instead.`,
+        "Rates are too low for one range. In VictoriaMetrics they can double instead.",
     ),
     ...effectOf(
       "restores-inputs",
