@@ -35,10 +35,14 @@ async function openFixture(context: TestContext) {
   return { folder, client: (await open(context, join(folder, "member")))(root) };
 }
 
-async function quoratectl({ endpoints }: Client, ...words: readonly string[]) {
+function tryQuoratectl({ endpoints }: Client, ...words: readonly string[]) {
   const main = join(import.meta.dirname, "../../node_modules/.bin/quoratectl");
   const store = [`--endpoints=${endpoints.join()}`, "--user=root:secret", "--command-timeout=2m"];
-  const end = await ChildProgram.run(process.execPath, [main, ...words, ...store]);
+  return ChildProgram.run(process.execPath, [main, ...words, ...store]);
+}
+
+async function quoratectl(client: Client, ...words: readonly string[]) {
+  const end = await tryQuoratectl(client, ...words);
   assert.equal(end.code, 0, end.stderr);
   return end;
 }
@@ -106,9 +110,10 @@ test("a source in parts is whole, and the readers that were set aside prevent no
   );
 
   const file = join(folder, "rules.yaml");
-  writeFileSync(file, "rules: [{ match: load, by: [group], interval: 2s }]");
-  const { stderr } = await quoratectl(client, "rules", "apply", "-f", file, "--dry-run");
-  assert.match(stderr, /breaks the alert "PodIdle"\./);
+  writeFileSync(file, "rules: [{ match: load, by: [group], interval: 2s, type: gauge }]");
+  const { code, stderr } = await tryQuoratectl(client, "rules", "apply", "-f", file, "--dry-run");
+  assert.equal(code, 1);
+  assert.match(stderr, /would break 1 stored reader:\n.*breaks the alert "PodIdle"/);
   assert.equal(await reinstateReader(client, "PodBusy"), true);
 });
 
