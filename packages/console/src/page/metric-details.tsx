@@ -100,15 +100,17 @@ function OwnRule({
   title,
   names,
   details,
+  readers,
   onReview,
 }: MetricProps & { details: MetricDetails }): VNode {
   const isCounter = names.some((name) => /_(?:total|count|sum|bucket)$/.test(name));
   const [method, setMethod] = useState(isCounter ? "Sum of counters" : "Maximum of gauges");
   const [without, setWithout] = useState(details.removable);
   const isDrop = method === dropping;
+  const interval = `interval: ${Math.max(60, readers.scrapeIntervalSeconds)}s`;
   const does = isDrop
     ? "outputs: []"
-    : `without: ${JSON.stringify(without)}\n    ${methods[method]}\n    dropInputs: true`;
+    : `without: ${JSON.stringify(without)}\n    ${interval}\n    ${methods[method]}`;
   const head = `name: ${JSON.stringify(`less of ${title}`)}\n    match: ${JSON.stringify(details.match)}`;
   const review = (): void =>
     onReview({
