@@ -102,7 +102,7 @@ export interface RequestEntry extends Pick<RoutedPart, "windowsMillis" | "expect
   readonly batch?: Uint8Array | undefined;
   /** The offsets in the batch of the new series that a budget has rejected. */
   readonly refused?: readonly number[] | undefined;
-  /** Up to 0.6.0: all types that names do not tell, if the request has changed them. */
+  /** The whole list of types, which releases up to 0.6.0 write if the request has changed it. */
   readonly types?: readonly TypeException[] | undefined;
   /** What the request has taught about types. */
   readonly learnt?: readonly TypeException[] | undefined;

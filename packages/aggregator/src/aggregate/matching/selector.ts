@@ -86,7 +86,7 @@ export interface Selection extends Disposition {
   readonly addsUp: boolean;
   /** Whether they have only one output, whatever their type turns out to be. */
   readonly hasOneOutput: boolean;
-  /** See {@link gaugeWindowOf}. */
+  /** The window length of a gauge result with their name; see {@link gaugeWindowOf}. */
   readonly gaugeWindowMillis: number;
   /** The same before the last cut-over, if they were dropped then and pass through now; else 0. */
   readonly formerGaugeWindowMillis: number;

@@ -9,7 +9,7 @@ export type MetricType = "counter" | "gauge";
 export interface TypeException {
   readonly tenant: string;
   readonly name: string;
-  /** Undefined in a change that takes a type back. */
+  /** The type; undefined in a change that takes one back. */
   readonly type?: MetricType | undefined;
   /**
    * Whether an earlier release has guessed the type and aggregated the metric so. Its results go on
