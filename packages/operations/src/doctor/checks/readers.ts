@@ -9,6 +9,10 @@ import { firstOf, roughDuration } from "../wording.ts";
 const oldMillis = 8 * 86_400_000;
 /** A wide rule can have hundreds of conflicts. Those beyond this number share one finding. */
 const findingsMax = 20;
+const storeScrapeInterval = step(
+  "Or, if your scrape interval is not 15s, store it:",
+  "quoratectl rules readers refresh --scrape-interval DURATION",
+);
 
 /** Findings about dashboards, alerts and queries that need what a rule removes or drops. */
 export function checkReaders({ readers, nowMillis }: Facts): readonly Finding[] {
@@ -63,6 +67,7 @@ function toFinding(conflict: Conflict): Finding {
         `quoratectl rules mend ${operands}`,
       ),
       step("Or, if a reader does not matter:", "quoratectl rules readers set-aside --help"),
+      ...(loss === "samples" || loss === "values" ? [storeScrapeInterval] : []),
     ],
   };
 }
