@@ -122,7 +122,7 @@ export class ReaderCheck {
     ];
   }
 
-  /** Those of {@link unchecked} that may read the inputs which a change no longer passes on. */
+  /** The {@link unchecked} expressions that may read inputs which a change no longer passes on. */
   uncheckedBy(before: RulesByNamespace, after: RulesByNamespace): readonly string[] {
     const written = new Set(placedRules(after).map(({ rule }) => rule));
     const alternatives = changedRules(before, after).flatMap(({ rule }) =>
