@@ -27,12 +27,11 @@ export function encodeSamples(samples: readonly Sample[]): Uint8Array {
   return writer.finish();
 }
 
-const typeNumbers = { counter: 1, gauge: 2, histogram: 3 };
+const typeNumbers = { unknown: 0, counter: 1, gauge: 2, histogram: 3, summary: 5 };
+export type MetricType = keyof typeof typeNumbers;
 
 /** The types of metrics, which Prometheus sends in a request of their own; not compressed. */
-export function encodeMetadata(
-  types: Readonly<Record<string, keyof typeof typeNumbers>>,
-): Uint8Array {
+export function encodeMetadata(types: Readonly<Record<string, MetricType>>): Uint8Array {
   const writer = new protobuf.Writer();
   for (const [name, type] of Object.entries(types)) {
     writer.uint32(0x1a).fork().uint32(0x08).uint32(typeNumbers[type]);
