@@ -59,7 +59,7 @@ export function checkReaders(
   return checkRules(rulesOf(ruleSets), expressions, options);
 }
 
-/** As {@link checkReaders}, for rules that need not be stored. */
+/** Finds what {@link checkReaders} does, for rules that need not be stored. */
 export function checkRules(
   rules: RulesByNamespace,
   expressions: readonly PlacedExpression[],
