@@ -178,7 +178,7 @@ test("instances that answer at once write one rule, and after a rollback none un
 
 test("stored rules are amended or left out, and the operator's next apply keeps that", async () => {
   const file = (without: string) => `rules:
-  - { match: 'hits_total{code="200"}', without: [${without}] }
+  - { match: 'hits_total{code="200"}', without: [${without}], interval: 1m }
   - { match: 'hits_total{env="dev"}', outputs: [] }`;
   await apply(file("pod"));
   assert.equal((await explode("hits_total")).state, "removed");
@@ -188,15 +188,15 @@ test("stored rules are amended or left out, and the operator's next apply keeps 
     'hits_total{job="api", code!="200", env!="dev"} -user total',
   ];
   assert.deepEqual(await stored(), answered);
-  await apply(`${file("pod")}\n  - { match: other }`);
+  await apply(`${file("pod")}\n  - { match: other, interval: 1m }`);
   assert.deepEqual(await stored(), [...answered, "other - sum"]);
-  await apply("rules: [{ match: hits_total, without: [node, user] }]");
+  await apply("rules: [{ match: hits_total, without: [node, user], interval: 1m }]");
   assert.deepEqual(await stored(), ["hits_total -node,user sum"]);
 });
 
 test("what is protected, or needs a decision, gets no rule", async () => {
   await apply(
-    `rules: [{ match: hits_total, by: [user] }, { match: '{__name__=~"up|open"}', without: [pod] }]`,
+    `rules: [{ match: hits_total, by: [user], interval: 1m }, { match: '{__name__=~"up|open"}', without: [pod], interval: 1m }]`,
   );
   const summary = { metric: "s", job: "api", series: 20_000, labels: new Map([["quantile", 3]]) };
   for (const [explosion, expected] of [
@@ -255,8 +255,8 @@ test("the rule has the scrape interval, and is not written if it would harm a re
 
 test("a change that apply would object to is left to the operator", async () => {
   await apply(`rules:
-  - { name: a, match: hits_total, without: [pod], record: hits }
-  - { name: b, match: hits_total, without: [pod, user], record: hits }`);
+  - { name: a, match: hits_total, without: [pod], record: hits, interval: 1m }
+  - { name: b, match: hits_total, without: [pod, user], record: hits, interval: 1m }`);
   assert.equal((await explode("hits_total")).state, "manual");
 });
 

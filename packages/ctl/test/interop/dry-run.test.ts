@@ -24,6 +24,13 @@ type Sample = readonly [series: string, seconds: number, value: number];
 const scrapes = Array.from({ length: 48 }, (_, tick) =>
   inputs.map(([series, valueAt]): Sample => [series, 15 * tick + 7, valueAt(tick)]),
 );
+/** The inputs as a list, with the metadata that the harness sends to the aggregator. */
+const seriesText = [
+  ...[...new Set(inputs.map(([series]) => parseMetric(series).name))]
+    .filter((name) => !/_(?:total|sum|count|bucket)$/.test(name))
+    .map((name) => `# TYPE ${name} gauge\n`),
+  ...inputs.map(([series]) => `${series}\n`),
+].join("");
 /** Just after the end of windows. */
 const steps = { firstMillis: 601_000, lastMillis: 721_000, stepMillis: 60_000 };
 const folder = mkdtempSync(join(tmpdir(), "quoratectl-"));
@@ -115,7 +122,7 @@ async function dryRun(
   const found = await run(
     "dry-run",
     file("file", rules),
-    file("series", inputs.map(([series]) => `${series}\n`).join("")),
+    file("series", seriesText),
     file("expressions", JSON.stringify(texts.map((expr) => ({ expr })))),
     ...["--prune", "--originals=send", "--scrape-interval=1m", "--output=json"],
   );
