@@ -2,7 +2,7 @@ import type { Prediction } from "@quorate/planner";
 import { keepsLabel, type Metric } from "@quorate/rules";
 import type { DryRunWarning } from "./warning.ts";
 
-/** It may tell an HA pair apart, but is too common for the aggregator to assume that. */
+/** The label that may tell an HA pair apart, but is too common for the aggregator to assume so. */
 const replicaLabel = "replica";
 /** Outputs that add up their inputs, and so count a duplicated series twice. */
 const adding = /^(sum|count|total|increase|rate_sum|histogram_bucket)/;
