@@ -364,13 +364,15 @@ export class Ingester {
         ? known
         : this.#bindingOf(this.#select(type), type);
     const lastMillis = table.states.lastMillisAt(this.#row);
-    if (!binding.isTracked || (binding.isPassedThrough && binding.isUntyped)) {
+    const isUnusual = binding.isUntyped || lastMillis < binding.fromMillis;
+    if (!binding.isTracked || (binding.isPassedThrough && isUnusual)) {
       passing.selection = this.#select(type);
       if (!table.states.hasEndedAt(this.#row)) passing.beforeMillis = lastMillis;
     }
     if (binding !== known && known?.isUntyped === true) passing.hasNewBinding = true;
-    else if (!binding.scope.isSimple) passing.mayHaveNewBinding = true;
-    const isMarked = lastMillis >= (binding === known ? binding.fromMillis : atMillis);
+    passing.mayHaveNewBinding = !binding.scope.isSimple;
+    const hasCounted = binding === known || (known?.isTracked === true && known.wasPassedThrough);
+    const isMarked = lastMillis >= (hasCounted ? binding.fromMillis : atMillis);
     if (binding.isTracked) this.#track(binding);
     else if (tracker.release(this.#row, binding, atMillis)) this.#isWithoutEffect = false;
     // The first sample under the rule has had the series' staleness marker sent.
@@ -424,6 +426,7 @@ export class Ingester {
     this.#row = table.add(series);
     const binding = this.#bindingOf(selection, type);
     passing.hasNewBinding = sample.canRepeat;
+    passing.mayHaveNewBinding = !binding.scope.isSimple;
     // The receivers have what a counter has counted since its start, if it has passed through.
     const hasStart = sample.startMillis > 0 && !binding.isPassedThrough;
     if (hasStart && passing.passedMillis() >= sample.startMillis) sample.startMillis = Number.NaN;

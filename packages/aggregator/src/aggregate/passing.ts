@@ -98,8 +98,7 @@ export class Passing {
   /** Ends a batch, so that its buffer can be freed. */
   finish(): void {
     this.#batch = this.#hashedLayout = undefined;
-    if (this.#aggregation.binder.types.changes.length > 0)
-      this.#learntMillis = this.#receivedMillis;
+    this.#learntMillis = this.#lastLearntMillis();
   }
 
   /** Whether this instance is the one that passes the batch's samples with this timestamp through. */
@@ -187,23 +186,35 @@ export class Passing {
     const { fromMillis, isTracked, isUnfit, wasPassedThrough } = disposition;
     const { atMillis } = this.#sample;
     const isAtCutover = wasPassedThrough && atMillis < fromMillis + lookbackMillis;
+    const learntMillis = this.mayHaveNewBinding ? this.#lastLearntMillis() : -Infinity;
+    const mayBeTyped = atMillis < learntMillis + lookbackMillis;
     if (isAtCutover && this.passes(atMillis)) {
+      if (mayBeTyped) this.#isFirstSince(learntMillis);
       const hasRow = row !== absent && isTracked && !isUnfit;
       if (hasRow || this.#isFirstSince(fromMillis))
         this.#end(row, this.passedMillis(), passThrough);
       return;
     }
     // Otherwise it may have lacked a type, or room.
-    const mayBeTyped = this.mayHaveNewBinding && atMillis < this.#learntMillis + lookbackMillis;
     if (!this.hasNewBinding && !mayBeTyped && !this.isCountedByTwin) return;
     const millis = this.passedMillis();
     if (millis === -Infinity) return;
+    const selection = this.#aggregation.binder.select(this.#series, this.statedType, atMillis);
+    // The result with the series' own labels may be another shard set's.
+    if (selection.continuesSeries) return;
     // What has passed before a cut-over is ended by the shard set that had it then.
-    if (isAtCutover && (millis < fromMillis || millis >= atMillis)) return;
+    if (selection.wasPassedThrough && millis < selection.fromMillis) return;
+    if (isAtCutover && millis >= atMillis) return;
     // The history takes a marker for a sample, so it cannot tell whether the series has had one.
     const periodMillis = atMillis - (atMillis % (2 * lookbackMillis));
-    const sinceMillis = mayBeTyped ? this.#learntMillis : periodMillis;
-    if (this.hasNewBinding || this.#isFirstSince(sinceMillis)) this.#end(row, millis, passThrough);
+    const mayRecur = mayBeTyped || this.isCountedByTwin;
+    if (mayRecur && !this.#isFirstSince(mayBeTyped ? learntMillis : periodMillis)) return;
+    this.#end(row, millis, passThrough);
+  }
+
+  #lastLearntMillis(): number {
+    const { changes } = this.#aggregation.binder.types;
+    return changes.length > 0 ? this.#receivedMillis : this.#learntMillis;
   }
 
   /** Ends the current series at the receivers, whose last sample of it is at `passedMillis`. */
@@ -225,6 +236,8 @@ export class Passing {
       const window = Math.max(first, Math.floor(countedMillis / gaugeWindowMillis));
       millis = Math.min((window + 1) * gaugeWindowMillis, atMillis + lookbackMillis);
     }
+    // Behind routers, both parts of a request can end the series.
+    if (millis > atMillis && millis === passedMillis) return;
     // A request that is sent again may be counted after it has passed through.
     passThrough.addMarker(key, Math.max(millis, passedMillis + 1));
   }

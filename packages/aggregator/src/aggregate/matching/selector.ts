@@ -15,6 +15,7 @@ import {
   type Matched,
   planFor,
   type PlanOptions,
+  resultKeysOf,
 } from "@quorate/planner";
 import type { PassedDespite } from "@quorate/planner/internal";
 import { prometheusMetric } from "@quorate/rules";
@@ -86,6 +87,8 @@ export interface Selection extends Disposition {
   readonly addsUp: boolean;
   /** Whether they have only one output, whatever their type turns out to be. */
   readonly hasOneOutput: boolean;
+  /** Whether a result has the labels of the first such series, which then needs no marker. */
+  readonly continuesSeries: boolean;
   /** The window length of a gauge result with their name; see {@link gaugeWindowOf}. */
   readonly gaugeWindowMillis: number;
   /** The same before the last cut-over, if they were dropped then and pass through now; else 0. */
@@ -368,6 +371,7 @@ export class Selector {
       passesAtLimit: isWanted && isStorable(statedType) && !dropsSamples(matched),
       addsUp: typed.plans.every((plan) => addsUp(plan, name)),
       hasOneOutput: typed.plans.length === 1,
+      continuesSeries: plans.some((plan) => resultKeysOf(plan).includes(labels)),
       gaugeWindowMillis: gaugeWindowOf(plans, name, labels),
       formerGaugeWindowMillis: hasResumed ? gaugeWindowOf(before.plans, name, labels) : 0,
     };

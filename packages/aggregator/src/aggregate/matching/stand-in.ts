@@ -3,7 +3,7 @@
  * functions read from a series' plans what that takes.
  */
 import { lastKeyOf, nameOfKey, type Plan } from "@quorate/planner";
-import type { SeriesKey } from "@quorate/samples";
+import { decodeLabels, type SeriesKey } from "@quorate/samples";
 
 /** The plan whose results bear the name of the input series, if any. */
 export function planWithName(plans: readonly Plan[], name: string): Plan | undefined {
@@ -35,11 +35,16 @@ export function addsUp(plan: Plan, name: string): boolean {
 
 /**
  * The window length of a result that bears its inputs' name and is no running total; 0 if there is
- * none, or if it has the labels `key` of the input itself.
+ * none, or if it has the label names in `key`, and so may be the input series itself.
  */
 export function gaugeWindowOf(plans: readonly Plan[], name: string, key: SeriesKey): number {
   const plan = planWithName(plans, name);
-  return plan === undefined || plan.steps.length > 0 || plan.key === key ? 0 : plan.windowMillis;
+  if (plan === undefined || plan.steps.length > 0) return 0;
+  return labelNamesOf(plan.key) === labelNamesOf(key) ? 0 : plan.windowMillis;
+}
+
+function labelNamesOf(key: SeriesKey): string {
+  return JSON.stringify(decodeLabels(key).map(({ name }) => name));
 }
 
 function isRollup({ type }: Plan["steps"][number]): boolean {
