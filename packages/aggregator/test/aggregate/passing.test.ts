@@ -1,9 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { AggregationOptions } from "../../src/aggregate/aggregation.ts";
-import { Ingester } from "../../src/aggregate/ingester.ts";
-import { SeriesOrder } from "../../src/remote-write/pass-through/series-order.ts";
-import { batchOf, type Given, Harness } from "./harness.ts";
+import { batchOf, type Given, type Harness } from "./harness.ts";
+import { harnessOf } from "./passing-harness.ts";
 import { rulesOf } from "./rules-of.ts";
 
 const rule = (match: string, more = "") =>
@@ -15,22 +13,6 @@ const pod = (name: string, id: string, at: number, value = 1): Given => [
   at,
   value,
 ];
-
-/** A harness that remembers what has passed through, as a shard set does. */
-function harnessOf(rules: string, options: Partial<AggregationOptions> = {}): Harness {
-  const it = new Harness(rules, { passesOriginals: true, ...options });
-  const order = new SeriesOrder();
-  it.declaresGauges = false;
-  it.ingester = new (class extends Ingester {
-    override ingest(...[batch, arrival, share]: Parameters<Ingester["ingest"]>) {
-      const result = super.ingest(batch, arrival, share);
-      const passing = result.passThrough.finish();
-      if (passing !== undefined) order.add(arrival.tenant, passing, arrival.receivedMillis, 0);
-      return result;
-    }
-  })(it.aggregation, order);
-  return it;
-}
 
 const countsOf = (it: Harness, at: number) => it.aggregation.binder.passed.counts(1_000 * at);
 

@@ -7,7 +7,8 @@ import { fuzz } from "../../../../test/support/fuzz.ts";
 import { Ownership } from "../../src/model/ownership.ts";
 import { Splitter } from "../../src/routing/splitter.ts";
 import { uncompress } from "../../src/storage/state-format.ts";
-import { batchOf, gaugesIn, type Given, Harness } from "../aggregate/harness.ts";
+import { batchOf, gaugesIn, type Given, type Harness } from "../aggregate/harness.ts";
+import { harnessOf } from "../aggregate/passing-harness.ts";
 import { names, ruleFile, values } from "../aggregate/random-rules.ts";
 import { rulesOf } from "../aggregate/rules-of.ts";
 
@@ -31,8 +32,8 @@ fuzz(
       fc.tuple(ruleFile, ruleFile, fc.constantFrom(120, 180, 240)),
       fc.subarray(names),
       fc.array(values, { minLength: 12, maxLength: 12 }),
-      // When the sender's metadata arrives.
-      fc.constantFrom(20, 80, 200, Infinity),
+      // When the sender's metadata arrives: with its first samples, or never.
+      fc.constantFrom(20, 20, Infinity),
     ),
     runs: 10,
   },
@@ -44,10 +45,10 @@ fuzz(
       placement.instances.map(({ shardSet }) => {
         const ownership = new Ownership();
         ownership.update(placement, shardSet);
-        return new Harness(rules, { ownership, passesOriginals: true });
+        return harnessOf(rules, { ownership });
       }),
     );
-    const alone = new Harness(rules, { passesOriginals: true });
+    const alone = harnessOf(rules);
     const series = all.map(([name, ...chosen], pod) => {
       const labels = names.map((each, place) => ({ name: each, value: chosen[place] ?? "" }));
       return prometheusMetric([
