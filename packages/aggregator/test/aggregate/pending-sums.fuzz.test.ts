@@ -54,10 +54,12 @@ fuzz(
         return fate === "missing" ? [] : [[ids[at] ?? first, time, value, notes]];
       });
       assert.deepEqual(quick.add(samples), plain.add(samples));
+      // A marker is dated to its window's end. Only here can a rule end before that.
+      for (const { passed } of [quick, plain])
+        for (const [id, value] of Object.entries(passed)) if (value === "stale") delete passed[id];
       if (event === "restart") quick.restart();
       assert.deepEqual(quick.close(seconds - 10), plain.close(seconds - 10));
     }
-    const values = ({ passed }: Harness) => Object.entries(passed).filter(([, v]) => v !== "stale");
-    assert.deepEqual(values(quick), values(plain));
+    assert.deepEqual(Object.entries(quick.passed), Object.entries(plain.passed));
   },
 );
