@@ -40,7 +40,7 @@ function keepsTenantsApart({ url, tenants, headers = {} }: Receiver): boolean {
  * existing label of that name gets the prefix `exported_`, as in Prometheus, so that no two series
  * merge.
  */
-export function withTenantLabel(request: Uint8Array, name: string, tenant: string): Uint8Array {
+function withTenantLabel(request: Uint8Array, name: string, tenant: string): Uint8Array {
   const added = tenant === "" ? [] : [{ name, value: tenant }];
   const label = Buffer.from(encodeLabels(added), "latin1");
   const nameBytes = Buffer.from(name);
