@@ -36,6 +36,8 @@ export class RulesFile {
   /** The file's content at the last check, and the content that was last applied or rejected. */
   #seen: Buffer | undefined;
   #handled: Buffer | undefined;
+  /** What has been logged about this content. A file that is refused is tried every second. */
+  readonly #notes = new Set<string>();
 
   constructor(path: string, client: Client, logger: Logger) {
     this.#path = path;
@@ -71,6 +73,7 @@ export class RulesFile {
     try {
       const bytes = await this.#read();
       const isSettled = this.#seen?.equals(bytes) === true;
+      if (!isSettled) this.#notes.clear();
       this.#seen = bytes;
       if (isSettled && this.#handled?.equals(bytes) !== true) await this.#apply(bytes, false);
     } catch (cause) {
@@ -113,6 +116,7 @@ export class RulesFile {
       this.#report(plan, await applyPlan(store, plan, request));
     }
     this.#handled = bytes;
+    this.#notes.clear();
     this.problem = undefined;
   }
 
@@ -155,6 +159,8 @@ export class RulesFile {
   }
 
   #warn(note: string): void {
+    if (this.#notes.has(note)) return;
+    this.#notes.add(note);
     this.#logger.warn("A note on the rules file", { path: this.#path, note });
   }
 }

@@ -124,6 +124,9 @@ test("the stored rules follow a file", async (t) => {
     await settle(rulesFor("carts"));
     assert.match(String(file.problem), /last rules stay.*set-aside web\.json/s);
     assert.deepEqual(await names(), ["sessions"]);
+    const noted = notes.length;
+    await file.check();
+    assert.equal(notes.length, noted);
     await setReaderAside(store, { name: "web.json", reason: "old", author: "ann", atMillis: 1 });
     await file.check();
     assert.deepEqual([file.problem, await names()], [undefined, ["carts"]]);
