@@ -5,6 +5,7 @@ export { formatDrops, seriesOf, type Spelling } from "./drops/relabel-file.ts";
 export { type Conflict, conflictsOf, type Harm } from "./expressions/conflicts.ts";
 export { offsetFor } from "./delay/result-age.ts";
 export { readerNameOf } from "./expressions/policy.ts";
+export { otherLabel } from "./expressions/replacement.ts";
 export { seriesMatching } from "./expressions/supposed-series.ts";
 export type { Reader } from "./suggest/readers.ts";
 export { hasLabel } from "./expressions/label-set.ts";

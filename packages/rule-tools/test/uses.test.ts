@@ -87,6 +87,7 @@ describe("whyValueChanges", () => {
       "is read by rate(), which gives a different value for a sum of gauges",
     ],
     ["x", gauges, "is read series by series, with the label pod"],
+    ["x", { ...gauges, removedLabels: ["any_other"] }, "keeps labels that the rule removes"],
     ["x > 1", { ...gauges, removedLabels: [] }, undefined],
     ['sum(x{pod!=""})', gauges, "needs the label pod"],
     ["max(x)", gauges, "is merged by max(), but becomes a sum"],

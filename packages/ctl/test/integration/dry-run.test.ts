@@ -301,7 +301,10 @@ threads_count{pod="2"}`;
     const { warnings, appearing } = await dryRun(rule(all), ["--series", file(text)]);
     assert.deepEqual(appearing, ["q_count"]);
     assert.equal(warnings.length, 2);
-    assert.match(warnings[0] ?? "", /^Rule "r" leaves 1 series of q alone: .* Add quantile=""/);
+    assert.match(
+      warnings[0] ?? "",
+      /^Rule "r" leaves 1 series of q alone: .* quantile="" in its selector/,
+    );
     assert.match(warnings[1] ?? "", /^Rule "r" leaves 2 series of threads_count .*"type: gauge"/);
   });
 

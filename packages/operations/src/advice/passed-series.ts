@@ -17,7 +17,8 @@ const shownMetrics = 3;
 const explanations: Readonly<Record<PassCause, string>> = {
   unknown_type:
     'nothing says whether they are counters or gauges. Add "type: counter" or "type: gauge".',
-  quantile: 'a sum of quantiles is no quantile. Add quantile="" to its selector.',
+  quantile:
+    'a sum of quantiles is no quantile. That is harmless; quantile="" in its selector leaves them out.',
   unfit_histogram: 'its output is not defined for native histograms. Write "outputs: [sum]".',
   series_limit: "the aggregator has no room for them. Raise --max-series.",
 };

@@ -8,6 +8,7 @@ import {
   type Reader,
   seriesMatching,
   type Use,
+  otherLabel,
 } from "@quorate/rule-tools/internal";
 import {
   type AggregationDefinition,
@@ -36,8 +37,6 @@ export interface SupposedInput extends PlacedRule {
 }
 
 const nameLabel = "__name__";
-/** Stands for the labels that nobody mentions, which a rule with `by` removes. */
-const otherLabel = "any_other";
 
 /** @param isRecorded - Whether a name is that of a rule's results, which no wide rule meets. */
 export function supposeInputs(

@@ -91,10 +91,14 @@ export function whyTooLate({
   return `has samples that come ${seconds}s after their time, so a rule needs a longer lateness`;
 }
 
+/** Stands for the labels of a supposed series that nobody mentions, which a rule with `by` removes. */
+export const otherLabel = "any_other";
+
 function whyLabelsDiffer(use: Use, { removedLabels, keptLabels }: Replacement): string | undefined {
   if (removedLabels.length === 0) return undefined;
   if (use.obstacle !== undefined) return `goes through ${use.obstacle} series by series`;
   const lost = removedLabels.find((label) => hasLabel(use.labels, label));
+  if (lost === otherLabel) return "keeps labels that the rule removes";
   if (lost !== undefined) {
     const isNamed = use.labels.kind === "only" || use.merge !== "none";
     return isNamed ? `needs the label ${lost}` : `is read series by series, with the label ${lost}`;

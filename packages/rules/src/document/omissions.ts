@@ -24,7 +24,7 @@ export function omissionsOf(
     if (rule.aggregate.outputs.length > 0 && !hasInterval) {
       const message =
         '"interval" is missing: add a line with the scrape interval of the metric, such as ' +
-        '"interval: 15s"; a rule that was stored without one has "interval: 1m"';
+        '"interval: 15s"; "interval: 1m" keeps a rule of 0.6.0 as it is';
       problems.push({ ...place, severity: "error", message });
     }
     const untyped = untypedNameOf(rule);
