@@ -1,4 +1,4 @@
-# The output of deploy/helm (bbdcd1c1ed8a); test/README.md says how to renew it.
+# The output of deploy/helm (2432d7a68931); test/README.md says how to renew it.
 ---
 # Source: quorate/templates/agents.yaml
 apiVersion: v1
