@@ -30,6 +30,7 @@ const laterReleases = {
   "80b8963e": await buildRelease("80b8963e"),
   "4647693e": await buildRelease("4647693e"),
   bdfbae34: await buildRelease("bdfbae34"),
+  d54901d7: await buildRelease("d54901d7"),
 };
 const thisRelease = join(import.meta.dirname, "../../node_modules/.bin");
 const waitMillis = 90_000;
@@ -154,7 +155,8 @@ async function upgrade(order: readonly Part[], course: Course = {}): Promise<voi
       const leaders = await leadersOf(replicas);
       const followers = replicas.filter((each) => !leaders.includes(each));
       const ordered = order.flatMap((part) => ({ routers, followers, leaders })[part]);
-      if (!(earlier === laterReleases.bdfbae34 && release === thisRelease)) {
+      const isRecent = [laterReleases.bdfbae34, laterReleases.d54901d7].includes(earlier);
+      if (!(isRecent && release === thisRelease)) {
         for (const instance of course.isHasty === true ? followers : []) {
           await instance.stop();
           instance.launch(release);
