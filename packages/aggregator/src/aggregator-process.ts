@@ -101,7 +101,7 @@ export class AggregatorProcess {
     const inputs = new Inputs(options, {
       ...dependencies,
       write: (input, inspect) => this.#replica.write(input, inspect),
-      onPrometheus: (host, path) => urls.note(host, path),
+      onPrometheus: (url) => urls.note(url),
       onDelayed: (source) =>
         instruments.quorate_aggregator_delayed_requests_total.with({ source }).add(),
     });
@@ -109,6 +109,7 @@ export class AggregatorProcess {
     const layout = new LayoutWatch(options.receivers, {
       clock,
       timers,
+      logger,
       urls,
       // Unlike the store's rules, those of the log are known after a start without the store.
       rules: () => this.#replica.log?.state.aggregation.options.rules() ?? new Map(),

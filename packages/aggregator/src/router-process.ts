@@ -64,7 +64,7 @@ export class RouterProcess {
     const inputs = new Inputs(options, {
       ...dependencies,
       write: (input, inspect) => router.write(input, inspect),
-      onPrometheus: (host, path) => urls.note(host, path),
+      onPrometheus: (url) => urls.note(url),
       passesOriginals: () => router.passesOriginals,
       onDelayed: () =>
         instruments.quorate_router_retried_requests_total.with({ cause: "too_fast" }).add(),

@@ -8,13 +8,7 @@
  * ```
  */
 import type { Runtime } from "@quorate/platform";
-import {
-  type InputCounts,
-  type PackedInput,
-  readBatch,
-  Scratch,
-  type SeriesBatch,
-} from "@quorate/samples";
+import { type InputCounts, readBatch, Scratch, type SeriesBatch } from "@quorate/samples";
 import {
   type Backoff,
   backoffs,
@@ -170,9 +164,9 @@ export class Entrance {
     );
   }
 
-  #passOn(input: PackedInput, held: Held, inspect?: Inspect): Promise<InputCounts> {
+  #passOn(input: SenderInput, held: Held, inspect?: Inspect): Promise<InputCounts> {
     const { clock, counter, passOn } = this.#dependencies;
-    const { source, tenant = "" } = input;
+    const { source, tenant = "", prometheusUrl = "" } = input;
     const beganMillis = clock.monotonicMillis();
     const canRepeat = input.format !== "statsd";
     const receivedMillis = input.receivedMillis - clock.stepMillis();
@@ -184,7 +178,8 @@ export class Entrance {
     // delayed.
     held.oldestMillis -= Math.min(patienceMillis, Math.max(0, receivedMillis - oldestMillis));
     if (batch.sampleCount > 0) held.madeMillis -= Math.max(0, receivedMillis - newestMillis);
-    const samples = { source, tenant, canRepeat, isPlain: batch.compressed !== undefined };
+    const isPlain = batch.compressed !== undefined;
+    const samples = { source, prometheusUrl, tenant, canRepeat, isPlain };
     const passed = passOn({ batch, samples, receivedMillis, newestMillis });
     this.#work.millis += clock.monotonicMillis() - beganMillis;
     return passed;

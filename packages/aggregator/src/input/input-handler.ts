@@ -37,11 +37,17 @@ export interface InputHandlerDependencies {
   passesOriginals?(): boolean;
   /** Called for each request that must be retried because its sender exceeds the rate limit. */
   onDelayed(source: string): void;
-  /** Called for each request from a Prometheus, with its `Host` header and its path. */
-  onPrometheus?(host: string, path: string): void;
+  /** Called for each request from a Prometheus, with the host and the path that it names. */
+  onPrometheus?(url: string): void;
 }
 
 const commonHeaders = securityHeaders.flat();
+/** Senders choose the `Host` header, so only as much is kept as a host name and a port may have. */
+const maxHostLength = 260;
+
+function writeUrlOf(host: string, path: string): string {
+  return host.slice(0, maxHostLength).toLowerCase() + path;
+}
 
 /** Serves the write endpoints, and applies the rate limit of each sender. */
 export class InputHandler {
@@ -109,8 +115,9 @@ export class InputHandler {
   async #respond(request: IncomingMessage, path: string): Promise<HttpResponse> {
     const { headers, method = "" } = request;
     const isVmagent = headers["user-agent"]?.startsWith("vmagent") === true;
-    if (headers["user-agent"]?.startsWith("Prometheus/") === true)
-      this.#dependencies.onPrometheus?.(headers.host ?? "", path);
+    const isPrometheus = headers["user-agent"]?.startsWith("Prometheus/") === true;
+    const prometheusUrl = isPrometheus ? writeUrlOf(headers.host ?? "", path) : undefined;
+    if (prometheusUrl !== undefined) this.#dependencies.onPrometheus?.(prometheusUrl);
     try {
       const body = await readHttpBody(request);
       const input = packedHttpInput({
@@ -121,7 +128,8 @@ export class InputHandler {
         source: request.socket.remoteAddress ?? "",
         receivedMillis: this.#dependencies.clock.wallMillis(),
       });
-      const counts = await this.accept(isVmagent ? { ...input, sender: "vmagent" } : input);
+      const sender = isVmagent ? "vmagent" : undefined;
+      const counts = await this.accept({ ...input, sender, prometheusUrl });
       return responseToTaken(input.format, counts);
     } catch (error) {
       return responseToFailure({ path, headers }, error);

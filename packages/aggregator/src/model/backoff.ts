@@ -20,7 +20,11 @@ export const backoffs: Readonly<Record<"prometheus" | "unknown" | SlowSender, Ba
 export type SlowSender = "vmagent" | "collector";
 
 /** A request, with the kind of its sender. */
-export type SenderInput = PackedInput & { readonly sender?: SlowSender | undefined };
+export type SenderInput = PackedInput & {
+  readonly sender?: SlowSender | undefined;
+  /** If the sender is a Prometheus, the host and the path to which it has written. */
+  readonly prometheusUrl?: string | undefined;
+};
 
 /** The longest pause of a sender whose request has been failing for `failedMillis`. */
 export function pauseOf([firstMillis, share, maxMillis]: Backoff, failedMillis: number): number {

@@ -48,6 +48,11 @@ export interface Envelope {
   readonly newestMillis?: number | undefined;
   /** The cluster and replica labels of these pass-through series, if they have a replica label. */
   readonly scraper?: string | undefined;
+  /**
+   * The host and the path to which a Prometheus has written these pass-through samples. Empty if
+   * their sender is no Prometheus, and absent if that is unknown, as up to 0.6.0.
+   */
+  readonly prometheusUrl?: string | undefined;
   /** Whether these results are companions, which travel apart from all others. */
   readonly areCompanions?: boolean | undefined;
   /**

@@ -26,6 +26,8 @@ export interface RoutedSamples extends Share {
   readonly tenant: string;
   /** The address of the request's sender. */
   readonly source: string;
+  /** As in a queued request's `Envelope`. Entrances up to 0.6.0 leave it out. */
+  readonly prometheusUrl?: string | undefined;
   /** Whether the samples may be ingested twice. False for StatsD. */
   readonly canRepeat: boolean;
   /** Whether the bytes are plain remote write 1.0, which a receiver may get as they are. */

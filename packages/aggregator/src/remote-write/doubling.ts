@@ -4,13 +4,55 @@ import { parseSelector, resultName, type RuleSet, sameName } from "@quorate/rule
 import { decodeLabels } from "@quorate/samples";
 import { convertedPolicy } from "../model/destination.ts";
 import { type Flush, passThroughWindow } from "../model/flush.ts";
+import { decodeQueued, samplesOf } from "../model/queued-request.ts";
 import { filterFlush } from "../storage/filter-flush.ts";
+import { arrivesAs } from "./write-urls.ts";
+
+/** What a Prometheus' configuration says about the requests that it sends. */
+export interface PrometheusConfig {
+  readonly remoteWriteUrls: readonly URL[];
+  readonly externalLabels: ReadonlyMap<string, string>;
+}
 
 /**
- * Leaves out the series that came from the receiver, and their results that keep the name. It adds
- * its external labels to all that it sends. Without any, every series may be its own.
+ * Leaves out the series that may have come from the receiver, and their results that keep the name.
+ *
+ * @returns The same object if nothing is left out.
  */
 export function withoutDoubles(
+  flush: Flush,
+  config: PrometheusConfig,
+  isNewName: (name: string) => boolean,
+): Flush {
+  const parts = flush.requests.map((bytes) => {
+    const request = decodeQueued(bytes);
+    const whole = { ...flush, requests: [bytes], samples: samplesOf(request) };
+    if (isOtherSender(request.prometheusUrl, config)) return whole;
+    return withoutOwnSeries(whole, config.externalLabels, isNewName);
+  });
+  if (parts.every(({ requests }, at) => requests[0] === flush.requests[at])) return flush;
+  const samples = parts.reduce((sum, part) => sum + part.samples, 0);
+  return { ...flush, requests: parts.flatMap(({ requests }) => requests), samples };
+}
+
+/**
+ * Whether a request's sender is known not to be the receiver. Between two Prometheus servers,
+ * external labels decide if there are any, since they outlast a change of the URL.
+ */
+function isOtherSender(
+  prometheusUrl: string | undefined,
+  { remoteWriteUrls, externalLabels }: PrometheusConfig,
+): boolean {
+  if (prometheusUrl === undefined) return false;
+  if (prometheusUrl === "") return true;
+  return externalLabels.size === 0 && !remoteWriteUrls.some((url) => arrivesAs(url, prometheusUrl));
+}
+
+/**
+ * The receiver adds its external labels to all that it sends. Without any, every series may be its
+ * own.
+ */
+function withoutOwnSeries(
   flush: Flush,
   externalLabels: ReadonlyMap<string, string>,
   isNewName: (name: string) => boolean,

@@ -5,10 +5,18 @@
  * late, since the first one already doubles a sum.
  */
 import type { LayoutStatus } from "@quorate/placement/internal";
-import { type Clock, onAbort, parseFields, sleep, type Timers, toFields } from "@quorate/platform";
+import {
+  type Clock,
+  type Logger,
+  onAbort,
+  parseFields,
+  sleep,
+  type Timers,
+  toFields,
+} from "@quorate/platform";
 import { type CompiledRules, parseStoragePolicy, parseYaml } from "@quorate/rules";
 import type { Flush } from "../model/flush.ts";
-import { newNameTest, withoutDoubles } from "./doubling.ts";
+import { newNameTest, type PrometheusConfig, withoutDoubles } from "./doubling.ts";
 import { ReceiverConnection } from "./receiver-connection.ts";
 import { type Receiver, shownName } from "./receiver.ts";
 import type { WriteUrls } from "./write-urls.ts";
@@ -16,6 +24,7 @@ import type { WriteUrls } from "./write-urls.ts";
 export interface LayoutDependencies {
   readonly clock: Clock;
   readonly timers: Timers;
+  readonly logger: Logger;
   readonly urls: Pick<WriteUrls, "follow" | "has">;
   /** The rules by namespace: the same object for as long as they do not change. */
   rules(): ReadonlyMap<string, CompiledRules>;
@@ -30,11 +39,6 @@ export interface Asking {
   untilReachable(): Promise<unknown>;
 }
 
-interface PrometheusConfig {
-  readonly remoteWriteUrls: readonly URL[];
-  readonly externalLabels: ReadonlyMap<string, string>;
-}
-
 /** A receiver whose URL is like that of a Prometheus. */
 interface Watched {
   readonly connection: ReceiverConnection;
@@ -42,6 +46,8 @@ interface Watched {
   config?: PrometheusConfig | "none";
   /** The request that flushes wait for, and whether it got a response; undefined before the first. */
   asked?: Promise<boolean>;
+  /** Whether the log has said that it lacks external labels. */
+  hasWarned?: boolean;
 }
 
 const writePath = /\/api\/v1\/write\/?$/;
@@ -105,12 +111,20 @@ export class LayoutWatch {
     }
     const loop = this.#loopOf(watched);
     if (loop === undefined) return flush;
+    if (loop.externalLabels.size === 0 && watched.hasWarned !== true) {
+      watched.hasWarned = true;
+      this.#dependencies.logger.warn("A receiver also sends, and has no external labels", {
+        receiver: shownName(receiver),
+        effect: "it gets no pass-through series of another Prometheus that writes to the same URL",
+        remedy: 'if there is one, give the receiver "global: { external_labels: { site: main } }"',
+      });
+    }
     const rules = this.#dependencies.rules();
     const isNewName =
       this.#newNameTests.get(rules) ??
       newNameTest([...rules.values()].map(({ ruleSet }) => ruleSet));
     this.#newNameTests.set(rules, isNewName);
-    return withoutDoubles(flush, loop.externalLabels, isNewName);
+    return withoutDoubles(flush, loop, isNewName);
   }
 
   close(): void {

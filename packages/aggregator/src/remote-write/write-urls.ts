@@ -9,10 +9,20 @@
 import { type Client, Mirror } from "@quorate/client";
 import { sleep } from "@quorate/platform";
 
-/** Senders choose the `Host` header, so one process notes only so many, of a host name's length. */
+/** Senders choose the `Host` header, so one process notes only so many. */
 const maxUrls = 100;
-const maxHostLength = 260;
 const retryMillis = 10_000;
+
+/**
+ * Whether requests to a URL of a Prometheus' configuration arrive with this host and path. A proxy
+ * may have removed the start of the path.
+ */
+export function arrivesAs({ protocol, host, pathname }: URL, url: string): boolean {
+  // Prometheus leaves a default port in the header if its configuration has it.
+  const hosts = [host, `${host}:${protocol === "https:" ? 443 : 80}`];
+  const slash = url.indexOf("/");
+  return hosts.includes(url.slice(0, slash)) && pathname.endsWith(url.slice(slash));
+}
 
 export class WriteUrls {
   readonly #client: Client;
@@ -30,10 +40,9 @@ export class WriteUrls {
     this.#signal = signal;
   }
 
-  /** Notes the `Host` header and the path of a request from a Prometheus. */
-  note(host: string, path: string): void {
-    const url = host.toLowerCase() + path;
-    if (this.#known.has(url) || this.#noted >= maxUrls || host.length > maxHostLength) return;
+  /** Notes the host, in lower case, and the path of a request from a Prometheus. */
+  note(url: string): void {
+    if (this.#known.has(url) || this.#noted >= maxUrls) return;
     this.#noted += 1;
     this.#add([url]);
     void this.#store(url);
@@ -52,14 +61,9 @@ export class WriteUrls {
     });
   }
 
-  /** Whether this is one of the URLs. A proxy may have removed the start of its path. */
-  has({ protocol, host, pathname }: URL): boolean {
-    // Prometheus leaves a default port in the header if its configuration has it.
-    const hosts = [host, `${host}:${protocol === "https:" ? 443 : 80}`];
-    return [...this.#known].some((url) => {
-      const slash = url.indexOf("/");
-      return hosts.includes(url.slice(0, slash)) && pathname.endsWith(url.slice(slash));
-    });
+  /** Whether this is one of the URLs. */
+  has(configured: URL): boolean {
+    return [...this.#known].some((url) => arrivesAs(configured, url));
   }
 
   #add(urls: readonly string[]): void {

@@ -33,6 +33,7 @@ async function begin(t: TestContext, yaml: string, isDown = (_method: string): b
   const layout = new LayoutWatch([receiver], {
     clock: given.clock,
     timers: new NodeTimers(),
+    logger: given.logger,
     urls: { follow: (onNew) => onNew(), has: ({ host }) => host === "aggregator:7206" },
     rules: () => new Map([["default", rules]]),
     onChange: () => undefined,

@@ -348,8 +348,8 @@ function roundsOf(
 }
 
 /**
- * Joins a round's requests of the same tenant and scraper (see `scraper.ts`), up to
- * `joinedSamplesMax` and `joinedBytesMax`.
+ * Joins a round's requests of the same tenant, scraper (see `scraper.ts`) and `prometheusUrl`, up
+ * to `joinedSamplesMax` and `joinedBytesMax`.
  */
 function joinSmall(round: readonly QueuedRequest[]): readonly QueuedRequest[] {
   const groups: { requests: [QueuedRequest, ...QueuedRequest[]]; samples: number; size: number }[] =
@@ -359,8 +359,9 @@ function joinSmall(round: readonly QueuedRequest[]): readonly QueuedRequest[] {
     // Joining a request to one that goes out as remote write 2.0 would make it need a conversion
     // too.
     const hasExtras = Object.keys(extrasOf(request)).length > 0;
-    const { isOld, mayBeCopy, destination, scraper } = request;
-    const kind = JSON.stringify([hasExtras, isOld, mayBeCopy, destination.tenant, scraper]);
+    const { isOld, mayBeCopy, destination, scraper, prometheusUrl } = request;
+    const { tenant } = destination;
+    const kind = JSON.stringify([hasExtras, isOld, mayBeCopy, tenant, scraper, prometheusUrl]);
     const samples = samplesOf(request);
     const size = plainSizeOf(request);
     const group = open.get(kind);

@@ -19,6 +19,7 @@ import { type SeriesOrder, verdicts } from "./series-order.ts";
 export interface PassThroughArrival {
   /** The tenant; empty for none. */
   readonly tenant: string;
+  readonly prometheusUrl?: Envelope["prometheusUrl"];
   readonly nowMillis: number;
   /** The flush must end after this time, even if the clock is not there yet. */
   readonly afterMillis: number;
@@ -69,7 +70,7 @@ export class PassThroughWriter {
    */
   write(batch: SeriesBatch, arrival: PassThroughArrival): Flush | undefined {
     if (batch.bytes.length === 0) return undefined;
-    const { tenant, nowMillis, afterMillis, mayBeCopy } = arrival;
+    const { tenant, prometheusUrl, nowMillis, afterMillis, mayBeCopy } = arrival;
     const endMillis = Math.max(afterMillis + stepMillis, Math.floor(nowMillis));
     const requests: Uint8Array[] = [];
     let samples = 0;
@@ -90,6 +91,7 @@ export class PassThroughWriter {
         ...envelope,
         newestMillis,
         scraper: scraperOfBatch(part),
+        prometheusUrl,
         extras,
         body,
       });

@@ -9,6 +9,7 @@ interface HeldPoint extends Point {
   /** The `endMillis` of the flush in which this sample, histogram or exemplar arrived. */
   readonly endMillis: number;
   readonly isLate: boolean;
+  readonly prometheusUrl: string | undefined;
 }
 
 /** The buffered samples, histograms, exemplars and metadata of one tenant. */
@@ -49,6 +50,7 @@ export class ReorderBuffer {
         bytes: Buffer.from(bytes),
         endMillis,
         isLate,
+        prometheusUrl: request.prometheusUrl,
       };
       if (points === undefined) held.series.set(key, [point]);
       else points.push(point);
@@ -66,8 +68,8 @@ export class ReorderBuffer {
     const doubtful: QueuedRequest[] = [];
     const others: QueuedRequest[] = [];
     for (const [tenant, { series, metadata }] of this.#tenants) {
-      const first: Point[][] = [];
-      const second: Point[][] = [];
+      const first: HeldPoint[][] = [];
+      const second: HeldPoint[][] = [];
       for (const [key, points] of series) {
         if (!points.some((point) => point.endMillis <= endMillis)) continue;
         const sorted = inOrder(points);
@@ -83,13 +85,30 @@ export class ReorderBuffer {
         if (due.length > 0) second.push(due);
       }
       const destination = { ...defaultDestination, tenant };
-      for (const body of encodeByScraper(first)) doubtful.push({ destination, body });
-      for (const body of [...encodeByScraper(second), ...metadata.splice(0)])
-        others.push({ destination, body });
+      for (const request of encodeBySender(first)) doubtful.push({ destination, ...request });
+      for (const request of encodeBySender(second)) others.push({ destination, ...request });
+      for (const body of metadata.splice(0)) others.push({ destination, body });
       if (series.size === 0) this.#tenants.delete(tenant);
     }
     return [doubtful, others];
   }
+}
+
+/** Encodes series so that each request has one `prometheusUrl`. */
+function encodeBySender(
+  series: readonly HeldPoint[][],
+): readonly Pick<QueuedRequest, "body" | "prometheusUrl">[] {
+  return [...Map.groupBy(series, prometheusUrlOf)].flatMap(([prometheusUrl, group]) =>
+    encodeByScraper(group).map((body) => ({ prometheusUrl, body })),
+  );
+}
+
+/**
+ * A series stays in one request, to keep its order. A Prometheus sends back what it receives, so
+ * the series goes by the sender of its newest sample, which no Prometheus has received yet.
+ */
+function prometheusUrlOf(points: readonly HeldPoint[]): string | undefined {
+  return points.at(-1)?.prometheusUrl;
 }
 
 /** Encodes series so that no request has those of two scrapers. */
