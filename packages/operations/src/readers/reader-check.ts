@@ -3,7 +3,7 @@
  * supposed inputs, and {@link ExpressionCheck} judges the readers. Loading this file loads the PromQL
  * parser.
  */
-import { predict, type Prediction, type SeriesType } from "@quorate/planner";
+import { predict, type Prediction } from "@quorate/planner";
 import {
   EffectTally,
   ExpressionCheck,
@@ -28,7 +28,6 @@ import {
   planChanges,
   type RuleDocument,
 } from "@quorate/rules";
-import { kindOfName } from "@quorate/samples";
 import { changedRuleSet, emptyRuleSet } from "../rules/planned-change.ts";
 import {
   alternativesOf,
@@ -38,6 +37,7 @@ import {
   type SupposedInput,
   supposeInputs,
 } from "./supposed-inputs.ts";
+import { likelyTypeOf, oppositeOf, otherTypesOf, type SupposedType } from "./supposed-types.ts";
 import type { ReaderTiming } from "./timing.ts";
 
 export { readerNameOf };
@@ -49,6 +49,9 @@ export type RulesByNamespace = ReadonlyMap<string, RuleDocument>;
 export type BrokenReader = ExpressionReport["broken"][number];
 
 type Sent = Pick<Prediction, "isPassedOn" | "results">;
+
+/** The types to suppose in place of the likely ones, by metric name. */
+type Types = ReadonlyMap<string, SupposedType>;
 
 const latenessMillis = 15_000;
 const planOptions = { passesOriginals: true, latenessMillis, storagePolicies: [], atMillis: 1 };
@@ -76,15 +79,38 @@ export class ReaderCheck {
   }
 
   /**
-   * The readers that a change breaks. One that the rules before had broken counts only if the change
-   * gives it a new reason, so that it blocks neither its own repair nor another change of its rule.
+   * The readers that a change breaks, with either type of the metrics whose type is in doubt. One
+   * that the rules before had broken counts only if the change gives it a new reason, so that it
+   * blocks neither its own repair nor another change of its rule.
    */
   brokenBy(before: RulesByNamespace, after: RulesByNamespace): readonly BrokenReader[] {
     const inputs = this.#suppose(changedRules(before, after), [before, after]);
-    const broken = this.#judge(inputs, before, after);
+    const broken = this.#newlyBroken(inputs, before, after);
+    const written = new Set(placedRules(after).map(({ rule }) => rule));
+    const coming = inputs.filter(({ rule }) => written.has(rule));
+    const types = otherTypesOf(coming, this.readers);
+    if (types.size === 0) return broken;
+    const others = this.#newlyBroken(inputs, before, after, types);
+    const likely = new Map(Array.from(types, ([name, type]) => [name, oppositeOf(type)]));
+    const [first, second] = [new Set(broken.map(keyOf)), new Set(others.map(keyOf))];
+    return [
+      ...broken.map((each) => (second.has(keyOf(each)) ? each : withDoubt(each, inputs, likely))),
+      ...others.flatMap((each) => (first.has(keyOf(each)) ? [] : withDoubt(each, inputs, types))),
+    ];
+  }
+
+  #newlyBroken(
+    inputs: readonly SupposedInput[],
+    before: RulesByNamespace,
+    after: RulesByNamespace,
+    types?: Types,
+  ): readonly BrokenReader[] {
+    const broken = this.#judge(inputs, before, after, types);
     if (broken.length === 0) return broken;
     const reasonsUnder = (rules: RulesByNamespace): ReadonlyMap<string, readonly string[]> =>
-      new Map(this.#judge(inputs, new Map(), rules).map((each) => [keyOf(each), each.reasons]));
+      new Map(
+        this.#judge(inputs, new Map(), rules, types).map((each) => [keyOf(each), each.reasons]),
+      );
     const old = reasonsUnder(before);
     if (!broken.some((each) => old.has(keyOf(each)))) return broken;
     const coming = reasonsUnder(after);
@@ -167,6 +193,7 @@ export class ReaderCheck {
     inputs: readonly SupposedInput[],
     before: RulesByNamespace,
     after: RulesByNamespace,
+    types?: Types,
   ): readonly BrokenReader[] {
     if (inputs.length === 0) return [];
     const texts = new Set(inputs.map(({ reader }) => reader.expression.text));
@@ -180,7 +207,7 @@ export class ReaderCheck {
     // The check supposes series of its own for empty selectors, also for recorded metrics.
     const both = (metric: Metric): readonly [Sent, Sent] =>
       names.has(metric.name)
-        ? [this.#predict(old, metric), this.#predict(current, metric)]
+        ? [this.#predict(old, metric, types), this.#predict(current, metric, types)]
         : [unchanged, unchanged];
     const tally = new EffectTally(0);
     const all = inputs.flatMap((each) => [each.series, neighbourOf(each) ?? each.series]);
@@ -192,20 +219,29 @@ export class ReaderCheck {
     return check.report({ ...tally.finish(), cadences: new Map(), predict: both }).broken;
   }
 
-  #predict(rules: ReadonlyMap<string, CompiledRules>, metric: Metric): Prediction {
-    return predict(rules, metric, planOptions, this.#typeOf(metric.name));
+  #predict(rules: ReadonlyMap<string, CompiledRules>, metric: Metric, types?: Types): Prediction {
+    const type = types?.get(metric.name) ?? likelyTypeOf(metric.name, this.readers);
+    return predict(rules, metric, planOptions, type);
   }
+}
 
-  /**
-   * The type that a sender may declare, unless the rule states one. Supposing none would let every
-   * series pass through, and so hide the harm.
-   */
-  #typeOf(name: string): SeriesType {
-    const isRated = this.readers
-      .of(name)
-      .some(({ use }) => /^(?:i?rate|increase|resets)$/.test(use.reading.function ?? ""));
-    return kindOfName(name) ?? (isRated ? "counter" : "gauge");
-  }
+/** Says of a reader that it breaks only with these types, and what to write. */
+function withDoubt(
+  reader: BrokenReader,
+  inputs: readonly SupposedInput[],
+  types: Types,
+): BrokenReader {
+  const own = inputs.filter((each) => each.reader.expression.text === reader.text);
+  const doubts = [...new Set(own.map(({ series }) => series.name))].flatMap((name) => {
+    const type = types.get(name);
+    if (type === undefined) return [];
+    const other = oppositeOf(type);
+    return (
+      `that holds if the sender of ${name} declares it a ${type}: ` +
+      `if it is a ${other}, write "type: ${other}" in a rule that names it`
+    );
+  });
+  return { ...reader, reasons: [...reader.reasons, ...doubts] };
 }
 
 /**
