@@ -74,6 +74,50 @@ async function setUp() {
   };
 }
 
+/** The readers that the dry run calls broken on any of some pages of real series. */
+async function brokenInDryRun(rules: string, texts: readonly string[], pages: readonly string[]) {
+  const names = new Set<string>();
+  for (const page of pages) {
+    const { expressions } = await dryRun({
+      nowMillis: Date.now(),
+      prune: true,
+      stored: new Map(),
+      files: [parseNamespaceRules("default", rules)],
+      validation: {},
+      settings: await aggregatorSettings({}),
+      sources: { texts: [textSource("series", page)] },
+      expressions: { expressions: expressionsOf(texts), problems: [], warnings: [] },
+      maxIds: 0,
+    });
+    for (const each of expressions?.broken ?? []) names.add(each.rule?.name ?? each.file);
+  }
+  return [...names].sort();
+}
+
+/** The readers for which a change is refused. Nothing is stored. */
+async function refusedReaders(store: RuleStore, rules: string) {
+  const file = parseNamespaceRules("default", rules);
+  const options = { author: "ann", nowMillis: Date.now(), prune: true };
+  const { sideEffects } = await applyFile(store, file, { ...options, isPreview: true });
+  const names = sideEffects.flatMap(({ reader }) => reader ?? []);
+  if (names.length > 0)
+    await assert.rejects(applyFile(store, file, options), /is refused.*set-aside/s, rules);
+  return names.sort();
+}
+
+/** Two pods' series of each metric, with the metadata given as `name type`. */
+function pageOf(...families: readonly string[]): string {
+  const suffixes = ['_bucket{le="+Inf",', "_sum{", "_count{"];
+  const lines = families.flatMap((family) => {
+    const [name, type] = family.split(" ");
+    const samples = (type === "histogram" ? suffixes : ["{"]).flatMap((start) =>
+      ["a", "b"].map((pod) => `${name}${start}job="web",instance="i",pod="${pod}",service="s"} 1`),
+    );
+    return [`# TYPE ${family}`, ...samples];
+  });
+  return lines.join("\n");
+}
+
 test("a change is refused for exactly the readers that the dry run calls broken", async () => {
   await using world = await setUp();
   const { store } = world;
@@ -99,31 +143,71 @@ test("a change is refused for exactly the readers that the dry run calls broken"
     'mappingRules: [{ name: m, filter: "__name__:op*", dropPolicy: drop_must }]',
     'mappingRules: [{ name: m, filter: "pod:{a,c}", dropPolicy: drop_must }]',
   ];
-  const settings = await aggregatorSettings({});
   for (const text of files) {
-    const file = parseNamespaceRules("default", text);
-    const options = { author: "ann", nowMillis: Date.now(), prune: true };
-    const { expressions } = await dryRun({
-      ...options,
-      stored: new Map(),
-      files: [file],
-      validation: {},
-      settings,
-      sources: { texts: [textSource("series", series)] },
-      expressions: { expressions: expressionsOf(texts), problems: [], warnings: [] },
-      maxIds: 0,
-    });
-    const expected = expressions?.broken.map((each) => each.rule?.name ?? each.file) ?? [];
+    // Without a type in the rule, the sender's metadata may give either.
+    const expected = await brokenInDryRun(text, texts, [
+      series,
+      series.replace("gauge", "counter"),
+    ]);
     assert.notDeepEqual(expected, [], text);
-    const { sideEffects } = await applyFile(store, file, { ...options, isPreview: true });
-    assert.deepEqual(
-      sideEffects.flatMap(({ reader }) => reader ?? []),
-      expected,
-      text,
-    );
-    await assert.rejects(applyFile(store, file, options), /is refused.*set-aside/s, text);
+    assert.deepEqual(await refusedReaders(store, text), expected, text);
   }
   assert.deepEqual((await store.namespaces()).namespaces, []);
+});
+
+test("a reader that only the sender's metadata shows to break is refused", async () => {
+  await using world = await setUp();
+  for (const [match, reader, name, harmful, harmless] of [
+    ["served", "sum(served)", "served", "counter", "gauge"],
+    ["queue", "sum(rate(queue[5m]))", "queue", "gauge", "counter"],
+    ["jobs_count", "sum(rate(jobs_count[5m]))", "jobs_count", "gauge", "counter"],
+    ['{job="web"}', "sum(jobs_count)", "jobs_count", "counter", "gauge"],
+    ['{job="web"}', "sum(rate(queue[5m]))", "queue", "gauge", "counter"],
+  ] as const) {
+    await storeReaders(world.client, [reader]);
+    const rule = `match: '${match}', without: [pod], interval: 15s`;
+    const file = `rules: [{ ${rule} }]`;
+    const broken = await brokenInDryRun(file, [reader], [pageOf(`${name} ${harmful}`)]);
+    assert.deepEqual([broken, await refusedReaders(world.store, file)], [["0.json"], ["0.json"]]);
+    assert.match(
+      (await world.apply(`{ ${rule} }`)).stderr,
+      new RegExp(`${name} declares it a ${harmful}.* write "type: ${harmless}"`),
+    );
+    const typed = `rules: [{ ${rule} }, { name: own, match: ${name}, without: [pod], interval: 15s, type: ${harmless} }]`;
+    const mended = match === name ? `rules: [{ ${rule}, type: ${harmless} }]` : typed;
+    assert.deepEqual(await refusedReaders(world.store, mended), [], mended);
+  }
+});
+
+test("a wide rule without a type is refused only for the usual readers that it breaks", async () => {
+  await using world = await setUp();
+  const texts = [
+    "sum by (pod) (container_memory_working_set_bytes)",
+    "sum by (service) (connections_open)",
+    "connections_open_by_service",
+    "sum by (service) (container_memory_working_set_bytes) > 1e9",
+    "sum by (instance) (node_memory_MemAvailable_bytes) < 1e8",
+    'sum by (instance) (rate(node_cpu_seconds_total{mode!="idle"}[5m])) > 0.9',
+    "sum(increase(kube_pod_container_status_restarts_total[1h])) > 5",
+    "sum(rate(api_seconds_sum[5m])) / sum(rate(api_seconds_count[5m])) > 1",
+    "histogram_quantile(0.99, sum by (le) (rate(api_seconds_bucket[5m]))) > 1",
+    "histogram_quantile(0.99, sum(rate(api_native_seconds[5m]))) > 1",
+    'absent(up{job="web"})',
+  ];
+  await storeReaders(world.client, texts);
+  const page = pageOf(
+    "container_memory_working_set_bytes gauge",
+    "connections_open gauge",
+    "node_memory_MemAvailable_bytes gauge",
+    "node_cpu_seconds_total counter",
+    "kube_pod_container_status_restarts_total counter",
+    "api_seconds histogram",
+    "up untyped",
+  );
+  const match = '{__name__=~"(api|container|kube|node)_.+|.+_open|up"}';
+  const file = `rules: [{ match: '${match}', without: [pod], interval: 15s }]`;
+  assert.deepEqual(await brokenInDryRun(file, texts, [page]), ["0.json"]);
+  assert.deepEqual(await refusedReaders(world.store, file), ["0.json"]);
 });
 
 test("a broken reader blocks neither other changes nor its repair, and can be set aside", async () => {
