@@ -63,3 +63,16 @@ test("a reader that needs a removed label is named, and rules mend brings the la
   );
   assert.deepEqual(cutOverEffects[0]?.alerts, ["Errors"]);
 });
+
+test("rules mend says to change the file, if the rules come from --rules-file", async () => {
+  await using cluster = await startMemberInProcess();
+  await using client = connect({ endpoints: cluster.endpoints });
+  const { run } = atStore(() => cluster.endpoints.join());
+  const input = "rules: [{ match: hits_total, without: [node, pod], interval: 15s }]";
+  await run("rules apply -f - --author rules-file", { input });
+  const text = "sum by (pod) (rate(hits_total[5m]))";
+  const expressions = [{ file: "web.json", line: 7, place: "", text }];
+  await saveReaders(client, { kind: "files", name: "a", readMillis: 1, expressions, problems: [] });
+  const { stderr } = await run("rules mend default --dry-run");
+  assert.match(stderr, /--rules-file\. Make the same change in that file/);
+});

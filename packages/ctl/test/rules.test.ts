@@ -59,6 +59,27 @@ mappingRules:
 `;
 
 describe("quoratectl rules", () => {
+  test("does not warn of rates at the cut-over of a rule for gauges", async () => {
+    const rule = "{ match: open, without: [pod], interval: 10s, type: gauge }";
+    const path = file("gauge.yaml", `rules: [${rule}]`);
+    for (const words of [
+      ["apply", "-f", path, "-n", "gauges"],
+      ["delete", "gauges", "--all"],
+    ]) {
+      const { code, stderr } = await rules(words);
+      assert.equal(code, 0, stderr);
+      assert.doesNotMatch(stderr, /Rates/);
+    }
+  });
+
+  test("explain says that the sender's metadata can tell an unknown type", async () => {
+    const path = file("untyped.yaml", "rules: [{ match: open, without: [pod], interval: 10s }]");
+    assert.match(
+      await output(["explain", "--file", path, "--originals", "send", 'open{pod="a"}']),
+      /passed on\n.*if its sender's metadata gives one, the series is summed.*"type: gauge"/,
+    );
+  });
+
   test("says what a cut-over does to queries, and to which alerts, if results keep the name", async () => {
     const path = file(
       "sum.yaml",

@@ -80,6 +80,7 @@ test("options are read, written, compared and merged like the other keys of a ru
 
 test("wrong options are named with what would be right", () => {
   for (const [line, message] of [
+    ["type: histogram", /are counters, so write "type: counter"/],
     ["type: Gauge", /mappingRules\[0\]\.type: Cannot read type "Gauge": expected counter or gauge/],
     ["lateness: 6", /Cannot read duration "6": it has no unit/],
     ["lateness: 1500us", /expected whole milliseconds/],

@@ -43,6 +43,7 @@ test("parseSelector says where a text is no selector, and what would be one", ()
     ["", /character 1, expected a name/],
     ["a or", /character 5, expected a name/],
     ["http_*", /character 6, there are no wildcards/],
+    ["app_.*", /a pattern for names is written as \{__name__=~"app_\.\*"\}/],
     ["http.requests", /must be quoted/],
     ["rate(a[5m])", /character 5, expected only a selector/],
     ["a{b=c}", /expected a quoted value, as in b="value"/],

@@ -582,6 +582,9 @@ export const rulesCommands: Group<Context> = {
       name: "mend",
       summary: "bring back the labels and metrics that the stored readers need",
       operands: "NAMESPACE [RULE...]",
+      details:
+        "It changes the stored rules. If they come from a file, as with an aggregator's --rules-file,\n" +
+        "make the change that --dry-run shows in that file.",
       examples: [
         ["rules mend default --dry-run", "show the change for all rules"],
         ["rules mend default http_requests_total", "one rule"],

@@ -20,6 +20,11 @@ export async function mend(
   const { differences, unchecked } = plan;
   noteUnchecked(context, unchecked);
   if (differences.length === 0) output.note("Nothing to mend: the stored readers miss nothing.");
+  else if (plan.isFromRulesFile)
+    output.note(
+      "These rules come from an aggregator's --rules-file. Make the same change in that file, " +
+        "or the aggregator undoes it when it restarts or the file changes.",
+    );
   await noteCutOver(context, store, {}, differences);
   await output.print({ namespace, changes: changeRecords(differences) }, () =>
     changeText(output, differences),

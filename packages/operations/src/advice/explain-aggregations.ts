@@ -18,8 +18,9 @@ export type Applied = Required<Pick<Matched, "outranked">> & Pick<Prediction, "p
 
 const causes: Readonly<Record<PassCause, string>> = {
   unknown_type:
-    "it is summed only once its sender says what type it is, " +
-    'or the rule does with "type: gauge" or "type: counter"',
+    "neither the rule nor the name tells its type, and explain sees no metadata: " +
+    "if its sender's metadata gives one, the series is summed; " +
+    'otherwise write "type: gauge" or "type: counter" in the rule',
   quantile: "quantiles are not summed",
   unfit_histogram: "an output is not defined for native histograms",
   series_limit: "the aggregator has no room for it",

@@ -1,3 +1,4 @@
+import { rulesFileAuthor } from "@quorate/placement/internal";
 import type { RuleStore } from "@quorate/rule-store";
 import {
   allRules,
@@ -18,6 +19,8 @@ export interface MendPlan {
   readonly differences: readonly RuleDifference[];
   /** The readers of which nothing can be said, each as `place: reason`. */
   readonly unchecked: readonly string[];
+  /** Whether an aggregator's `--rules-file` wrote rules of the namespace, and so would undo it. */
+  readonly isFromRulesFile: boolean;
   /** Stores the change, unless the namespace has changed since the plan was made. */
   apply(request: ChangeRequest): Promise<NamespaceVersion>;
 }
@@ -57,6 +60,9 @@ export async function planMend(
   return {
     differences: diffRules(before, after),
     unchecked,
+    isFromRulesFile: allRules(present.ruleSet).some(
+      ({ rule }) => rule.snapshots.at(-1)?.lastUpdatedBy === rulesFileAuthor,
+    ),
     apply: async ({ reason = "readers need it", ...request }) => {
       const options = {
         ...changeOptionsOf(store, { ...request, reason }, present.ruleSet),

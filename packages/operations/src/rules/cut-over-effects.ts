@@ -41,7 +41,7 @@ export function cutOverEffects(differences: readonly RuleDifference[]): readonly
       onlyIn("after", "before"),
       (names) =>
         `At the cut-over, results of ${names} replace input series of the same name. ` +
-        "Rates are too low for one range. In VictoriaMetrics they can double instead.",
+        "Rates of counters are too low for one range. In VictoriaMetrics they can double instead.",
     ),
     ...effectOf(
       "restores-inputs",
@@ -98,11 +98,19 @@ function groupingOf({ aggregate: { grouping, labels } }: AggregationDefinition):
   return JSON.stringify([grouping, ...labels.toSorted()]);
 }
 
+/** Every effect concerns rates. The results of gauges stay whole at a cut-over. */
+function mayHaveTotals({ options, aggregate }: AggregationDefinition): boolean {
+  return (
+    options?.inputType !== "gauge" || aggregate.outputs.some(({ type }) => type.startsWith("total"))
+  );
+}
+
 function effectOf(
   kind: CutOverEffect["kind"],
-  rules: readonly AggregationDefinition[],
+  changed: readonly AggregationDefinition[],
   messageOf: (names: string, interval: string) => string,
 ): readonly CutOverEffect[] {
+  const rules = changed.filter(mayHaveTotals);
   if (rules.length === 0) return [];
   const longest = rules.reduce((most, each) => Math.max(most, each.aggregate.intervalMillis), 0);
   const message = messageOf(listed(rules.map(({ name }) => `"${name}"`)), formatMillis(longest));

@@ -113,6 +113,9 @@ class SelectorReader {
     while (this.#take(/or\b/iy) !== "") alternatives.push(this.#readSelector());
     if (this.#at === this.#text.length) return alternatives;
     const next = this.#text[this.#at];
+    const pattern = this.#text.trim();
+    if (/^[\w:.|()-]*\.[*+][\w:.*+|()-]*$/.test(pattern))
+      this.#fail(`a pattern for names is written as {__name__=~"${pattern}"}`);
     if (next === "." || next === "-")
       this.#fail(`a name with "${next}" must be quoted, as in {"http.requests"}`);
     if (next === "*") this.#fail('there are no wildcards; write {__name__=~"http_.*"}');

@@ -36,5 +36,8 @@ function parseGaps(text: string): "keep-rate" | "keep-total" {
 
 function parseInputType(text: string): "counter" | "gauge" {
   if (text === "counter" || text === "gauge") return text;
-  throw new RuleTextError("type", text, "expected counter or gauge");
+  const advice = /^(?:histogram|summary)$/i.test(text)
+    ? '. The buckets, sum and count of a histogram or summary are counters, so write "type: counter"'
+    : "";
+  throw new RuleTextError("type", text, `expected counter or gauge${advice}`);
 }
