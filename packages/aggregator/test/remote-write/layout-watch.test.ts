@@ -4,6 +4,7 @@ import { NodeTimers } from "@quorate/platform";
 import { decodeLabels, encodeLabels } from "@quorate/samples";
 import { convertedPolicy, defaultDestination } from "../../src/model/destination.ts";
 import { passThroughWindow } from "../../src/model/flush.ts";
+import { decodeQueued, encodeQueued } from "../../src/model/queued-request.ts";
 import { LayoutWatch } from "../../src/remote-write/layout-watch.ts";
 import { RemoteWriter } from "../../src/remote-write/remote-writer.ts";
 import { RemoteWriteFlushBuilder } from "../../src/storage/remote-write-flush-builder.ts";
@@ -46,10 +47,11 @@ async function begin(t: TestContext, yaml: string, isDown = (_method: string): b
   });
   layout.start();
   /** Sends series such as `load site=a`. @returns Those that have arrived. */
-  return async (
+  const send = async (
     windowMillis: number,
     series: readonly string[],
     storagePolicies: string[] = [],
+    prometheusUrl?: string,
   ) => {
     const builder = new RemoteWriteFlushBuilder({ windowMillis, endMillis: minute });
     for (const text of series) {
@@ -58,13 +60,18 @@ async function begin(t: TestContext, yaml: string, isDown = (_method: string): b
       builder.add(key, minute, 1, { ...defaultDestination, storagePolicies });
     }
     mock.series.clear();
-    await writer.send(builder.finish(), t.signal);
+    const flush = builder.finish();
+    const requests = flush.requests.map((bytes) =>
+      encodeQueued({ ...decodeQueued(bytes), prometheusUrl }),
+    );
+    await writer.send({ ...flush, requests }, t.signal);
     return [...mock.series.keys()].map((key) =>
       decodeLabels(key)
         .map(({ name, value }) => (name === "__name__" ? value : `${name}=${value}`))
         .join(" "),
     );
   };
+  return Object.assign(send, { log: given.logger.records });
 }
 
 test("a Prometheus that is also a sender gets only new names, from the first flush on", async (t) => {
@@ -81,6 +88,29 @@ test("its external labels tell its own series from those of other senders", asyn
     "up",
   ]);
   assert.deepEqual(await send(minute, ["load site=1", "load site=2", "load"]), ["load site=2"]);
+});
+
+test("without external labels, it gets the series of senders that cannot be itself", async (t) => {
+  const send = await begin(t, looping);
+  const from = (url: string | undefined) => send(passThroughWindow, ["up"], [], url);
+  assert.deepEqual(await from(""), ["up"]);
+  assert.deepEqual(await from("other-name:7206/api/v1/write"), ["up"]);
+  assert.deepEqual(await from("aggregator:7206/api/v1/write"), []);
+  // Release 0.6.0 did not note the sender.
+  assert.deepEqual(await from(undefined), []);
+  assert.equal(
+    send.log.filter((each) => JSON.stringify(each).includes("external_labels")).length,
+    1,
+  );
+});
+
+test("with external labels, only a Prometheus' series are judged by them", async (t) => {
+  const send = await begin(t, `global:\n  external_labels:\n    site: "1"\n${looping}`);
+  const from = (url: string) => send(passThroughWindow, ["up site=1", "up site=2"], [], url);
+  assert.deepEqual(await from(""), ["up site=1", "up site=2"]);
+  assert.deepEqual(await from("former-name:7206/api/v1/write"), ["up site=2"]);
+  assert.deepEqual(await from("aggregator:7206/api/v1/write"), ["up site=2"]);
+  assert.doesNotMatch(JSON.stringify(send.log), /external_labels/);
 });
 
 test("a Prometheus that writes elsewhere gets everything", async (t) => {

@@ -12,12 +12,15 @@ import { FlushQueue } from "../../src/storage/flush-queue.ts";
 import { decodeRequest, encodeRequest } from "./messages.ts";
 
 const latenessMillis = 5_000;
+/** The label `url` is also the sender's `prometheusUrl`. */
 const scrapers = [
   { __replica__: "a", cluster: "east" },
   { __replica__: "b", cluster: "east" },
   { __replica__: "a", cluster: "west" },
   { cluster: "east" },
-];
+  { cluster: "east", url: "one/write" },
+  { cluster: "east", url: "other/write" },
+] as const;
 
 for (const [order, timestamps] of [
   ["in order", [1, 1]],
@@ -36,6 +39,7 @@ for (const [order, timestamps] of [
         const request = encodeRequest({ timeseries: [{ labels, samples: [{ timestamp }] }] });
         const flush = writer.write(rereadBatch(request), {
           ...{ tenant: "", mayBeCopy: false, mayOvertake: false, failedAgoMillis: Infinity },
+          prometheusUrl: "url" in scraper ? scraper.url : "",
           nowMillis: clock.wallMillis(),
           afterMillis: queue.lastEndMillis(passThroughWindow),
         });
@@ -48,7 +52,10 @@ for (const [order, timestamps] of [
     await scheduler.advanceAndDrain(latenessMillis);
     const requests = (await feed.next())?.rounds.flatMap((round) => round.requests) ?? [];
     const scrapersIn = requests.map((request) => {
-      const { timeseries = [] } = decodeRequest(plainBody(decodeQueued(request)));
+      const queued = decodeQueued(request);
+      const { timeseries = [] } = decodeRequest(plainBody(queued));
+      for (const { labels } of timeseries)
+        assert.equal(queued.prometheusUrl, labels.find(({ name }) => name === "url")?.value ?? "");
       return new Set(timeseries.map(({ labels }) => JSON.stringify(labels.slice(1)))).size;
     });
     assert.deepEqual(new Set(scrapersIn), new Set([1]));
