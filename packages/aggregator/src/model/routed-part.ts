@@ -26,7 +26,7 @@ export interface RoutedSamples extends Share {
   readonly tenant: string;
   /** The address of the request's sender. */
   readonly source: string;
-  /** As in a queued request's `Envelope`. Entrances up to 0.6.0 leave it out. */
+  /** The sender, as in a queued request's `Envelope`. Entrances up to 0.6.0 leave it out. */
   readonly prometheusUrl?: string | undefined;
   /** Whether the samples may be ingested twice. False for StatsD. */
   readonly canRepeat: boolean;
