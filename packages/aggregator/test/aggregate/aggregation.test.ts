@@ -191,7 +191,8 @@ suite("gauges", () => {
       it.add([...others, [pod(1, name), 5, 50], [pod(1, name), 20, 57]]);
       return it.close(60)["by_route{route=/a} @60"];
     };
-    assert.deepEqual([sumOf("requests_count"), sumOf("requests_count", 2)], [7, 57]);
+    assert.deepEqual([sumOf("requests_count"), sumOf("requests_count", 2)], [57, 57]);
+    assert.deepEqual([sumOf("requests_total"), sumOf("requests_count", 1)], [7, 7]);
     assert.deepEqual([sumOf("requests"), sumOf("requests", 1)], [57, 7]);
     assert.equal(sumOf("requests_count", 2, "type: counter"), 7);
     // This metadata describes the counter `requests_total`, so `requests` itself stays a gauge.

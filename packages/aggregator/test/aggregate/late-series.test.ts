@@ -46,9 +46,9 @@ for (const more of ["", ", replicaLabel: r"])
     );
   });
 
-test("beside inputs on time, a late counter counts, and a late gauge is rejected", () => {
+test("beside inputs on time, a late counter counts, and a late gauge passes", () => {
   const mixed = play(rules(), (at) => [...scrape("a", 1, at), ...scrape("a", 2, at - 600)]);
-  assert.deepEqual(mixed.causes, ["late"]);
+  assert.deepEqual(mixed.causes, []);
   assert.deepEqual(mixed.gauge.at(-1), [4_500, 4_495]);
   assert.deepEqual(mixed.total.at(-1), [4_500, 2 * (4_495 - 3_665)]);
 });
