@@ -345,11 +345,11 @@ function effectiveType(
 /**
  * Returns the type that one of M3's rules treats a series as. M3 aggregates series of unknown type
  * too, and its rule sets drop the inputs by a separate rule, so a series that was left out of a
- * rollup would be lost. Such a series is a gauge, as in M3, unless it is named like a histogram's
- * part.
+ * rollup would be lost. Such a series is a gauge, as all of Prometheus' series are in M3. A rule for
+ * counters says so with `Increase` or `PerSecond`, which need no type.
  */
 function m3TypeOf(options: RuleOptions, { type, metric }: PlannedSeries): SeriesType {
-  return effectiveType(options, type) ?? typeOfName(metric.name, () => true) ?? "gauge";
+  return effectiveType(options, type) ?? typeOfName(metric.name) ?? "gauge";
 }
 
 function pipelinesOf(stages: readonly Stage[]): readonly AppliedPipeline[] {

@@ -126,7 +126,7 @@ export class Tracker {
     else this.#advance(row, binding, state, sample);
     if (sample.histogram !== undefined) histograms.set(row, sample.histogram);
     states.write(row, state, this.#ownerAfter(state, binding));
-    if (sample.canRepeat && Number.isFinite(sample.value))
+    if (sample.canRepeat && Number.isFinite(sample.value) && !binding.mayGetFamily)
       this.#bindings.pending.open(binding, this.#binder.generation, atMillis);
     return this.#count(row, binding, sample);
   }

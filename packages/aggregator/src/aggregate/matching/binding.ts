@@ -3,7 +3,7 @@ import { PendingSums } from "../pending-sums.ts";
 import { absent } from "../../series/interner.ts";
 import type { Scope } from "./rule-index.ts";
 import type { Disposition } from "./selector.ts";
-import type { SeriesType } from "./series-type.ts";
+import { isSumOrCount, type SeriesType } from "./series-type.ts";
 
 /** The stored part of a binding: which series it is for, and what happens to their samples. */
 export interface BindingDefinition extends Omit<Disposition, "fromMillis"> {
@@ -78,6 +78,11 @@ export class Binding implements Disposition, BindingDefinition {
 
   get isUntyped(): boolean {
     return this.signature.endsWith(untypedSuffix);
+  }
+
+  /** Whether its series become counters once their histogram or summary is seen. */
+  get mayGetFamily(): boolean {
+    return this.isUntyped && isSumOrCount(this.name);
   }
 
   get fromMillis(): number {
