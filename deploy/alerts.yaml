@@ -198,7 +198,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} leaves out {{ $value | humanize }} samples a second: {{ $labels.cause }}"
           description: Results lack them. Senders are too slow, their clocks are wrong, or there are too many series.
-      # Quantiles and native histograms that a rule leaves alone are right as they are.
+      # Late gauges, quantiles and native histograms that a rule leaves alone are right as they are.
       - alert: QuorateAggregatorSeriesNotAggregated
         expr: sum by (job, rule, cause) (quorate_aggregator_unaggregated_series{cause=~"unknown_type|series_limit"}) > 0
         for: 15m

@@ -40,7 +40,7 @@ export const aggregatorCatalogue = {
   },
   quorate_aggregator_unaggregated_series: {
     type: "gauge",
-    help: "Series of the last five to ten minutes that pass through although a rule matches them, by cause: their type is unknown, they are beyond --max-series, or they are quantiles or native histograms that the rule cannot aggregate. Only the leader reports it.",
+    help: "Series that pass through although a rule matches them, by cause: their type is unknown, they are beyond --max-series, they are late gauges, or they are quantiles or native histograms that the rule cannot aggregate. Only the leader reports it.",
     labels: { rule: "text", cause: "text" },
   },
   quorate_aggregator_active_series: {

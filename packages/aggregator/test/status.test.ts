@@ -92,9 +92,11 @@ test("the leader's status counts the series that a rule leaves alone, and hides 
   const b = await world.start("b");
   const now = a.clock.wallMillis() / 1_000;
   await world.settle(b.write([1, 2, 3].map((pod) => [`open{pod="${pod}"}`, now, 1])));
-  const passed = [{ rule: "secret", cause: "unknown_type", series: 3, isMissing: false }];
+  const passed = [
+    { rule: "secret", cause: "unknown_type", series: 3, metrics: ["open"], isMissing: false },
+  ];
   assert.deepEqual([reportOf(a).passed, reportOf(b).passed], [passed, undefined]);
-  assert.doesNotMatch(JSON.stringify(redactStatus(reportOf(a), "hidden")), /secret/);
+  assert.doesNotMatch(JSON.stringify(redactStatus(reportOf(a), "hidden")), /secret|"open"/);
   await world.wait(301);
   assert.deepEqual(reportOf(a).passed, []);
 });

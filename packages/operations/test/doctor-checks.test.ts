@@ -280,6 +280,8 @@ const cases: readonly (readonly [name: string, facts: Partial<Facts>, codes: str
   ["rejected samples", refusing("tooManySeries", minute), "samples-rejected", /4 samples as too_many_series/],
   ["series without a type", aggregator({ passed: [{ rule: "open", cause: "unknown_type", series: 7, isMissing: false }] }), "series-not-aggregated", /notice.*open.*: 7 series, passed through.*type: gauge/],
   ["series beyond the limit", aggregator({ lastRefusedMillis: { tooManySeries: now }, passed: [{ rule: "mean", cause: "series_limit", series: 7, isMissing: true }] }), "series-not-aggregated", /warning.*missing from its results.*Raise --max-series/],
+  ["the metric without a type", aggregator({ passed: [{ rule: "open", cause: "unknown_type", series: 7, metrics: ["open_files"], isMissing: false }] }), "series-not-aggregated", /7 series .such as open_files.*Add the line.*type: counter/],
+  ["late gauges", aggregator({ passed: [{ rule: "open", cause: "late", series: 7, isMissing: false }] }), "series-not-aggregated", /notice.*sums are right.*lateness: 15m/],
   ["quantiles", aggregator({ passed: [{ rule: "all", cause: "quantile", series: 7, isMissing: true }] }), "series-not-aggregated", /notice.*Nothing is wrong/],
   ["samples rejected yesterday", refusing("late", day), ""],
   ["repeated samples", refusing("repeated", minute), ""],

@@ -106,10 +106,15 @@ export interface CapacityStatus {
 /** The series that one rule has lately matched and left alone for one cause, in one shard set. */
 export interface PassedStatus {
   readonly rule: string;
-  /** `unknown_type`, `series_limit`, `quantile` or `unfit_histogram`. Releases may add causes. */
+  /**
+   * `unknown_type`, `series_limit`, `late`, `quantile` or `unfit_histogram`. Releases may add
+   * causes.
+   */
   readonly cause: string;
   /** An estimate, unless they are few. */
   readonly series: number;
+  /** The first few of their metric names. */
+  readonly metrics?: readonly string[];
   /** Whether results lack them, and passing them through cannot make up for that. */
   readonly isMissing: boolean;
 }

@@ -11,7 +11,7 @@ export function redactStatus(status: AggregatorStatus, hidden: string): Aggregat
     ...status,
     windowsWaitFor: status.windowsWaitFor && hidden,
     lateSenders: status.lateSenders?.map((each) => ({ ...each, sender: hidden })),
-    passed: status.passed?.map((each) => ({ ...each, rule: hidden })),
+    passed: status.passed?.map((each) => ({ ...each, rule: hidden, metrics: [] })),
     leftOut: leftOut.map((each) => ({ ...each, metric: hidden })),
     budgets: status.budgets?.map(({ pool, exceeded, ...rest }) => ({
       ...rest,

@@ -20,6 +20,7 @@ import type { Share } from "../model/routed-part.ts";
 import { countOwnLabels, totalKeyOf } from "./companions.ts";
 import { lookbackMillis } from "./counter.ts";
 import { beginLags } from "./lags.ts";
+import { beginUncounted, findLateGauge } from "./late-gauges.ts";
 import { type PassHistory, Passing } from "./passing.ts";
 import { RowFinder } from "./row-finder.ts";
 import { UntouchedNames } from "./untouched-names.ts";
@@ -355,6 +356,8 @@ export class Ingester {
     const known = bindings.get(table.states.ownerAt(this.#row));
     // A staleness marker states no type, so it gets the type that its series has.
     const type = sample.isMarker && known !== undefined ? known.statedType : statedType;
+    // A bucket later in the request may give the series a type, which followers then know already.
+    if (known?.mayGetFamily === true) this.#select(type);
     if (!sample.canRepeat && known?.statedType !== type && this.#hasOtherType(known)) {
       this.#reject("otherType", false);
       return dropped;
@@ -370,6 +373,9 @@ export class Ingester {
       if (!table.states.hasEndedAt(this.#row)) passing.beforeMillis = lastMillis;
     }
     if (binding !== known && known?.isUntyped === true) passing.hasNewBinding = true;
+    // Since its last sample that has counted, the series may have passed through for being late.
+    if (binding.isTracked && sample.canRepeat && atMillis - lastMillis > lookbackMillis)
+      passing.hasNewBinding = true;
     passing.mayHaveNewBinding = !binding.scope.isSimple;
     const hasCounted = binding === known || (known?.isTracked === true && known.wasPassedThrough);
     const isMarked = lastMillis >= (hasCounted ? binding.fromMillis : atMillis);
@@ -467,12 +473,31 @@ export class Ingester {
     const mayBeEcho = !isNew && sample.atMillis <= (binding.outputs[0]?.group.closedMillis ?? 0);
     if (mayBeEcho && this.#isEcho(binding.name)) return;
     if (!sample.isMarker) beginLags(this.#aggregation, this.#row, binding, sample.atMillis);
+    if (this.#leavesLateGauge(binding, isNew)) return;
     const isUsual = isNew && tracker.ingestUsualFirst(this.#row, binding, sample);
     const rejection = isUsual ? undefined : tracker.ingest(this.#row, binding, sample);
     if (rejection !== undefined) this.#reject(rejection, sample.histogram !== undefined);
     if (rejection === "repeated") return;
     this.#isWithoutEffect = false;
     if (sample.atMillis < this.#oldestMillis) this.#oldestMillis = sample.atMillis;
+  }
+
+  /** Passes or rejects the current sample if it is a late gauge's. @returns Whether it has. */
+  #leavesLateGauge(binding: Binding, isNew: boolean): boolean {
+    const sample = this.#sample;
+    if (!sample.canRepeat || binding.isPassedThrough) return false;
+    const late = findLateGauge(this.#aggregation, this.#row, binding, sample);
+    if (late === undefined) return false;
+    const selection = this.#select(binding.statedType);
+    if (!selection.passesIfLate) return false;
+    if (isNew) beginUncounted(this.#aggregation, this.#row, binding, sample, late.output);
+    if (late.passes) this.#passing.selection = selection;
+    else this.#reject("late", sample.histogram !== undefined);
+    this.#passing.isLate = late.passes;
+    this.#passing.hasNewBinding = false;
+    this.#isWithoutEffect = false;
+    if (sample.atMillis < this.#oldestMillis) this.#oldestMillis = sample.atMillis;
+    return true;
   }
 
   /**

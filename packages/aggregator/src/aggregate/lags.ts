@@ -83,7 +83,7 @@ export function beginLags(
  * How long an output waits for an input. The margin lets the last results be sent before their
  * series are forgotten or receivers reject them as too old.
  */
-function maxAgeOf({ seriesTtlMillis }: Aggregation["options"]): number {
+export function maxAgeOf({ seriesTtlMillis }: Aggregation["options"]): number {
   return 0.75 * Math.min(acceptedMillis, seriesTtlMillis);
 }
 

@@ -50,7 +50,9 @@ export class Passing {
   isBeyondLimit = false;
   /** Whether it has found none, but another scraper's copy of it is counted. */
   isCountedByTwin = false;
-  /** Whether its series has just got a row, or has had no type until now. */
+  /** Whether it is a gauge's, and too late for a result that lacks its series. */
+  isLate = false;
+  /** Whether its series has just got a row, or has had no type or no punctual sample until now. */
   hasNewBinding = false;
   /** Whether several rules may count its series, so that a close may have changed its outputs. */
   mayHaveNewBinding = false;
@@ -67,6 +69,8 @@ export class Passing {
   /** The next fields describe the current batch. */
   #batch: SeriesBatch | undefined;
   #hashedLayout: Int32Array | undefined;
+  /** When late gauges have passed in it, by their keys. The history does not know that yet. */
+  readonly #lateMillis = new Map<string, number>();
   #receivedMillis = 0;
   #use: Use = "all";
   #fromMillis = -Infinity;
@@ -98,6 +102,7 @@ export class Passing {
   /** Ends a batch, so that its buffer can be freed. */
   finish(): void {
     this.#batch = this.#hashedLayout = undefined;
+    if (this.#lateMillis.size > 0) this.#lateMillis.clear();
     this.#learntMillis = this.#lastLearntMillis();
   }
 
@@ -123,20 +128,23 @@ export class Passing {
     const passes = this.#untilMillis > -Infinity && this.#settle(disposition, row, passThrough);
     this.selection = undefined;
     this.isBeyondLimit = this.hasNewBinding = this.mayHaveNewBinding = false;
-    this.isCountedByTwin = false;
+    this.isCountedByTwin = this.isLate = false;
     this.beforeMillis = -Infinity;
     return passes;
   }
 
   /** When the current series has last passed through; -Infinity unless a query still sees that. */
   passedMillis(): number {
-    const millis = this.#history?.newestMillis(this.#series.tenant, this.#layout(), this.index);
-    const isSeen = millis !== undefined && millis > this.#sample.atMillis - lookbackMillis;
-    return isSeen ? millis : -Infinity;
+    const known = this.#history?.newestMillis(this.#series.tenant, this.#layout(), this.index);
+    const late = this.#lateMillis.size > 0 ? this.#lateMillis.get(this.#series.key()) : undefined;
+    const millis = Math.max(known ?? -Infinity, late ?? -Infinity);
+    return millis > this.#sample.atMillis - lookbackMillis ? millis : -Infinity;
   }
 
   #settle(disposition: Disposition, row: number, passThrough: BatchSelection): boolean {
     const { selection } = this;
+    if (this.hasNewBinding || this.isCountedByTwin) this.#uncount();
+    if (selection !== undefined && this.isLate) return this.#passLate(selection);
     if (selection !== undefined && this.isBeyondLimit) {
       const standsIn = selection.passesAtLimit && !selection.isPassedThrough;
       const isOwn = this.#ownsResultOf(selection);
@@ -154,6 +162,18 @@ export class Passing {
     if (!isOwn || selection === undefined) return isOwn;
     this.#count(selection, selection.passedDespite, !selection.addsUp);
     return this.#resume(selection, row, passThrough);
+  }
+
+  /** @returns Whether this instance passes the current sample of a late gauge through. */
+  #passLate(selection: Selection): boolean {
+    if (!this.#ownsResultOf(selection)) return false;
+    const rules = selection.limited.map(({ rule }) => ({ rule, cause: "late" as const }));
+    this.#count(selection, rules, false);
+    const { atMillis, isMarker } = this.#sample;
+    const passedMillis = this.passedMillis();
+    if (isMarker && passedMillis === -Infinity) return false;
+    this.#lateMillis.set(this.#series.key(), Math.max(atMillis, passedMillis));
+    return true;
   }
 
   /**
@@ -174,11 +194,25 @@ export class Passing {
   }
 
   #count({ metric: { name } }: Selection, rules: Selection["limited"], isMissing: boolean): void {
-    if (rules.length === 0 || this.#sample.isMarker) return;
-    const hash = this.#layout()[this.index * seriesLayout.stride + seriesLayout.hash] ?? 0;
+    if (rules.length === 0) return;
+    if (this.#sample.isMarker) return this.#uncount();
     const { tenant } = this.#series;
+    const hash = this.#hash();
     const sighting = { tenant, name, hash, isMissing, nowMillis: this.#receivedMillis };
     for (const each of rules) this.#aggregation.binder.passed.note(each, sighting);
+  }
+
+  /** Takes the current series out of the counts of those that rules leave alone. */
+  #uncount(): void {
+    const { binder } = this.#aggregation;
+    if (binder.passed.isEmpty) return;
+    const { limited } = binder.select(this.#series, this.statedType, this.#sample.atMillis);
+    const series = { tenant: this.#series.tenant, hash: this.#hash() };
+    for (const { rule } of limited) binder.passed.remove(rule, series);
+  }
+
+  #hash(): number {
+    return this.#layout()[this.index * seriesLayout.stride + seriesLayout.hash] ?? 0;
   }
 
   /** Sends a staleness marker for the current series, if it has passed through until this sample. */
@@ -195,7 +229,7 @@ export class Passing {
         this.#end(row, this.passedMillis(), passThrough);
       return;
     }
-    // Otherwise it may have lacked a type, or room.
+    // Otherwise it may have lacked a type or room, or have been late.
     if (!this.hasNewBinding && !mayBeTyped && !this.isCountedByTwin) return;
     const millis = this.passedMillis();
     if (millis === -Infinity) return;

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { batchOf, type Given, type Harness } from "./harness.ts";
+import { batchOf, type Given, type Harness, rollup } from "./harness.ts";
 import { harnessOf } from "./passing-harness.ts";
 import { rulesOf } from "./rules-of.ts";
 
@@ -106,6 +106,38 @@ for (const more of [", record: y", ", outputs: [avg]"])
     assert.equal(it.passed["x_total{pod=b} @610"], 1);
     assert.equal(countsOf(it, 610)[0]?.isMissing, true);
   });
+
+test("a series leaves the count as soon as it has a type or a row, or ends", () => {
+  const it = harnessOf(rule('{__name__=~"x|y|z_total"}'), { maxSeries: 0 });
+  const counts = () => countsOf(it, 630).map(({ series, metrics }) => [series, ...metrics]);
+  it.add(["x", "y", "z_total"].flatMap((name) => [pod(name, "a", 610), pod(name, "b", 610)]));
+  assert.deepEqual(counts(), [
+    [4, "x", "y"],
+    [2, "z_total"],
+  ]);
+  Object.assign(it.aggregation.options, { maxSeries: 1 });
+  it.add([pod("z_total", "a", 625), ['y{pod="a"}', 625, "stale"]], {}, metadata("x", 2));
+  assert.deepEqual(counts(), [
+    [1, "y"],
+    [1, "z_total"],
+  ]);
+});
+
+test("M3's rules take a count for a gauge, unless its histogram is seen", () => {
+  const it = harnessOf(rollup());
+  const series = (name: string, at: number, value: number): Given => [
+    `requests_${name}`,
+    at,
+    value,
+  ];
+  const counts = (at: number, value: number) =>
+    ["open", "h"].map((id) => series(`${id}_count{route="${id}"}`, at, value));
+  it.add([...counts(610, 9), series('h_bucket{le="1",route="b"}', 610, 0)]);
+  it.add(counts(625, 12));
+  const results = Object.entries(it.close(660)).filter(([id]) => id.endsWith("@660"));
+  const valueOf = (route: string) => results.find(([id]) => id.includes(`route=${route}`))?.[1];
+  assert.deepEqual([valueOf("open"), valueOf("h")], [12, 3]);
+});
 
 test("many series are counted within 5 %, and forgotten after five minutes", () => {
   const it = harnessOf(rule("x"));

@@ -24,6 +24,7 @@ const causes: Readonly<Record<PassCause, string>> = {
   quantile: "quantiles are not summed",
   unfit_histogram: "an output is not defined for native histograms",
   series_limit: "the aggregator has no room for it",
+  late: "its samples come after their result",
 };
 
 /** Lists the aggregation rules that match a series or fail in one condition, now and later. */

@@ -21,6 +21,7 @@ const explanations: Readonly<Record<PassCause, string>> = {
     'a sum of quantiles is no quantile. That is harmless; quantile="" in its selector leaves them out.',
   unfit_histogram: 'its output is not defined for native histograms. Write "outputs: [sum]".',
   series_limit: "the aggregator has no room for them. Raise --max-series.",
+  late: 'their samples come after their result. Add a "lateness" that covers their delay.',
 };
 
 /** Counts the series that pass through although a rule matches them, by rule and cause. */

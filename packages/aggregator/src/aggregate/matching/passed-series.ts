@@ -7,8 +7,10 @@ import type { MetricTypes } from "./series-type.ts";
 export interface PassedCount {
   readonly rule: string;
   readonly cause: PassCause;
-  /** The distinct series of the last five to ten minutes. It is an estimate, within about 3 %. */
+  /** The series that are not stale. Beyond {@link maxKept} it is an estimate, within about 3 %. */
   readonly series: number;
+  /** The first few of their metric names. */
+  readonly metrics: readonly string[];
   /**
    * Whether a result lacks them in a way that passing through cannot make up for, as under a new
    * name or in an average.
@@ -26,87 +28,83 @@ export interface Sighting {
   readonly nowMillis: number;
 }
 
-interface Row extends PassedDespite {
-  last: Sighting;
-  missingMillis: number;
-  /** The registers of a HyperLogLog for the period of `last`, and for the one before. */
-  current: Uint8Array;
-  before: Uint8Array;
+interface Row {
+  /** The last sighting of each series whose id begins with `zeros` zero bits. */
+  readonly kept: Map<number, Sighting>;
+  zeros: number;
 }
 
-const maxRows = 1_000;
-const placeBits = 11;
-const registers = 1 << placeBits;
+const maxRules = 1_000;
+const maxKept = 2_048;
+const shownMetrics = 3;
 
-/** Counts the series that are not aggregated although a rule matches them, in 4 KiB for each rule. */
+/** Counts the series that are not aggregated although a rule matches them, from a bounded sample. */
 export class PassedSeries {
   readonly #types: MetricTypes;
-  readonly #rows = new Map<PassCause, Map<string, Row>>();
-  #size = 0;
+  readonly #rows = new Map<string, Map<PassCause, Row>>();
 
   constructor(types: MetricTypes) {
     this.#types = types;
   }
 
+  get isEmpty(): boolean {
+    return this.#rows.size === 0;
+  }
+
   note({ rule, cause }: PassedDespite, sighting: Sighting): void {
-    const row = this.#rows.get(cause)?.get(rule) ?? this.#add(rule, cause, sighting);
-    if (row === undefined) return;
-    const periods = periodOf(sighting.nowMillis) - periodOf(row.last.nowMillis);
-    if (periods !== 0) {
-      row.before = periods === 1 ? row.current : new Uint8Array(registers);
-      row.current = new Uint8Array(registers);
-    }
-    row.last = sighting;
-    if (sighting.isMissing) row.missingMillis = sighting.nowMillis;
-    let hash = mix(sighting.hash);
-    for (let at = 0; at < sighting.tenant.length; at++)
-      hash = mix(hash ^ sighting.tenant.charCodeAt(at));
-    const place = hash & (registers - 1);
-    const rank = 1 + Math.clz32(hash | (registers - 1));
-    if (rank > (row.current[place] ?? 0)) row.current[place] = rank;
+    const row = this.#rows.get(rule)?.get(cause) ?? this.#add(rule, cause);
+    const id = idOf(sighting);
+    if (row === undefined || Math.clz32(id) < row.zeros) return;
+    row.kept.set(id, sighting);
+    if (row.kept.size <= maxKept) return;
+    row.zeros += 1;
+    for (const each of row.kept.keys()) if (Math.clz32(each) < row.zeros) row.kept.delete(each);
+  }
+
+  /** Removes a series that has ended, or that the rule may count now. */
+  remove(rule: string, series: Pick<Sighting, "tenant" | "hash">): void {
+    for (const { kept } of this.#rows.get(rule)?.values() ?? []) kept.delete(idOf(series));
   }
 
   counts(nowMillis: number): readonly PassedCount[] {
-    this.#forget(nowMillis);
-    const rows = [...this.#rows.values()].flatMap((byRule) => [...byRule.values()]);
-    return rows.map(({ rule, cause, last, missingMillis, current, before }) => {
-      const isBoth = periodOf(last.nowMillis) === periodOf(nowMillis);
-      const ranks = isBoth ? current.map((rank, at) => Math.max(rank, before[at] ?? 0)) : current;
-      const isMissing = nowMillis - missingMillis < lookbackMillis;
-      return { rule, cause, series: estimateOf(ranks), isMissing };
-    });
+    const counts: PassedCount[] = [];
+    for (const [rule, byCause] of this.#rows) {
+      for (const [cause, row] of byCause) {
+        this.#forget(row, cause, nowMillis);
+        const sightings = [...row.kept.values()];
+        const series = sightings.length * 2 ** row.zeros;
+        const names = new Set(sightings.map(({ name }) => name));
+        const metrics = [...names].toSorted().slice(0, shownMetrics);
+        const isMissing = sightings.some((each) => each.isMissing);
+        if (series > 0) counts.push({ rule, cause, series, metrics, isMissing });
+        // Too few are left for an estimate, so the next scrape counts them anew.
+        const isThin = row.zeros > 0 && sightings.length < maxKept / 4;
+        if (series === 0 || isThin) byCause.delete(cause);
+      }
+      if (byCause.size === 0) this.#rows.delete(rule);
+    }
+    return counts;
   }
 
-  #add(rule: string, cause: PassCause, last: Sighting): Row | undefined {
-    if (this.#size >= maxRows) return undefined;
-    const [current, before] = [new Uint8Array(registers), new Uint8Array(registers)];
-    const row = { rule, cause, last, missingMillis: -Infinity, current, before };
-    this.#rows.set(cause, (this.#rows.get(cause) ?? new Map<string, Row>()).set(rule, row));
-    this.#size += 1;
+  #add(rule: string, cause: PassCause): Row | undefined {
+    if (this.#rows.size >= maxRules) return undefined;
+    const row = { kept: new Map<number, Sighting>(), zeros: 0 };
+    this.#rows.set(rule, (this.#rows.get(rule) ?? new Map<PassCause, Row>()).set(cause, row));
     return row;
   }
 
-  /** Removes the rows that have had no series lately, or whose metric has got a type. */
-  #forget(nowMillis: number): void {
-    for (const byRule of this.#rows.values()) {
-      for (const { rule, cause, last } of byRule.values()) {
-        const isTyped = this.#types.typeOf(last.tenant, last.name) !== undefined;
-        const isOver = nowMillis - last.nowMillis >= lookbackMillis;
-        if (!isOver && !(cause === "unknown_type" && isTyped)) continue;
-        byRule.delete(rule);
-        this.#size -= 1;
-      }
+  /** Removes the series that are stale, or whose metric has got a type. */
+  #forget({ kept }: Row, cause: PassCause, nowMillis: number): void {
+    for (const [id, last] of kept) {
+      const isTyped =
+        cause === "unknown_type" && this.#types.typeOf(last.tenant, last.name) !== undefined;
+      if (isTyped || nowMillis - last.nowMillis >= lookbackMillis) kept.delete(id);
     }
   }
 }
 
-function periodOf(millis: number): number {
-  return Math.floor(millis / lookbackMillis);
-}
-
-function estimateOf(ranks: Uint8Array): number {
-  const empty = ranks.reduce((count, rank) => count + Number(rank === 0), 0);
-  const estimate = (0.7209 * registers ** 2) / ranks.reduce((sum, rank) => sum + 2 ** -rank, 0);
-  const isSmall = estimate <= 2.5 * registers && empty > 0;
-  return Math.round(isSmall ? registers * Math.log(registers / empty) : estimate);
+function idOf({ tenant, hash }: Pick<Sighting, "tenant" | "hash">): number {
+  let id = mix(hash);
+  for (let at = 0; at < tenant.length; at++) id = mix(id ^ tenant.charCodeAt(at));
+  return id | 0;
 }

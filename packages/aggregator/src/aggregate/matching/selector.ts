@@ -77,12 +77,14 @@ export interface Selection extends Disposition {
   readonly passedDespite: readonly PassedDespite[];
   /** Whether these series pass through only because their type is unknown. Routers cannot tell. */
   readonly isInDoubt: boolean;
-  /** Whether they are not summed, but would be if their histogram or summary were seen. */
+  /** Whether a rule would take them for counters if their histogram or summary were seen. */
   readonly awaitsFamily: boolean;
   /** The rules that lack such a series if there is no room for it. */
   readonly limited: readonly PassedDespite[];
   /** Whether it then passes through. */
   readonly passesAtLimit: boolean;
+  /** Whether they are gauges that pass through if they come too late for their only result. */
+  readonly passesIfLate: boolean;
   /** Whether a series that passes through makes up for all results that lack it. */
   readonly addsUp: boolean;
   /** Whether they have only one output, whatever their type turns out to be. */
@@ -348,6 +350,14 @@ export class Selector {
     const before = isPassedThrough && !scope.isEmpty ? planOf(former, ownType) : now;
     const hasResumed = !before.isKept && planWithName(plans, name) === undefined;
     const isWanted = passesOriginals || planWithName(plans, name) !== undefined;
+    const passesAtLimit = isWanted && isStorable(statedType) && !dropsSamples(matched);
+    const limited = matched.aggregations
+      .filter(({ snapshot }) => snapshot.aggregate.outputs.length > 0)
+      .map(({ snapshot }): PassedDespite => ({ rule: snapshot.name, cause: "series_limit" }));
+    const doesAddUp = typed.plans.every((plan) => addsUp(plan, name));
+    const hasOneOutput = typed.plans.length === 1;
+    const gaugeWindowMillis = gaugeWindowOf(plans, name, labels);
+    const standsIn = doesAddUp && hasOneOutput && gaugeWindowMillis > 0;
     return {
       id: ++this.#lastId,
       metric: rules,
@@ -363,16 +373,14 @@ export class Selector {
       type,
       passedDespite,
       isInDoubt: isPassedThrough && !typed.isPassedOn,
-      awaitsFamily:
-        isSumOrCount(name) && passedDespite.some(({ cause }) => cause === "unknown_type"),
-      limited: matched.aggregations
-        .filter(({ snapshot }) => snapshot.aggregate.outputs.length > 0)
-        .map(({ snapshot }) => ({ rule: snapshot.name, cause: "series_limit" })),
-      passesAtLimit: isWanted && isStorable(statedType) && !dropsSamples(matched),
-      addsUp: typed.plans.every((plan) => addsUp(plan, name)),
-      hasOneOutput: typed.plans.length === 1,
+      awaitsFamily: isSumOrCount(name) && ownType === undefined && typed.plans.length > 0,
+      limited,
+      passesAtLimit,
+      passesIfLate: passesAtLimit && standsIn && limited.length > 0,
+      addsUp: doesAddUp,
+      hasOneOutput,
       continuesSeries: plans.some((plan) => resultKeysOf(plan).includes(labels)),
-      gaugeWindowMillis: gaugeWindowOf(plans, name, labels),
+      gaugeWindowMillis,
       formerGaugeWindowMillis: hasResumed ? gaugeWindowOf(before.plans, name, labels) : 0,
     };
   }

@@ -7,11 +7,16 @@ const causes: Readonly<Record<PassCause, { why: string; remedy: string }>> = {
   unknown_type: {
     why: "nothing says their type",
     remedy:
-      'Add "type: gauge" or "type: counter" to the rule; if it matches both, make it two rules. Prometheus sends the types of new metrics within a minute by itself.',
+      'Add the line "type: counter" to the rule if the metric only rises, or else "type: gauge"; if it matches both, make it two rules. Prometheus sends the types of new metrics within a minute by itself.',
   },
   series_limit: {
     why: "the aggregator has no room for them",
     remedy: "Raise --max-series, whose default follows the memory, or narrow the rules.",
+  },
+  late: {
+    why: "they are gauges whose samples come after their result",
+    remedy:
+      'To aggregate them, add a line such as "lateness: 15m" to the rule, which covers their delay. Its results then come that much later.',
   },
   quantile: {
     why: "they are quantiles, which cannot be summed",
@@ -44,5 +49,7 @@ function lineOf([rule, counts]: readonly [string, readonly PassedStatus[]]): str
   const effect = counts.some(({ isMissing }) => isMissing)
     ? "missing from its results"
     : "passed through unchanged, so sums are right";
-  return `${JSON.stringify(rule)}: ${series} series, ${effect}`;
+  const names = [...new Set(counts.flatMap(({ metrics = [] }) => metrics))];
+  const examples = names.length > 0 ? ` (such as ${names.join(", ")})` : "";
+  return `${JSON.stringify(rule)}: ${series} series${examples}, ${effect}`;
 }
