@@ -222,6 +222,7 @@ export class Sequencer {
     const afterMillis = log.queue.lastEndMillis(passThroughWindow);
     const arrival = {
       tenant,
+      prometheusUrl: samples.prometheusUrl,
       nowMillis,
       afterMillis,
       mayBeCopy,
