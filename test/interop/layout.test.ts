@@ -8,6 +8,7 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
+import { exportOf } from "../../packages/aggregator/test/input/otlp-export.ts";
 import { AggregatorProgram } from "../support/aggregator-program.ts";
 import { ChildProgram } from "../support/child-program.ts";
 import { until } from "../support/deadline.ts";
@@ -26,12 +27,14 @@ const target = createServer((_request, response) => {
 await once(target, "listening");
 after(() => target.close());
 
-function scraping({ url }: { readonly url: string }, external_labels = {}): object {
+function scraping({ url }: { readonly url: string }, external_labels = {}, write = {}): object {
   const targets = [`127.0.0.1:${(target.address() as AddressInfo).port}`];
   return {
     global: { scrape_interval: "1s", external_labels },
     scrape_configs: [{ job_name: "shop", static_configs: [{ targets }] }],
-    remote_write: [{ url: `${url}/api/v1/write`, queue_config: { batch_send_deadline: "200ms" } }],
+    remote_write: [
+      { url: `${url}/api/v1/write`, queue_config: { batch_send_deadline: "200ms" }, ...write },
+    ],
   };
 }
 
@@ -83,6 +86,31 @@ describe("layouts", () => {
     assert.deepEqual(await valuesOf(storage, "sum by (service) (connections_open)"), [7]);
     assert.deepEqual(await valuesOf(storage, "orders_total"), [9]);
     assert.equal(await objections(aggregator), "");
+  });
+
+  test("a Prometheus without external labels gets the series of other senders", async () => {
+    await using prometheus = await Prometheus.start();
+    await using aggregator = await writingTo(prometheus);
+    const url = `http://127.0.0.1:${(await freePorts(1)).join()}`;
+    await using _router = await aggregator.startOther("r", url, ["--role=router"]);
+    /** Each Prometheus marks what it sends, so a series that came back would show. */
+    const marking = (to: { readonly url: string }, replacement: string): object => {
+      const write_relabel_configs = [{ target_label: "via", replacement }];
+      return scraping(to, {}, { write_relabel_configs });
+    };
+    await prometheus.reload(marking({ url }, "itself"));
+    await aggregator.logged(/external_labels/);
+    await using _second = await Prometheus.start(marking(aggregator, "second"));
+    const { bytes: body } = exportOf({ pod: "a" }, { seconds: Date.now() / 1_000 });
+    const headers = { "content-type": "application/json" };
+    assert.ok((await fetch(`${url}/v1/metrics`, { method: "POST", headers, body })).ok);
+    for (const query of ['count(up{via="second"})', "count(connections)"])
+      await until(
+        waitMillis,
+        query,
+        async () => (await pause(200, await valuesOf(prometheus, query)))[0],
+      );
+    assert.deepEqual(await valuesOf(prometheus, '{via="itself"}'), []);
   });
 
   for (const binary of prometheusBinaries) {
