@@ -201,9 +201,15 @@ export class Aggregation {
     this.noteClosed();
     let left = outputsPerSlice;
     const ended: Ended[] = [];
+    // An output can end a series in one window both as its own and as an inherited one.
+    const noteEnd: Results["end"] = (output, key, end) => {
+      const recent = ended.slice(-output.keys.length);
+      if (!recent.some((each) => each[0] === output && each[1] === key && each[2] === end))
+        ended.push([output, key, end]);
+    };
     for (const { group, end, lags, endings } of due.sort((a, b) => a.end - b.end)) {
       for (const [level, outputs] of group.levels.entries()) {
-        const results = this.#resultsOf(level, emit, (...each) => ended.push(each), hasCompanions);
+        const results = this.#resultsOf(level, emit, noteEnd, hasCompanions);
         admit(outputs, end);
         for (const output of outputs) {
           const { fromMillis = end - windowMillis, untilMillis = end } = lags.get(output) ?? {};

@@ -8,6 +8,7 @@ import type { NativeHistogram } from "../../../samples/src/native-histogram.ts";
 import { observe } from "../../../samples/test/observe.ts";
 import { Ingester } from "../../src/aggregate/ingester.ts";
 import { type Given, Harness, rollup } from "./harness.ts";
+import { rulesOf } from "./rules-of.ts";
 
 const pod = (name: string | number, metric = "requests") => `${metric}{route="/a",pod="${name}"}`;
 const a = pod(1);
@@ -408,4 +409,15 @@ test("a copy of a sample is recognized for as long as its window is open", () =>
     const oldest = Math.max(5, 10 * Math.floor((seconds - 8) / 10));
     assert.deepEqual(it.add(scrape(oldest)), { repeated: 64 }, `at ${seconds} s`);
   }
+});
+
+test("a series that ends at the cut-over to a new interval gets one staleness marker", () => {
+  const every = (interval: string) => rollup().replace("1m:", `${interval}:`);
+  const it = new Harness(rulesOf(every("20s"), rulesOf(every("10s")), 120));
+  const series = 'requests_total{route="/a"}';
+  it.add([
+    [series, 107, 0],
+    [series, 120, "stale"],
+  ]);
+  assert.equal(it.close(200)["by_route{route=/a} @140"], "stale");
 });
