@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Replicas } from "../replicas.ts";
 import type { Given, Value } from "./harness.ts";
 import { harnessOf } from "./passing-harness.ts";
 
@@ -91,3 +92,30 @@ for (const more of [", record: y", ", outputs: [avg]"])
     const { causes, counts } = play({ 'pod="b"': (at) => at + 600 }, more);
     assert.deepEqual([causes, counts], [["late"], []]);
   });
+
+test("a late gauge reaches the receiver through a change of leader", async () => {
+  const world = new Replicas();
+  await world.setRules("rules: [{ match: x, without: [pod], interval: 1m, type: gauge }]");
+  await world.wait(1_200);
+  const a = await world.start("a");
+  const b = await world.start("b");
+  for (let step = 0; step < 12; step++) {
+    if (step === 6) a.kill();
+    await world.wait(30);
+    const now = b.clock.wallMillis() / 1_000;
+    const samples: Given[] = [
+      ['x{pod="a"}', now, 1],
+      ['x{pod="b"}', now - 600, 10],
+    ];
+    // Before the first window has closed, no sample is late.
+    await world.settle(b.write(step < 2 ? samples.slice(0, 1) : samples));
+  }
+  await world.wait(20);
+  const [late, sum] = ['x{pod="b"}', "x"].map((id) => [
+    ...(world.received.get(id)?.values() ?? []),
+  ]);
+  assert.deepEqual(
+    [late, new Set(sum), world.received.size],
+    [Array.from({ length: 10 }, () => 10), new Set([1]), 2],
+  );
+});
