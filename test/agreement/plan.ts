@@ -1,5 +1,5 @@
 /** Draws two hours of an ordinary fleet. All times are seconds from the day's beginning. */
-import { SeededRandom } from "@quorate/platform/sim";
+import { SeededRandom } from "../support/sim/index.ts";
 
 /**
  * A day has a quiet beginning, and then slots. In each slot, each job may have a trouble and an

@@ -2,7 +2,7 @@
  * Plays a job's pods and senders: the requests to the aggregator, and what a store of raw data
  * keeps of them.
  */
-import { SeededRandom } from "@quorate/platform/sim";
+import { SeededRandom } from "../support/sim/index.ts";
 import type { Input } from "@quorate/samples";
 import { encodeSamples, type Sample } from "../support/traffic/write-request.ts";
 import { daySeconds, isIn, type Job, type Slot } from "./plan.ts";

@@ -1,5 +1,5 @@
 /** What happens on a day. The seed decides everything but the moment of each packet. */
-import { SeededRandom } from "@quorate/platform/sim";
+import { SeededRandom } from "../support/sim/index.ts";
 import {
   type Hosts,
   hostsOf,

@@ -8,7 +8,7 @@ import type { Client } from "@quorate/client";
 import { readHistory } from "@quorate/client/internal";
 import { foundOf, loadReaders, reinstateReader } from "@quorate/operations/readers";
 import { NodeFileSystem } from "@quorate/platform";
-import { SimFileSystem } from "@quorate/platform/sim";
+import { SimFileSystem } from "../support/sim/index.ts";
 import { readBatch } from "@quorate/samples";
 import { decodeQueued, plainBody } from "../../packages/aggregator/src/model/queued-request.ts";
 import { rulesOf } from "../../packages/aggregator/test/aggregate/rules-of.ts";

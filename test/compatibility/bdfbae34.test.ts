@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { suite, test } from "node:test";
 import type { Client } from "@quorate/client";
-import { SimFileSystem } from "@quorate/platform/sim";
+import { SimFileSystem } from "../support/sim/index.ts";
 import { readBatch } from "@quorate/samples";
 import { decodeQueued, plainBody } from "../../packages/aggregator/src/model/queued-request.ts";
 import { rulesOf } from "../../packages/aggregator/test/aggregate/rules-of.ts";

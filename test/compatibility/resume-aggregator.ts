@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { FileSystem } from "@quorate/platform";
-import { SimFileSystem } from "@quorate/platform/sim";
+import { SimFileSystem } from "../support/sim/index.ts";
 import type { TransferredState } from "../../packages/aggregator/src/storage/saved-state.ts";
 import { readBatch, readInput } from "@quorate/samples";
 import { decodeLabels, encodeLabels } from "../../packages/samples/src/labels.ts";

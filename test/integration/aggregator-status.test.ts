@@ -7,7 +7,7 @@ import { connect } from "@quorate/client";
 import { diagnose } from "@quorate/operations/doctor";
 import type { AggregatorStatus } from "@quorate/placement/internal";
 import { NodeFileSystem } from "@quorate/platform";
-import { RecordingLogger } from "@quorate/platform/testing";
+import { RecordingLogger } from "../support/platform/index.ts";
 import { RuleStore } from "@quorate/rule-store";
 import { AggregatorProcess } from "../../packages/aggregator/src/aggregator-process.ts";
 import { commandLine } from "../../packages/aggregator/src/options.ts";

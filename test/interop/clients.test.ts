@@ -8,7 +8,7 @@ import { after, before, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { Etcd3, EtcdLeaseInvalidError, EtcdLockFailedError, type IKeyValue } from "etcd3";
 import { services } from "@quorate/api";
-import { frame } from "@quorate/grpc/testing";
+import { frame } from "../support/rpc/index.ts";
 import { ChildProgram } from "../support/child-program.ts";
 import { within } from "../support/deadline.ts";
 import type { EtcdCluster, EtcdMember } from "../support/etcd-process.ts";

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { AlarmRequestAlarmAction, AlarmType } from "@quorate/api";
 import { connect, EtcdError } from "@quorate/client";
-import { SeededRandom } from "@quorate/platform/sim";
+import { SeededRandom } from "../support/sim/index.ts";
 import { ClusterProcesses } from "../support/cluster-processes.ts";
 import { leaderOf, statusOf, write } from "../support/cluster-requests.ts";
 import { until } from "../support/deadline.ts";

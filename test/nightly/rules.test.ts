@@ -6,7 +6,7 @@
 import { test } from "node:test";
 
 import { connect } from "@quorate/client";
-import { SeededRandom, SimClock, SimScheduler, SimTimers } from "@quorate/platform/sim";
+import { SeededRandom, SimClock, SimScheduler, SimTimers } from "../support/sim/index.ts";
 
 import { MemoryStore } from "../../packages/recipes/test/memory-store.ts";
 import { lossy } from "../../packages/rule-store/test/simulated-store.ts";

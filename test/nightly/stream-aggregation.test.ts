@@ -16,7 +16,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
-import { SeededRandom } from "@quorate/platform/sim";
+import { SeededRandom } from "../support/sim/index.ts";
 import { uncompressSync } from "snappy";
 import { AggregatorProgram } from "../support/aggregator-program.ts";
 import { ChildProgram } from "../support/child-program.ts";

@@ -1,5 +1,5 @@
 /** Plays a plan: a safety phase with faults, then a healed phase that must converge (D9). */
-import { SimCrashedError } from "@quorate/platform/sim";
+import { SimCrashedError } from "../support/sim/index.ts";
 import { CheckFailure } from "./checkers/check-failure.ts";
 import { createCheckers } from "./checkers/create-checkers.ts";
 import { Coverage, type CoverageJson } from "./coverage.ts";

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { addInstances, PlacementStore, removeInstances } from "@quorate/placement";
 import { sleep } from "@quorate/platform";
-import { SeededRandom, SimFileSystem } from "@quorate/platform/sim";
+import { SeededRandom, SimFileSystem } from "../../../test/support/sim/index.ts";
 import { prometheusMetric } from "@quorate/rules";
 import { decodeLabels, isStaleMarker, readInput } from "@quorate/samples";
 import { StateChecker } from "../../../test/simulation/checkers/aggregator-state-checker.ts";

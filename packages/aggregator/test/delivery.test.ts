@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { sleep } from "@quorate/platform";
-import { SimFileSystem } from "@quorate/platform/sim";
-import { RecordingLogger } from "@quorate/platform/testing";
+import { SimFileSystem } from "../../../test/support/sim/index.ts";
+import { RecordingLogger } from "../../../test/support/platform/index.ts";
 import { FlushQueue, RemoteWriteFlushBuilder, type SendResult } from "../src/index.ts";
 import { defaultDestination } from "../src/model/destination.ts";
 import { passThroughWindow } from "../src/model/flush.ts";

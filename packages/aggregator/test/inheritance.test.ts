@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";
-import { SimScheduler, SimTimers } from "@quorate/platform/sim";
-import { RecordingLogger } from "@quorate/platform/testing";
+import { SimScheduler, SimTimers } from "../../../test/support/sim/index.ts";
+import { RecordingLogger } from "../../../test/support/platform/index.ts";
 import { Inheritance, type InheritanceDependencies } from "../src/replication/inheritance.ts";
 
 test("a new owner asks the successor of a former leader that hangs", async () => {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SeededRandom, SimFileSystem } from "@quorate/platform/sim";
+import { SeededRandom, SimFileSystem } from "../../../test/support/sim/index.ts";
 import type { Emit } from "../src/aggregate/aggregation.ts";
 import { configOf } from "../src/pipeline/config.ts";
 import type { StateMachine } from "../src/pipeline/state-machine.ts";

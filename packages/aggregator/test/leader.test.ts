@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { PassThrough } from "node:stream";
 import { test } from "node:test";
-import { SimScheduler, SimTimers } from "@quorate/platform/sim";
-import { RecordingLogger } from "@quorate/platform/testing";
+import { SimScheduler, SimTimers } from "../../../test/support/sim/index.ts";
+import { RecordingLogger } from "../../../test/support/platform/index.ts";
 import { tickMillis } from "../src/model/times.ts";
 import { Tail } from "../src/pipeline/tail.ts";
 import { Leader, type LeaderDependencies } from "../src/replication/leader.ts";

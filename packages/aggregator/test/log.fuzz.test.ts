@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { mock } from "node:test";
-import { SeededRandom, SimFileSystem } from "@quorate/platform/sim";
+import { SeededRandom, SimFileSystem } from "../../../test/support/sim/index.ts";
 import * as fc from "fast-check";
 import { fuzz } from "../../../test/support/fuzz.ts";
 import { observe } from "../../samples/test/observe.ts";

@@ -2,8 +2,13 @@ import type { Tracer } from "@opentelemetry/api";
 import { connect } from "@quorate/client";
 import type { Placement } from "@quorate/placement";
 import type { FileSystem } from "@quorate/platform";
-import { SeededRandom, SimClock, SimScheduler, SimTimers } from "@quorate/platform/sim";
-import { RecordingLogger } from "@quorate/platform/testing";
+import {
+  SeededRandom,
+  SimClock,
+  SimScheduler,
+  SimTimers,
+} from "../../../test/support/sim/index.ts";
+import { RecordingLogger } from "../../../test/support/platform/index.ts";
 import type { CompiledRules } from "@quorate/rules";
 import type { SeriesBatch } from "@quorate/samples";
 import { compressedOf, type Use } from "../src/model/routed-part.ts";

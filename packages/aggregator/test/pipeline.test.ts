@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Span, trace, type Tracer } from "@opentelemetry/api";
-import { SeededRandom, SimFileSystem } from "@quorate/platform/sim";
+import { SeededRandom, SimFileSystem } from "../../../test/support/sim/index.ts";
 import type { Instance } from "../../placement/src/placement.ts";
 import { passThroughWindow } from "../src/model/flush.ts";
 import { decodeQueued } from "../src/model/queued-request.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { test } from "node:test";
-import { SimFileSystem } from "@quorate/platform/sim";
+import { SimFileSystem } from "../../../test/support/sim/index.ts";
 import { readRecords, RecordWriter } from "../src/storage/record-file.ts";
 
 test("a large record is written in steps, and read like any other", async () => {

@@ -3,8 +3,13 @@ import assert from "node:assert/strict";
 import { connect } from "@quorate/client";
 import type { ChannelFactory } from "@quorate/client/sim";
 import { deferred, onAbort, type Timers } from "@quorate/platform";
-import { SeededRandom, SimClock, SimFileSystem, SimTimers } from "@quorate/platform/sim";
-import { RecordingLogger } from "@quorate/platform/testing";
+import {
+  SeededRandom,
+  SimClock,
+  SimFileSystem,
+  SimTimers,
+} from "../../../test/support/sim/index.ts";
+import { RecordingLogger } from "../../../test/support/platform/index.ts";
 import { Matcher, RuleStore } from "@quorate/rule-store";
 import { parseRules, planChanges, prometheusMetric } from "@quorate/rules";
 import { decodeLabels, readInput } from "@quorate/samples";

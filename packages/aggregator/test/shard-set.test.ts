@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { addInstances, PlacementStore } from "@quorate/placement";
-import { SeededRandom } from "@quorate/platform/sim";
+import { SeededRandom } from "../../../test/support/sim/index.ts";
 import type { Peers } from "../src/replication/peers.ts";
 import { batchOf } from "./aggregate/harness.ts";
 import { type Instance, Replicas } from "./replicas.ts";

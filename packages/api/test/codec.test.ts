@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { describe, test } from "node:test";
 import { fc } from "../../../test/support/property.ts";
-import { testDataDirectory, type DataDrivenCommand } from "@quorate/platform/testing";
+import { testDataDirectory, type DataDrivenCommand } from "../../../test/support/platform/index.ts";
 import {
   DecodeError,
   decodePutRequest,

@@ -5,7 +5,12 @@ import { test } from "node:test";
 import { type App, join, type Owned } from "@quorate/app";
 import { connect } from "@quorate/client";
 import { deferred } from "@quorate/platform";
-import { SeededRandom, SimClock, SimScheduler, SimTimers } from "@quorate/platform/sim";
+import {
+  SeededRandom,
+  SimClock,
+  SimScheduler,
+  SimTimers,
+} from "../../../test/support/sim/index.ts";
 import { Registry } from "prom-client";
 import { MemoryStore } from "../../recipes/test/memory-store.ts";
 

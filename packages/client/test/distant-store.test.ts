@@ -12,7 +12,12 @@ import {
   type Channel,
 } from "@quorate/client/sim";
 import { deferred, within } from "@quorate/platform";
-import { SeededRandom, SimClock, SimScheduler, SimTimers } from "@quorate/platform/sim";
+import {
+  SeededRandom,
+  SimClock,
+  SimScheduler,
+  SimTimers,
+} from "../../../test/support/sim/index.ts";
 
 const { leaseGrant, leaseKeepAlive } = services.lease;
 const { authenticate } = services.auth;

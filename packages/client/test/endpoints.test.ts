@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { services, wireErrors, type WireErrorCode } from "@quorate/api";
 import { connect, type ClientOptions } from "@quorate/client";
 import { CallError, type Channel } from "@quorate/client/sim";
-import { SimClock, SimScheduler, SimTimers } from "@quorate/platform/sim";
+import { SimClock, SimScheduler, SimTimers } from "../../../test/support/sim/index.ts";
 import { Backoff } from "@quorate/platform";
 
 import { EndpointSet } from "../src/endpoints/endpoint-set.ts";

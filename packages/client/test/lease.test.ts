@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { services, wireErrors } from "@quorate/api";
 import { connect, LeaseLostError, type Client, type Lease } from "@quorate/client";
 import { CallError, type Channel } from "@quorate/client/sim";
-import { SimClock, SimScheduler, SimTimers } from "@quorate/platform/sim";
+import { SimClock, SimScheduler, SimTimers } from "../../../test/support/sim/index.ts";
 
 import { createGrpcJsChannel } from "../src/endpoints/grpc-js-channel.ts";
 import { LeaseHolder } from "../src/leases/lease-holder.ts";

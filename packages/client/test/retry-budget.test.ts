@@ -1,6 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SeededRandom, SimClock, SimScheduler, SimTimers } from "@quorate/platform/sim";
+import {
+  SeededRandom,
+  SimClock,
+  SimScheduler,
+  SimTimers,
+} from "../../../test/support/sim/index.ts";
 import { RetryBudget } from "../src/calls/retry-budget.ts";
 
 function createBudget() {

@@ -3,7 +3,7 @@ import { after, test } from "node:test";
 import { connect } from "@quorate/client";
 import { ConsulApi, notServed } from "@quorate/consul-api";
 import { createRouter, guardOf, HttpListener } from "@quorate/http";
-import { RecordingLogger } from "@quorate/platform/testing";
+import { RecordingLogger } from "../../../test/support/platform/index.ts";
 import { Catalog, LocalNode } from "@quorate/registry";
 import { until } from "../../../test/support/deadline.ts";
 import { startMemberInProcess } from "../../../test/support/member-in-process.ts";

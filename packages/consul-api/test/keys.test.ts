@@ -4,7 +4,7 @@ import { after, test } from "node:test";
 import { type Client, connect, prefixEnd } from "@quorate/client";
 import { ConsulApi } from "@quorate/consul-api";
 import { createRouter, guardOf, HttpListener } from "@quorate/http";
-import { SimScheduler, SimTimers } from "@quorate/platform/sim";
+import { SimScheduler, SimTimers } from "../../../test/support/sim/index.ts";
 import { Catalog, LocalNode } from "@quorate/registry";
 import { until } from "../../../test/support/deadline.ts";
 import { startMemberInProcess } from "../../../test/support/member-in-process.ts";

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { connect, op } from "@quorate/client";
-import { SeededRandom } from "@quorate/platform/sim";
+import { SeededRandom } from "../../../test/support/sim/index.ts";
 import { startMemberInProcess } from "../../../test/support/member-in-process.ts";
 import { atStore } from "./at-store.ts";
 

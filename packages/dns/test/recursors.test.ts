@@ -3,7 +3,7 @@ import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { test, type TestContext } from "node:test";
-import { SimClock, SimScheduler, SimTimers } from "@quorate/platform/sim";
+import { SimClock, SimScheduler, SimTimers } from "../../../test/support/sim/index.ts";
 import { type Answer, decode, encode, type Packet } from "dns-packet";
 import { type Recursor, recursorMillis, Recursors } from "../src/recursors.ts";
 import { createResponder } from "../src/responder.ts";

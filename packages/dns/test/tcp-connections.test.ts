@@ -3,7 +3,7 @@ import { Duplex } from "node:stream";
 import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import { deferred } from "@quorate/platform";
-import { SimScheduler, SimTimers } from "@quorate/platform/sim";
+import { SimScheduler, SimTimers } from "../../../test/support/sim/index.ts";
 import type { Responder } from "../src/responder.ts";
 import { connectionsMax, idleMillis, TcpConnections } from "../src/tcp-connections.ts";
 

@@ -5,7 +5,7 @@ import { runInNewContext } from "node:vm";
 import { deflateSync, gzipSync } from "node:zlib";
 import { deferred } from "@quorate/platform";
 import { fc } from "../../../test/support/property.ts";
-import { SimClock, SimScheduler, SimTimers } from "@quorate/platform/sim";
+import { SimClock, SimScheduler, SimTimers } from "../../../test/support/sim/index.ts";
 import { Http2Stream, type StreamConnection } from "../src/http2/http2-stream.ts";
 import { decodeBinaryValue } from "../src/message/binary-value.ts";
 import { type Deadline, DeadlineQueue } from "../src/message/deadline-queue.ts";

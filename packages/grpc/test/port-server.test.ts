@@ -16,7 +16,7 @@ import {
   type PortServerOptions,
   type RefusedReason,
 } from "@quorate/grpc";
-import { RpcClient } from "@quorate/grpc/testing";
+import { RpcClient } from "../../../test/support/rpc/index.ts";
 import { firstSpeaker } from "../src/first-bytes.ts";
 
 const pem = (name: string): Buffer => readFileSync(join(import.meta.dirname, "testdata", name));

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { Http2RpcServer, InvalidOptionsError } from "@quorate/grpc";
 import { GrpcJsServer } from "@quorate/grpc/grpc-js";
-import { describeRpcServer } from "@quorate/grpc/testing";
+import { describeRpcServer } from "../../../test/support/rpc/index.ts";
 import { resolveOptions } from "../src/server-options.ts";
 
 describeRpcServer("Http2RpcServer", (options, dependencies) => {

@@ -30,7 +30,7 @@ import {
   route,
 } from "@quorate/http";
 import { createApp } from "@quorate/http/express";
-import { RecordingLogger } from "@quorate/platform/testing";
+import { RecordingLogger } from "../../../test/support/platform/index.ts";
 import { z } from "zod";
 
 const nobody: Access<never> = {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemoryBackend } from "@quorate/mvcc";
 import { noopLogger } from "@quorate/platform";
-import { SimClock, SimScheduler, SimTimers } from "@quorate/platform/sim";
+import { SimClock, SimScheduler, SimTimers } from "../../../test/support/sim/index.ts";
 import { encodePutRequest } from "@quorate/api";
 import { emptyConfiguration, toLogIndex, toTerm, type Entry } from "@quorate/raft";
 import { encodeBatch, StateMachine } from "@quorate/state-machine";

@@ -2,7 +2,7 @@ import type { AutoCompaction } from "@quorate/member";
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { noopLogger } from "@quorate/platform";
-import { SimClock, SimScheduler, SimTimers } from "@quorate/platform/sim";
+import { SimClock, SimScheduler, SimTimers } from "../../../test/support/sim/index.ts";
 import { AutoCompactor } from "../src/auto-compactor.ts";
 
 function start(policy: AutoCompaction): {

@@ -7,7 +7,7 @@ import {
   SimFileSystem,
   SimScheduler,
   SimTimers,
-} from "@quorate/platform/sim";
+} from "../../../test/support/sim/index.ts";
 import type { Bootstrap } from "../src/index.ts";
 import { type AskPeer, Joiner, JoinRecord, type JoinResponse } from "../src/internal.ts";
 

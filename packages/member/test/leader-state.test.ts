@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SimClock, SimScheduler } from "@quorate/platform/sim";
-import { RecordingLogger } from "@quorate/platform/testing";
+import { SimClock, SimScheduler } from "../../../test/support/sim/index.ts";
+import { RecordingLogger } from "../../../test/support/platform/index.ts";
 import { toMemberId } from "@quorate/raft";
 import { noopMemberMeter } from "../../../test/support/noop-member-meter.ts";
 import { LeaderState } from "../src/consensus/leader-state.ts";

@@ -3,7 +3,7 @@ import { FrameKind } from "@quorate/member";
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeLeaseGrantRequest } from "@quorate/api";
-import { SimScheduler, SimTimers } from "@quorate/platform/sim";
+import { SimScheduler, SimTimers } from "../../../test/support/sim/index.ts";
 import { toMemberId } from "@quorate/raft";
 import { highOfId, type LeaseRecord, lowOfId } from "@quorate/state-machine";
 import { fc } from "../../../test/support/property.ts";

@@ -2,7 +2,7 @@
 import { FrameKind } from "@quorate/member";
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SeededRandom, SimScheduler, SimTimers } from "@quorate/platform/sim";
+import { SeededRandom, SimScheduler, SimTimers } from "../../../test/support/sim/index.ts";
 import { encodeMessage, toLogIndex } from "@quorate/raft";
 import type { Member } from "../src/member.ts";
 import type { MemberChangeEnd, WantedMemberChange } from "../src/membership/membership.ts";

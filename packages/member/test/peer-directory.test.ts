@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SimClock, SimScheduler } from "@quorate/platform/sim";
+import { SimClock, SimScheduler } from "../../../test/support/sim/index.ts";
 import { toMemberId } from "@quorate/raft";
 import { PeerDirectory } from "../src/membership/peer-directory.ts";
 import type { PeerAddress } from "../src/peer-transport.ts";

@@ -2,7 +2,7 @@
 import { FrameKind } from "@quorate/member";
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SimClock, SimScheduler } from "@quorate/platform/sim";
+import { SimClock, SimScheduler } from "../../../test/support/sim/index.ts";
 import { encodeMessage, toLogIndex, toMemberId, toTerm } from "@quorate/raft";
 import {
   highOfId,

@@ -3,8 +3,8 @@ import { FrameKind } from "@quorate/member";
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { SeededRandom } from "@quorate/platform/sim";
-import { testDataDirectory } from "@quorate/platform/testing";
+import { SeededRandom } from "../../../test/support/sim/index.ts";
+import { testDataDirectory } from "../../../test/support/platform/index.ts";
 import { RaftNode, toConfiguration, toLogIndex, toMemberId, toTerm } from "@quorate/raft";
 import type { MemberId } from "@quorate/raft";
 import {

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import type { Clock, Timers } from "@quorate/platform";
-import { testDataDirectory } from "@quorate/platform/testing";
+import { testDataDirectory } from "../../../test/support/platform/index.ts";
 import { noopMemberMeter } from "../../../test/support/noop-member-meter.ts";
 import { ListenedRead, ReadQueue, type QueuedRead } from "../src/reads/read-queue.ts";
 import { playSteps } from "./support/play-steps.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SimFileSystem } from "@quorate/platform/sim";
+import { SimFileSystem } from "../../../test/support/sim/index.ts";
 import { checkRoomAside, moveDataAside } from "../src/joining/rebuild.ts";
 import { writeGeneration } from "../src/recovery/generation-file.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { NodeClock, NodeTimers, noopLogger } from "@quorate/platform";
-import { SimFileSystem } from "@quorate/platform/sim";
+import { SimFileSystem } from "../../../test/support/sim/index.ts";
 import { toLogIndex, toTerm } from "@quorate/raft";
 import { TermHistory } from "../src/consensus/term-history.ts";
 import type { Member } from "../src/member.ts";

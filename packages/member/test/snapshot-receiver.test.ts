@@ -5,7 +5,7 @@ import type { Socket } from "node:net";
 import { PassThrough } from "node:stream";
 import { test } from "node:test";
 import { noopLogger } from "@quorate/platform";
-import { SimFileSystem } from "@quorate/platform/sim";
+import { SimFileSystem } from "../../../test/support/sim/index.ts";
 import {
   emptyConfiguration,
   encodeMessage,

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { fc } from "../../../test/support/property.ts";
 import { NodeFileSystem, NodeTimers } from "@quorate/platform";
-import { SeededRandom, SimFileSystem } from "@quorate/platform/sim";
+import { SeededRandom, SimFileSystem } from "../../../test/support/sim/index.ts";
 import { bucketNames, MemoryBackend, type Backend, type BucketName } from "@quorate/mvcc";
 import { checksumBytes } from "../src/backend/row-checksum.ts";
 import { LmdbEnvironment } from "../src/backend/lmdb-environment.ts";

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { NodeFileSystem, NodeTimers, type FileSystem } from "@quorate/platform";
-import { SeededRandom, SimFileSystem, type SimFault } from "@quorate/platform/sim";
+import { SeededRandom, SimFileSystem, type SimFault } from "../../../test/support/sim/index.ts";
 import { BackendFailedError, LmdbBackend, MemoryBackend, type Backend } from "@quorate/mvcc";
 import { straceMissing } from "../../../test/support/strace.ts";
 import { sourceArguments } from "../../../test/support/typescript/arguments.mjs";

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
-import { SimClock, SimScheduler, SimTimers } from "@quorate/platform/sim";
+import { SimClock, SimScheduler, SimTimers } from "../../../test/support/sim/index.ts";
 import { bucketNames, MvccStore, type Backend, type BucketName } from "@quorate/mvcc";
 import { LmdbEnvironment } from "../src/backend/lmdb-environment.ts";
 import { copyBorrowed } from "../src/borrowed.ts";

@@ -6,7 +6,7 @@ import { mkdir, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { SimScheduler, SimTimers } from "@quorate/platform/sim";
+import { SimScheduler, SimTimers } from "../../../test/support/sim/index.ts";
 import { BackendFailedError } from "@quorate/mvcc";
 import { Tmpfs, tmpfsMissing } from "../../../test/support/tmpfs.ts";
 import { sourceArguments } from "../../../test/support/typescript/arguments.mjs";

@@ -5,7 +5,7 @@ import { test, type TestContext } from "node:test";
 import { LmdbBackend, type Backend } from "@quorate/mvcc";
 import type { OpenSnapshot } from "@quorate/mvcc/internal";
 import { NodeFileSystem } from "@quorate/platform";
-import { SimScheduler, SimTimers } from "@quorate/platform/sim";
+import { SimScheduler, SimTimers } from "../../../test/support/sim/index.ts";
 import { fc } from "../../../test/support/property.ts";
 import { FileSnapshot, saveSnapshot } from "../src/backend/file-snapshot.ts";
 import { emptyBuckets, pinRows } from "../src/backend/memory-rows.ts";

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { crc32c } from "@quorate/encoding";
 import { NodeClock, NodeFileSystem, NodeTimers } from "@quorate/platform";
-import { RecordingCounter, RecordingHistogram } from "@quorate/platform/testing";
+import { RecordingCounter, RecordingHistogram } from "../../../test/support/platform/index.ts";
 import { MemoryBackend, metaKeys, MvccStore, toRevision, type HashKvResult } from "@quorate/mvcc";
 import { completeBackendOptions } from "../src/backend/backend-options.ts";
 import { encodeKeyValue } from "../src/key-value.ts";

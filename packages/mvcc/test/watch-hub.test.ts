@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { NodeFileSystem } from "@quorate/platform";
-import type { SimScheduler } from "@quorate/platform/sim";
+import type { SimScheduler } from "../../../test/support/sim/index.ts";
 import { fc } from "../../../test/support/property.ts";
 import {
   isInRange,

@@ -15,7 +15,7 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { type DataDrivenCommand, testDataDirectory } from "@quorate/platform/testing";
+import { type DataDrivenCommand, testDataDirectory } from "../../../test/support/platform/index.ts";
 import {
   applyChanges,
   CompiledRules,

@@ -17,8 +17,8 @@ import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { sourceArguments } from "../../../test/support/typescript/arguments.mjs";
 import { NodeFileSystem } from "../src/index.ts";
-import { SimFileSystem } from "../src/sim/index.ts";
-import { describeFileSystem } from "../src/testing/index.ts";
+import { SimFileSystem } from "../../../test/support/sim/index.ts";
+import { describeFileSystem } from "../../../test/support/platform/index.ts";
 
 const root = mkdtempSync(join(tmpdir(), "quorate-files-"));
 after(() => {

@@ -9,7 +9,7 @@ import {
   type SimFault,
   type SimFileObserver,
   type SimOperationKind,
-} from "../src/sim/index.ts";
+} from "../../../test/support/sim/index.ts";
 
 const one = new Uint8Array(3000).fill(1);
 const two = new Uint8Array(3000).fill(2);

@@ -2,8 +2,13 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { deferred, NodeClock, NodeRandom, NodeTimers, type Random, within } from "../src/index.ts";
-import { SeededRandom, SimClock, SimScheduler, SimTimers } from "../src/sim/index.ts";
-import { describeTimers } from "../src/testing/index.ts";
+import {
+  SeededRandom,
+  SimClock,
+  SimScheduler,
+  SimTimers,
+} from "../../../test/support/sim/index.ts";
+import { describeTimers } from "../../../test/support/platform/index.ts";
 
 describeTimers("NodeTimers", () => {
   const timers = new NodeTimers();

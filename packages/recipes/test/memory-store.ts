@@ -7,7 +7,7 @@ import {
   type ChannelFactory,
   type TxnRequest,
 } from "@quorate/client/sim";
-import type { SimScheduler } from "@quorate/platform/sim";
+import type { SimScheduler } from "../../../test/support/sim/index.ts";
 
 const { kv, lease, watch } = services;
 const roundTripMillis = 5;

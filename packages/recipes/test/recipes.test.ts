@@ -4,7 +4,7 @@ import { test } from "node:test";
 
 import { connect, TransportError, type Client } from "@quorate/client";
 import { CallError, services, type TxnRequest } from "@quorate/client/sim";
-import { SimClock, SimScheduler, SimTimers } from "@quorate/platform/sim";
+import { SimClock, SimScheduler, SimTimers } from "../../../test/support/sim/index.ts";
 import {
   InvalidInstanceError,
   Mutex,

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { connect, prefixEnd, toBytes } from "@quorate/client";
 import { catalogParts, PartFollower } from "@quorate/client/internal";
 import { deferred } from "@quorate/platform";
-import { SimClock, SimScheduler, SimTimers } from "@quorate/platform/sim";
+import { SimClock, SimScheduler, SimTimers } from "../../../test/support/sim/index.ts";
 import { startMemberInProcess } from "../../../test/support/member-in-process.ts";
 import { LeaseRenewer } from "../src/lease-renewer.ts";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SimFileSystem } from "@quorate/platform/sim";
+import { SimFileSystem } from "../../../test/support/sim/index.ts";
 import {
   Catalog,
   CatalogWriter,

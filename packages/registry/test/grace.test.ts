@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SimScheduler, SimTimers } from "@quorate/platform/sim";
+import { SimScheduler, SimTimers } from "../../../test/support/sim/index.ts";
 import { type Change, Grace } from "../src/grace.ts";
 import type { Row } from "../src/rows.ts";
 import type { Instance } from "../src/views.ts";

@@ -1,6 +1,11 @@
 import { connect, type Client } from "@quorate/client";
 import { CallError, services, type Channel, type ChannelFactory } from "@quorate/client/sim";
-import { SeededRandom, SimClock, SimScheduler, SimTimers } from "@quorate/platform/sim";
+import {
+  SeededRandom,
+  SimClock,
+  SimScheduler,
+  SimTimers,
+} from "../../../test/support/sim/index.ts";
 import type { RuleEdit } from "@quorate/rule-store";
 import type { RuleOptions } from "@quorate/rules";
 

@@ -8,7 +8,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 
-import { SeededRandom } from "@quorate/platform/sim";
+import { SeededRandom } from "../../../test/support/sim/index.ts";
 import {
   CompiledRules,
   parseM3Metric,

@@ -10,7 +10,7 @@ import {
   type Method,
   type MethodKind,
 } from "@quorate/api";
-import { SeededRandom } from "@quorate/platform/sim";
+import { SeededRandom } from "../../../test/support/sim/index.ts";
 import { encodeAuthChange, type AuthChange } from "@quorate/state-machine";
 import { openMachine } from "../../state-machine/test/support/machine.ts";
 import { propose } from "../src/services/calls.ts";

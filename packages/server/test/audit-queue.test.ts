@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { NodeClock, NodeTimers } from "@quorate/platform";
-import { RecordingCounter, RecordingLogger } from "@quorate/platform/testing";
+import { RecordingCounter, RecordingLogger } from "../../../test/support/platform/index.ts";
 import { until } from "../../../test/support/deadline.ts";
 import { AuditFile } from "../src/audit/audit-file.ts";
 import { AuditQueue } from "../src/audit/audit-queue.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { RpcCall } from "@quorate/grpc";
-import { SimScheduler, SimTimers } from "@quorate/platform/sim";
+import { SimScheduler, SimTimers } from "../../../test/support/sim/index.ts";
 import { type Client, weightOf } from "../src/services/client-queues.ts";
 import { SliceScheduler } from "../src/services/slice-scheduler.ts";
 

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { credentials } from "@grpc/grpc-js";
 import { services } from "@quorate/api";
 import { type BidiStream, Http2RpcServer, PortServer } from "@quorate/grpc";
-import { RpcClient } from "@quorate/grpc/testing";
+import { RpcClient } from "../../../test/support/rpc/index.ts";
 import { noteHandshakeDelay } from "../src/handshake-delay.ts";
 
 const pem = (name: string) =>

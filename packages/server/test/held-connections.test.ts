@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { PassThrough, type Duplex } from "node:stream";
 import { test } from "node:test";
-import { SimScheduler, SimTimers } from "@quorate/platform/sim";
+import { SimScheduler, SimTimers } from "../../../test/support/sim/index.ts";
 import { HeldConnections } from "../src/held-connections.ts";
 
 test("HeldConnections serves no connection before it opens, and drops those that wait too long", () => {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SimClock, SimScheduler, SimTimers } from "@quorate/platform/sim";
-import { RecordingLogger } from "@quorate/platform/testing";
+import { SimClock, SimScheduler, SimTimers } from "../../../test/support/sim/index.ts";
+import { RecordingLogger } from "../../../test/support/platform/index.ts";
 import { warnOfGrowingHistory } from "../src/node/history-warning.ts";
 
 test("a member warns of a growing history seldom, and not while a client compacts", async () => {

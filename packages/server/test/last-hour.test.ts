@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SimClock, SimScheduler, SimTimers } from "@quorate/platform/sim";
+import { SimClock, SimScheduler, SimTimers } from "../../../test/support/sim/index.ts";
 import { LastHour } from "../src/node/last-hour.ts";
 
 test("LastHour keeps the rates and percentiles of each step for an hour, also if the clock is set back", async () => {

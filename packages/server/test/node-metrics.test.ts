@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
-import { SimFileSystem } from "@quorate/platform/sim";
+import { SimFileSystem } from "../../../test/support/sim/index.ts";
 import { renderMetrics } from "@quorate/telemetry";
 import { createNodeMetrics } from "../src/node/node-metrics.ts";
 

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { parseDuration } from "@quorate/platform";
-import { testDataDirectory } from "@quorate/platform/testing";
+import { testDataDirectory } from "../../../test/support/platform/index.ts";
 import { variableOf } from "@quorate/program";
 import { fc } from "../../../test/support/property.ts";
 import { readConfigFile } from "../src/config/config-file.ts";

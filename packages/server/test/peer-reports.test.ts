@@ -1,8 +1,8 @@
 /** What is logged about members that cannot be reached. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SimClock, SimScheduler } from "@quorate/platform/sim";
-import { RecordingLogger } from "@quorate/platform/testing";
+import { SimClock, SimScheduler } from "../../../test/support/sim/index.ts";
+import { RecordingLogger } from "../../../test/support/platform/index.ts";
 import { toMemberId } from "@quorate/raft";
 import { PeerReports } from "../src/peer/peer-reports.ts";
 

@@ -7,7 +7,7 @@ import { connect, createServer, type AddressInfo, type LookupFunction } from "no
 import type { Socket } from "node:net";
 import { test, type TestContext } from "node:test";
 import { NodeClock, NodeRandom, NodeTimers, noopLogger } from "@quorate/platform";
-import { SimScheduler, SimTimers } from "@quorate/platform/sim";
+import { SimScheduler, SimTimers } from "../../../test/support/sim/index.ts";
 import { toMemberId } from "@quorate/raft";
 import { loadOptions } from "../src/config/load.ts";
 import { checkMajorityIsLost, identify } from "../src/join.ts";

@@ -25,7 +25,7 @@ import {
 import { StatusCode, type RpcMethod } from "@quorate/grpc";
 import { DiskFullError } from "@quorate/mvcc";
 import { deferred, noopLogger } from "@quorate/platform";
-import { SimClock, SimScheduler, SimTimers } from "@quorate/platform/sim";
+import { SimClock, SimScheduler, SimTimers } from "../../../test/support/sim/index.ts";
 import { toRangeResponse } from "@quorate/state-machine";
 import { fc } from "../../../test/support/property.ts";
 import type { Member } from "../../member/src/member.ts";

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { NodeTimers } from "@quorate/platform";
-import { SimScheduler, SimTimers } from "@quorate/platform/sim";
+import { SimScheduler, SimTimers } from "../../../test/support/sim/index.ts";
 import { until } from "../../../test/support/deadline.ts";
 import { sourceArguments } from "../../../test/support/typescript/arguments.mjs";
 import { runCommand } from "../src/run-command.ts";

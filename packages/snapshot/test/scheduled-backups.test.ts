@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { MemoryBackend } from "@quorate/mvcc";
 import { noopLogger } from "@quorate/platform";
-import { SimFileSystem, SimScheduler, SimTimers } from "@quorate/platform/sim";
+import { SimFileSystem, SimScheduler, SimTimers } from "../../../test/support/sim/index.ts";
 import { StateMachine } from "@quorate/state-machine";
 import { until } from "../../../test/support/deadline.ts";
 import { findNewestBackup } from "../src/backup-files.ts";

@@ -2,7 +2,7 @@
 import { encodeKeyValue, encodeRole, encodeUser } from "@quorate/api";
 import type { OpenedStorage } from "@quorate/member";
 import { NodeClock, NodeTimers, noopLogger } from "@quorate/platform";
-import { SeededRandom, SimFileSystem } from "@quorate/platform/sim";
+import { SeededRandom, SimFileSystem } from "../../../test/support/sim/index.ts";
 import { parseInitialCluster } from "@quorate/state-machine";
 import { openSimStorage } from "../../../test/support/sim-storage.ts";
 import { BoltReader } from "../src/bolt-reader.ts";

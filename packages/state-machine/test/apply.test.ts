@@ -11,7 +11,7 @@ import {
   testDataDirectory,
   type DataDrivenCommand,
   type DataDrivenHandler,
-} from "@quorate/platform/testing";
+} from "../../../test/support/platform/index.ts";
 import {
   checkRangeRequest,
   StateMachineError,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { testDataDirectory } from "@quorate/platform/testing";
+import { testDataDirectory } from "../../../test/support/platform/index.ts";
 import {
   checkLearnerReady,
   checkMemberChange,

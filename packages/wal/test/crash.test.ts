@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SeededRandom, SimCrashedError, SimFileSystem } from "@quorate/platform/sim";
-import type { SimOperation } from "@quorate/platform/sim";
+import { SeededRandom, SimCrashedError, SimFileSystem } from "../../../test/support/sim/index.ts";
+import type { SimOperation } from "../../../test/support/sim/index.ts";
 import { WalFailedError } from "../src/index.ts";
 import { append, createDependencies, describe, entry, openOrCreate } from "./harness.ts";
 import { runWorkload, type WorkloadResult } from "./workload.ts";

@@ -8,7 +8,12 @@ import {
   type HardState,
   type SnapshotMark,
 } from "@quorate/raft";
-import { SeededRandom, SimClock, SimFileSystem, SimScheduler } from "@quorate/platform/sim";
+import {
+  SeededRandom,
+  SimClock,
+  SimFileSystem,
+  SimScheduler,
+} from "../../../test/support/sim/index.ts";
 import type { FileSystem } from "@quorate/platform";
 import {
   WalError,

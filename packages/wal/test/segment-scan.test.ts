@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe as suite, test } from "node:test";
 import { fc } from "../../../test/support/property.ts";
 import { toLogIndex } from "@quorate/raft";
-import { SimFileSystem } from "@quorate/platform/sim";
+import { SimFileSystem } from "../../../test/support/sim/index.ts";
 import { inspectSegment } from "../src/index.ts";
 import { encodeSegmentHead } from "../src/payloads.ts";
 import {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { describe as suite, test } from "node:test";
 import { toLogIndex, toTerm } from "@quorate/raft";
-import { SeededRandom, SimCrashedError, SimFileSystem } from "@quorate/platform/sim";
+import { SeededRandom, SimCrashedError, SimFileSystem } from "../../../test/support/sim/index.ts";
 import {
   cleanSnapshots,
   listSnapshots,

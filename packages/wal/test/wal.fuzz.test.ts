@@ -1,7 +1,7 @@
 /** Opens logs with random damage. */
 import assert from "node:assert/strict";
 import { fc } from "../../../test/support/property.ts";
-import { SeededRandom, type SimFileSystem } from "@quorate/platform/sim";
+import { SeededRandom, type SimFileSystem } from "../../../test/support/sim/index.ts";
 import { damage, fuzz, fuzzDamage, type Damage } from "../../../test/support/fuzz.ts";
 import { inspectSegment, WalError } from "../src/index.ts";
 import { decodeSegmentHead } from "../src/payloads.ts";

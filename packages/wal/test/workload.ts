@@ -1,5 +1,5 @@
 import type { Entry, HardState, SnapshotMark } from "@quorate/raft";
-import { SeededRandom, type SimFileSystem } from "@quorate/platform/sim";
+import { SeededRandom, type SimFileSystem } from "../../../test/support/sim/index.ts";
 import type { RecoveredLog, WalAppend, WriteAheadLog } from "../src/index.ts";
 import {
   append,

@@ -7,8 +7,12 @@ import {
   SimScheduler,
   SimTimers,
   type SimFault,
-} from "@quorate/platform/sim";
-import { RecordingCounter, RecordingHistogram, RecordingLogger } from "@quorate/platform/testing";
+} from "../../../test/support/sim/index.ts";
+import {
+  RecordingCounter,
+  RecordingHistogram,
+  RecordingLogger,
+} from "../../../test/support/platform/index.ts";
 import {
   inspectSegment,
   logWalEvents,

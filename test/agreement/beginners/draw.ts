@@ -1,5 +1,5 @@
 /** Draws a beginner's rule file, and the senders that it meets. */
-import { SeededRandom } from "@quorate/platform/sim";
+import { SeededRandom } from "../../support/sim/index.ts";
 import { type Metric, metrics, targetLabels } from "./fleet.ts";
 
 export interface Rule {

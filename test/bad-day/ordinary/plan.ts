@@ -1,5 +1,5 @@
 /** Draws an ordinary day: its clients and, independently of those, its troubles. */
-import { SeededRandom } from "@quorate/platform/sim";
+import { SeededRandom } from "../../support/sim/index.ts";
 import { type Trouble, troubles, usualTroubles } from "./troubles.ts";
 
 /**

@@ -2,7 +2,7 @@
  * The mild troubles of an ordinary day. Each lasts until the play ends, except for a rolling
  * restart.
  */
-import type { SeededRandom } from "@quorate/platform/sim";
+import type { SeededRandom } from "../../support/sim/index.ts";
 import { operator } from "../hosts.ts";
 import { between } from "../network.ts";
 import { wait } from "../troubles/trouble.ts";

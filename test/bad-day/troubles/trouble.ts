@@ -1,5 +1,5 @@
 import { setTimeout } from "node:timers/promises";
-import type { SeededRandom } from "@quorate/platform/sim";
+import type { SeededRandom } from "../../support/sim/index.ts";
 import type { Day } from "../day.ts";
 import type { Hosts } from "../hosts.ts";
 

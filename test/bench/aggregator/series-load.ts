@@ -2,7 +2,7 @@
  * Counters as pods in Kubernetes have them: 12 labels, about 360 bytes in a request. A pod has 100
  * series, a service 50 pods, and a request 20 pods.
  */
-import { SeededRandom } from "@quorate/platform/sim";
+import { SeededRandom } from "../../support/sim/index.ts";
 import protobuf from "protobufjs";
 import { compressSync } from "snappy";
 import { encodeSamples, type Labels } from "../../support/traffic/write-request.ts";

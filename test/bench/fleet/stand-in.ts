@@ -9,7 +9,7 @@ import { decodeFollowResponse, encodeFollowResponse, services } from "@quorate/a
 import { connectToStore, createHttp2Channel } from "@quorate/client";
 import { StoreGuard } from "@quorate/client/internal";
 import { ConsulApi } from "@quorate/consul-api";
-import { SeededRandom, SimFileSystem } from "@quorate/platform/sim";
+import { SeededRandom, SimFileSystem } from "../../support/sim/index.ts";
 import { Catalog, HistoryRecorder, LocalNode, openNodeDirectory } from "@quorate/registry";
 import { catalogParts, followHistory } from "@quorate/registry/internal";
 import type { AgentOptions } from "../../../packages/agent/src/options.ts";

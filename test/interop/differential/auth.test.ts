@@ -7,7 +7,7 @@ import {
   type PermissionInit,
   type WireErrorCode,
 } from "@quorate/api";
-import type { ClientCallOptions } from "@quorate/grpc/testing";
+import type { ClientCallOptions } from "../../support/rpc/index.ts";
 import { bytes, compare, del, op, put, range } from "./requests.ts";
 import { compareStores, type Outcome, type Scenario } from "./scenario.ts";
 

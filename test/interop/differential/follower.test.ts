@@ -1,7 +1,7 @@
 /** All that clients do at a follower, and what is left when the majority is gone. */
 import assert from "node:assert/strict";
 import { services } from "@quorate/api";
-import { RpcClient } from "@quorate/grpc/testing";
+import { RpcClient } from "../../support/rpc/index.ts";
 import { until } from "../../support/deadline.ts";
 import { RandomRequests } from "./random-requests.ts";
 import { range } from "./requests.ts";

@@ -9,7 +9,7 @@ import {
   type TxnRequestInit,
 } from "@quorate/api";
 import type { Random } from "@quorate/platform";
-import { SeededRandom } from "@quorate/platform/sim";
+import { SeededRandom } from "../../support/sim/index.ts";
 import { allOperators, bytes, compare, del, put, range } from "./requests.ts";
 import type { Scenario } from "./scenario.ts";
 

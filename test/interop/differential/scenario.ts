@@ -18,7 +18,7 @@ import {
   type WireErrorCode,
   wireErrors,
 } from "@quorate/api";
-import { type ClientCallOptions, RpcClient } from "@quorate/grpc/testing";
+import { type ClientCallOptions, RpcClient } from "../../support/rpc/index.ts";
 import { until } from "../../support/deadline.ts";
 import type { EtcdCluster, EtcdMember, EtcdOptions } from "../../support/etcd-process.ts";
 import { startStore, type StoreKind } from "../../support/store.ts";

@@ -1,7 +1,7 @@
 /** Bytes that no gRPC library sends, headers, and streams that only the newest etcd has. */
 import assert from "node:assert/strict";
 import { type RangeResponse, services, type WireErrorCode, wireErrors } from "@quorate/api";
-import { connectRaw, frame, openRaw, rawOutcome } from "@quorate/grpc/testing";
+import { connectRaw, frame, openRaw, rawOutcome } from "../../support/rpc/index.ts";
 import { bytes, op, put, range, type RangeParts } from "./requests.ts";
 import { compareStores, type Scenario } from "./scenario.ts";
 

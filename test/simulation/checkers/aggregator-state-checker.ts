@@ -4,7 +4,7 @@
  * follows it for a few windows.
  */
 import { noopLogger, type Runtime } from "@quorate/platform";
-import { type SeededRandom, SimFileSystem } from "@quorate/platform/sim";
+import { type SeededRandom, SimFileSystem } from "../../support/sim/index.ts";
 
 import { closingOf } from "../../../packages/aggregator/src/decide/closing.ts";
 import { Log } from "../../../packages/aggregator/src/pipeline/log.ts";

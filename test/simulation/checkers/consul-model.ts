@@ -2,7 +2,7 @@
  * What Consul's keys and sessions do if requests come one after another. Sessions have no lock
  * delay.
  */
-import { type Model, partitionBy } from "@quorate/linearizability";
+import { type Model, partitionBy } from "../../support/linearizability/index.ts";
 
 /** A request. Sessions exist from the beginning, and belong to one key. */
 export interface ConsulInput {

@@ -4,7 +4,7 @@
  */
 import type { AppendMessage, Configuration, Entry, MemberId, Message } from "@quorate/raft";
 import { decodeConfigurationEntry, toConfiguration } from "@quorate/raft";
-import type { SimFileSystem } from "@quorate/platform/sim";
+import type { SimFileSystem } from "../../support/sim/index.ts";
 import type { Coverage } from "../coverage.ts";
 import type { ObservedProcess, WorldObserver } from "../world/observer.ts";
 import { check, CheckFailure } from "./check-failure.ts";

@@ -1,4 +1,4 @@
-import type { SimFileSystem } from "@quorate/platform/sim";
+import type { SimFileSystem } from "../../support/sim/index.ts";
 import type { Entry } from "@quorate/raft";
 import { parseSegmentName } from "@quorate/wal";
 import { CheckFailure } from "./check-failure.ts";

@@ -5,7 +5,7 @@
 import type { OpenedStorage, StorageOptions } from "@quorate/member";
 import { isUnusableData } from "@quorate/member/internal";
 import { noopLogger } from "@quorate/platform";
-import type { SimFileSystem } from "@quorate/platform/sim";
+import type { SimFileSystem } from "../../support/sim/index.ts";
 import { openSimStorage, type SimStorageSetting } from "../../support/sim-storage.ts";
 import { contentOf } from "../checkers/backup-checker.ts";
 import type { Site } from "./site.ts";

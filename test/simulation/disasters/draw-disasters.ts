@@ -1,5 +1,5 @@
 /** Derives the troubles of a run with `--focus disasters` from its seed, as plain data. */
-import { SeededRandom } from "@quorate/platform/sim";
+import { SeededRandom } from "../../support/sim/index.ts";
 import { plainPlan, type Plan } from "../plan/plan.ts";
 
 /** Kinds of troubles; each is counted as a fault. */

@@ -16,7 +16,7 @@ import {
   Recovery,
 } from "@quorate/member/internal";
 import { codeOf, type FileSystem, noopCounter, noopGauge, type Runtime } from "@quorate/platform";
-import type { SeededRandom } from "@quorate/platform/sim";
+import type { SeededRandom } from "../../support/sim/index.ts";
 import {
   Access,
   createHeaderEncoder,

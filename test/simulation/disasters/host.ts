@@ -4,7 +4,7 @@
  */
 import { dirname } from "node:path";
 import type { FileSystem } from "@quorate/platform";
-import { type SeededRandom, SimCrashedError, SimFileSystem } from "@quorate/platform/sim";
+import { type SeededRandom, SimCrashedError, SimFileSystem } from "../../support/sim/index.ts";
 import { toMemberId } from "@quorate/raft";
 import { Disk } from "../world/disk.ts";
 import { backupDirectory, Copy, namesIn } from "./copies.ts";

@@ -2,7 +2,7 @@
  * The hosts of one `--join` list and the network between them. They may be in any number of
  * clusters.
  */
-import { SeededRandom, SimClock, SimScheduler, SimTimers } from "@quorate/platform/sim";
+import { SeededRandom, SimClock, SimScheduler, SimTimers } from "../../support/sim/index.ts";
 import type { MemberId } from "@quorate/raft";
 import type { Coverage } from "../coverage.ts";
 import type { Plan } from "../plan/plan.ts";

@@ -1,6 +1,6 @@
 /** Carries out the troubles of a plan. They overlap freely. */
 import type { Wish } from "@quorate/member/internal";
-import type { SeededRandom } from "@quorate/platform/sim";
+import type { SeededRandom } from "../../support/sim/index.ts";
 import { dataDirectory, namesIn } from "./copies.ts";
 import type { Trouble } from "./draw-disasters.ts";
 import type { Host } from "./host.ts";

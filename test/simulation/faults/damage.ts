@@ -1,5 +1,5 @@
 /** Flips bits of logs and stores where checksums must find them (B6, B7). */
-import type { SeededRandom, SimFileSystem } from "@quorate/platform/sim";
+import type { SeededRandom, SimFileSystem } from "../../support/sim/index.ts";
 import { crc32c } from "@quorate/wal";
 import { readSegmentRecords } from "../checkers/durability-records.ts";
 

@@ -1,5 +1,5 @@
 /** What goes wrong with disks that do not lie (D3, B3 to B5, B11). */
-import type { SimFault, SimOperation } from "@quorate/platform/sim";
+import type { SimFault, SimOperation } from "../../support/sim/index.ts";
 import { CheckFailure } from "../checkers/check-failure.ts";
 import type { Machine } from "../world/machine.ts";
 import type { World } from "../world/world.ts";

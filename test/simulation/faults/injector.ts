@@ -1,4 +1,4 @@
-import { SeededRandom } from "@quorate/platform/sim";
+import { SeededRandom } from "../../support/sim/index.ts";
 import type { Fault, FaultKind } from "../plan/fault.ts";
 import type { World } from "../world/world.ts";
 import { isDeceit, strikeInCalm } from "./deceit-faults.ts";

@@ -1,5 +1,5 @@
 /** Crashes, restarts and pauses (D5), and leaders that step down for no reason (D6). */
-import type { CrashDamage, SeededRandom } from "@quorate/platform/sim";
+import type { CrashDamage, SeededRandom } from "../../support/sim/index.ts";
 import { toTerm } from "@quorate/raft";
 import { encodeFrame } from "../checkers/raft-frames.ts";
 import type { Machine } from "../world/machine.ts";

@@ -1,4 +1,4 @@
-import type { SeededRandom } from "@quorate/platform/sim";
+import type { SeededRandom } from "../../support/sim/index.ts";
 import type { FaultKind } from "../plan/fault.ts";
 import type { Machine } from "../world/machine.ts";
 import type { World } from "../world/world.ts";

@@ -1,5 +1,5 @@
 /** Draws a fleet of agents and its rounds of troubles, as plain data. */
-import { SeededRandom } from "@quorate/platform/sim";
+import { SeededRandom } from "../../support/sim/index.ts";
 
 /** The kinds of rounds; `rounds.ts` says what each does. */
 export type RoundKind = "restarts" | "outages" | "overload" | "storm" | "restore";

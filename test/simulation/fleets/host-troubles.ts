@@ -1,5 +1,5 @@
 /** What happens to one host of a fleet. Each trouble is over when its promise resolves. */
-import type { SeededRandom } from "@quorate/platform/sim";
+import type { SeededRandom } from "../../support/sim/index.ts";
 import { type Agent, type Fleet, removalMillis, ttlMillis } from "../schedules/fleet.ts";
 import type { Stage } from "../schedules/stage.ts";
 

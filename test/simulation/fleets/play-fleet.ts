@@ -1,5 +1,5 @@
 /** A new cluster serves a fleet of real agents through random troubles. */
-import { SeededRandom } from "@quorate/platform/sim";
+import { SeededRandom } from "../../support/sim/index.ts";
 import { plainPlan } from "../plan/plan.ts";
 import { Fleet } from "../schedules/fleet.ts";
 import { Stage } from "../schedules/stage.ts";

@@ -1,5 +1,5 @@
 /** Moves the members of a plan far apart, with the settings that the manual names for that (V5). */
-import type { SeededRandom } from "@quorate/platform/sim";
+import type { SeededRandom } from "../../support/sim/index.ts";
 import { defaultMemberLimits } from "@quorate/server/member";
 import type { Plan } from "./plan.ts";
 

@@ -1,5 +1,5 @@
 /** Draws a plan from a seed: first what exists at all (D7), then how much of it, then when. */
-import { SeededRandom } from "@quorate/platform/sim";
+import { SeededRandom } from "../../support/sim/index.ts";
 import { defaultMemberLimits, type MemberLimits } from "@quorate/server/member";
 import { calmFaults, drawLinkFaults, type LinkFaults } from "../world/link-faults.ts";
 import { atDistance } from "./distance.ts";

@@ -1,5 +1,5 @@
 /** The faults of a plan, as data, and how they are drawn. */
-import type { SeededRandom } from "@quorate/platform/sim";
+import type { SeededRandom } from "../../support/sim/index.ts";
 
 /** Kinds of faults: how often each is taken compared with the others, and the fewest members. */
 const kinds = {

@@ -1,5 +1,5 @@
 /** Narrows a plan to one theme: what rarely comes together in a random subset does so there. */
-import { SeededRandom } from "@quorate/platform/sim";
+import { SeededRandom } from "../../support/sim/index.ts";
 import { defaultMemberLimits } from "@quorate/server/member";
 import { drawFleet } from "../fleets/draw-fleet.ts";
 import { drawFaults, type FaultKind } from "./fault.ts";

@@ -3,7 +3,7 @@
  * router of their own, and every sum must have both. Times are in seconds; windows have 2, and the
  * lateness is 3.
  */
-import { SimClock } from "@quorate/platform/sim";
+import { SimClock } from "../../support/sim/index.ts";
 
 import { encodeSamples } from "../../support/traffic/write-request.ts";
 import { StateChecker } from "../checkers/aggregator-state-checker.ts";

@@ -2,8 +2,8 @@ import {
   checkLinearizability,
   formatCounterexample,
   type Operation,
-} from "@quorate/linearizability";
-import { SimFileSystem } from "@quorate/platform/sim";
+} from "../../support/linearizability/index.ts";
+import { SimFileSystem } from "../../support/sim/index.ts";
 import { openNodeDirectory } from "@quorate/registry";
 import { type ConsulInput, consulModel } from "../checkers/consul-model.ts";
 import { plainPlan } from "../plan/plan.ts";

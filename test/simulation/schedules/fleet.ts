@@ -1,6 +1,6 @@
 /** Hosts with agents and services, and the truth about which of those live. */
 import { EtcdError } from "@quorate/client";
-import { SimFileSystem } from "@quorate/platform/sim";
+import { SimFileSystem } from "../../support/sim/index.ts";
 import { Registry } from "@quorate/recipes";
 import { Catalog, CatalogError, hostPortOf, LocalNode, openNodeDirectory } from "@quorate/registry";
 import { catalogParts } from "@quorate/registry/internal";

@@ -1,6 +1,6 @@
 import { op } from "@quorate/client";
 import { StoreGuard } from "@quorate/client/internal";
-import { SimFileSystem } from "@quorate/platform/sim";
+import { SimFileSystem } from "../../support/sim/index.ts";
 import { Registry } from "@quorate/recipes";
 import { Catalog, type Instance, type Node } from "@quorate/registry";
 import { catalogParts } from "@quorate/registry/internal";

@@ -1,5 +1,5 @@
 import type { Client } from "@quorate/client";
-import type { CrashDamage, SeededRandom } from "@quorate/platform/sim";
+import type { CrashDamage, SeededRandom } from "../../support/sim/index.ts";
 import type { Member } from "@quorate/server/member";
 import { CheckFailure } from "../checkers/check-failure.ts";
 import { linksOf } from "../faults/network-faults.ts";

@@ -1,5 +1,5 @@
 import { op } from "@quorate/client";
-import type { SimFault, SimOperation } from "@quorate/platform/sim";
+import type { SimFault, SimOperation } from "../../support/sim/index.ts";
 import { flipLogBit, flipRowBit } from "../faults/damage.ts";
 import { suspect } from "../faults/deceit-faults.ts";
 import { addMember, promoteMember, replaceMember } from "../faults/membership-faults.ts";

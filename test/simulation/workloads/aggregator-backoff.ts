@@ -1,5 +1,5 @@
 /** How real senders pause between the attempts of one request, with their default settings. */
-import type { SeededRandom } from "@quorate/platform/sim";
+import type { SeededRandom } from "../../support/sim/index.ts";
 
 /** All ignore `Retry-After`, as older versions do. `jitter` has the bounds of a factor. */
 const programs = {

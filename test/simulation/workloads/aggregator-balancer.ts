@@ -1,5 +1,5 @@
 /** A load balancer in front of routers or replicas. */
-import type { SeededRandom } from "@quorate/platform/sim";
+import type { SeededRandom } from "../../support/sim/index.ts";
 
 import type { SenderTarget } from "./aggregator-sender.ts";
 

@@ -4,7 +4,7 @@
  * what it believes.
  */
 import type { Placement } from "@quorate/placement";
-import { SimClock } from "@quorate/platform/sim";
+import { SimClock } from "../../support/sim/index.ts";
 import { changesOf } from "../history/aggregator-terms.ts";
 import type { ClientMachine } from "../world/client-machine.ts";
 import type { World } from "../world/world.ts";

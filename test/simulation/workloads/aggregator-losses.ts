@@ -1,5 +1,5 @@
 /** Loses samples on their way to single replicas, as a sender does whose queue overflows. */
-import type { SeededRandom } from "@quorate/platform/sim";
+import type { SeededRandom } from "../../support/sim/index.ts";
 
 import type { Sample } from "../../support/traffic/write-request.ts";
 

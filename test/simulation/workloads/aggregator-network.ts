@@ -1,6 +1,6 @@
 /** The connections from routers and replicas to replicas. */
 import { onAbort } from "@quorate/platform";
-import type { SeededRandom } from "@quorate/platform/sim";
+import type { SeededRandom } from "../../support/sim/index.ts";
 
 import { refusalOf } from "../../../packages/aggregator/src/replication/http-peers.ts";
 import type { Connection, Peers } from "../../../packages/aggregator/src/replication/peers.ts";

@@ -10,7 +10,7 @@ import {
   type SwitchOptions,
 } from "@quorate/placement";
 import { presencePrefix } from "@quorate/placement/internal";
-import type { SeededRandom } from "@quorate/platform/sim";
+import type { SeededRandom } from "../../support/sim/index.ts";
 import { ChangeUnknownError, RuleStore, RuleStoreError } from "@quorate/rule-store";
 import { parseRules, planChanges, RuleChangeError } from "@quorate/rules";
 

@@ -1,6 +1,6 @@
 /** A receiver of results that behaves like Prometheus, and the way to it. */
 import type { Flush } from "@quorate/aggregator";
-import { type SeededRandom, SimClock } from "@quorate/platform/sim";
+import { type SeededRandom, SimClock } from "../../support/sim/index.ts";
 
 import { decodeQueued, plainBody } from "../../../packages/aggregator/src/model/queued-request.ts";
 import { decodeSamples, type Sample } from "../../support/traffic/write-request.ts";

@@ -1,6 +1,6 @@
 /** One replica of the aggregator. Its disk outlives its processes, which end at any instant. */
 import type { Input } from "@quorate/aggregator";
-import { SimFileSystem, type SeededRandom } from "@quorate/platform/sim";
+import { SimFileSystem, type SeededRandom } from "../../support/sim/index.ts";
 import { Matcher } from "@quorate/rule-store";
 
 import { Replica } from "../../../packages/aggregator/src/replication/replica.ts";

@@ -4,7 +4,7 @@
  */
 import type { Input } from "@quorate/aggregator";
 import type { RouteStatus } from "@quorate/placement/internal";
-import type { SeededRandom } from "@quorate/platform/sim";
+import type { SeededRandom } from "../../support/sim/index.ts";
 import { Matcher } from "@quorate/rule-store";
 
 import { Router } from "../../../packages/aggregator/src/routing/router.ts";

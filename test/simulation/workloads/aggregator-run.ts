@@ -2,7 +2,7 @@
  * What runs with and without routers have in common: the senders and their faults, the end, and the
  * verdict.
  */
-import { type SeededRandom, SimClock } from "@quorate/platform/sim";
+import { type SeededRandom, SimClock } from "../../support/sim/index.ts";
 
 import { checkProgress, checkResults } from "../checkers/aggregator-checker.ts";
 import { checkDelays } from "../checkers/aggregator-delay-checker.ts";

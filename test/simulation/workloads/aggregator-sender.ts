@@ -3,7 +3,7 @@
  * history.
  */
 import type { Input as Request } from "@quorate/aggregator";
-import { type SeededRandom, SimClock } from "@quorate/platform/sim";
+import { type SeededRandom, SimClock } from "../../support/sim/index.ts";
 
 import { Outbox } from "../../support/traffic/outbox.ts";
 import { metricTypes } from "../../support/traffic/pod.ts";

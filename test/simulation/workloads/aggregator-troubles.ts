@@ -1,5 +1,5 @@
 /** Has replicas and receivers fail in all the ways that they must get over. */
-import { type SeededRandom, SimClock } from "@quorate/platform/sim";
+import { type SeededRandom, SimClock } from "../../support/sim/index.ts";
 
 import type { Stall } from "../history/aggregator-history.ts";
 import type { World } from "../world/world.ts";

@@ -2,7 +2,7 @@
  * Applications whose handlers take locks and lead, and give up at any moment; judged by K8 to K10.
  */
 import { type App, join, type Owned, WaitCancelledError } from "@quorate/app";
-import type { SeededRandom } from "@quorate/platform/sim";
+import type { SeededRandom } from "../../support/sim/index.ts";
 import { RecipeError } from "@quorate/recipes";
 import { check, CheckFailure } from "../checkers/check-failure.ts";
 import { checkTryLocks } from "../checkers/try-lock-checker.ts";

@@ -1,4 +1,4 @@
-import type { SeededRandom } from "@quorate/platform/sim";
+import type { SeededRandom } from "../../support/sim/index.ts";
 import {
   prefixEndOf,
   type KvAnswer,

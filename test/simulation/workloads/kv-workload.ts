@@ -1,5 +1,5 @@
 /** Clients that read and write keys, each with a real client of its own; judged by P1 to P9. */
-import type { SeededRandom } from "@quorate/platform/sim";
+import type { SeededRandom } from "../../support/sim/index.ts";
 import { checkKvHistory } from "../checkers/kv-history.ts";
 import { KvRecorder } from "../history/kv-recorder.ts";
 import type { KvAnswer, KvOperation } from "../history/kv-records.ts";

@@ -1,6 +1,6 @@
 /** Holders of leases: they grant, renew in many rhythms, attach keys, revoke, walk away. */
 import { LeaseLostError, type Lease } from "@quorate/client";
-import type { SeededRandom } from "@quorate/platform/sim";
+import type { SeededRandom } from "../../support/sim/index.ts";
 import { checkLeases } from "../checkers/lease-checker.ts";
 import { checkLeaseKeys } from "../checkers/lease-keys-checker.ts";
 import type { LeaseCall } from "../history/lease-history.ts";

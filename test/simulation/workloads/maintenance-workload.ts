@@ -1,6 +1,6 @@
 /** Operators that compact, defragment, hash and move leaders, judged by P8, P9 and B17. */
 import { op } from "@quorate/client";
-import type { SeededRandom } from "@quorate/platform/sim";
+import type { SeededRandom } from "../../support/sim/index.ts";
 import { check } from "../checkers/check-failure.ts";
 import { checkMaintenance } from "../checkers/maintenance-checker.ts";
 import type { MaintenanceCall } from "../history/maintenance-history.ts";

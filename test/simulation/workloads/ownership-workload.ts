@@ -1,7 +1,7 @@
 /** Owners of locks and of offices, who write under guard; judged by K1 to K4. */
 import { op, type Txn } from "@quorate/client";
 import { Election, Mutex, openSession, RecipeError, type Session } from "@quorate/recipes";
-import type { SeededRandom } from "@quorate/platform/sim";
+import type { SeededRandom } from "../../support/sim/index.ts";
 import { checkOwnerships } from "../checkers/ownership-checker.ts";
 import type {
   FencedWrite,

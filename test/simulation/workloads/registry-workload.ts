@@ -1,7 +1,7 @@
 /** Services that come and go, and observers of them, judged by R1 and W11. */
 import { formatInstance, type Client } from "@quorate/client";
 import { RecipeError, Registry, type Registration } from "@quorate/recipes";
-import type { SeededRandom } from "@quorate/platform/sim";
+import type { SeededRandom } from "../../support/sim/index.ts";
 import { checkRegistries, checkServices } from "../checkers/registry-checker.ts";
 import type { KeptService, RegistryEvent, RegistryObserver } from "../history/registry-history.ts";
 import { attempt, isTrouble, pause, untilServed } from "./pacing.ts";

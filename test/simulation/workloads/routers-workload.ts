@@ -2,7 +2,7 @@
  * Senders with one URL, in front of routers and shard sets. Their faults overlap, while rules
  * change and shards move.
  */
-import type { SeededRandom } from "@quorate/platform/sim";
+import type { SeededRandom } from "../../support/sim/index.ts";
 
 import { StateChecker } from "../checkers/aggregator-state-checker.ts";
 import { balancerOf } from "./aggregator-balancer.ts";

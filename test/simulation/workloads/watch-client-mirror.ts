@@ -5,7 +5,7 @@ import {
   type KeyValue,
   type Watcher,
 } from "@quorate/client";
-import type { SeededRandom } from "@quorate/platform/sim";
+import type { SeededRandom } from "../../support/sim/index.ts";
 import type { SeenEvent, WatchWish } from "../history/watch-history.ts";
 import type { ClientMachine } from "../world/client-machine.ts";
 import { fromLatin1, latin1, pause } from "./pacing.ts";

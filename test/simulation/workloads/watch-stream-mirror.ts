@@ -1,5 +1,5 @@
 import type { ClientMachine } from "../world/client-machine.ts";
-import type { SeededRandom } from "@quorate/platform/sim";
+import type { SeededRandom } from "../../support/sim/index.ts";
 import { pause } from "./pacing.ts";
 import { WatchLog } from "./watch-log.ts";
 import { WatchStream } from "./watch-stream.ts";

@@ -1,6 +1,6 @@
 /** Mirrors of keys that others change, judged by W1 to W11. */
 import { compare, op, type Client } from "@quorate/client";
-import type { SeededRandom } from "@quorate/platform/sim";
+import type { SeededRandom } from "../../support/sim/index.ts";
 import { checkWatches } from "../checkers/watch-checker.ts";
 import type { CatchUp, WatchWish } from "../history/watch-history.ts";
 import type { ClientMachine } from "../world/client-machine.ts";

@@ -1,5 +1,5 @@
 /** What clients do while the world is disturbed, and how that is judged. */
-import type { SeededRandom } from "@quorate/platform/sim";
+import type { SeededRandom } from "../../support/sim/index.ts";
 import type { Truth } from "../history/truth.ts";
 import type { WorkloadKind } from "../plan/plan.ts";
 import type { ClientMachine } from "../world/client-machine.ts";

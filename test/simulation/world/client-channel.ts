@@ -11,7 +11,7 @@ import {
   type ServerStreamCall,
 } from "@quorate/client/sim";
 import type { Timer } from "@quorate/platform";
-import type { SeededRandom } from "@quorate/platform/sim";
+import type { SeededRandom } from "../../support/sim/index.ts";
 import type { Coverage } from "../coverage.ts";
 import {
   CallFlow,

@@ -1,5 +1,5 @@
 /** Connections between clients and members: two ordered ways, and what goes over them. */
-import type { SeededRandom, SimScheduler } from "@quorate/platform/sim";
+import type { SeededRandom, SimScheduler } from "../../support/sim/index.ts";
 import { calmFaults, drawDelay, type LinkFaults } from "./link-faults.ts";
 
 /** What goes over a connection, both ways; as much as HTTP/2 has of it. */

@@ -1,6 +1,6 @@
 import { connect, type Client } from "@quorate/client";
 import type { Channel } from "@quorate/client/sim";
-import { SimClock } from "@quorate/platform/sim";
+import { SimClock } from "../../support/sim/index.ts";
 import { ProcessTimers } from "./process-timers.ts";
 import type { World } from "./world.ts";
 

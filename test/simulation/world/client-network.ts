@@ -7,7 +7,7 @@
  * connection.
  */
 import { parseEndpoint, type ChannelFactory } from "@quorate/client/sim";
-import type { SeededRandom, SimScheduler } from "@quorate/platform/sim";
+import type { SeededRandom, SimScheduler } from "../../support/sim/index.ts";
 import type { Coverage } from "../coverage.ts";
 import { SimChannel } from "./client-channel.ts";
 import {

@@ -1,7 +1,7 @@
 /** A machine's disk: how long it takes, and what goes wrong with it (D3). */
 import { FileSystemError } from "@quorate/platform";
-import type { SimFault, SimFileSystem, SimOperation } from "@quorate/platform/sim";
-import type { SeededRandom } from "@quorate/platform/sim";
+import type { SimFault, SimFileSystem, SimOperation } from "../../support/sim/index.ts";
+import type { SeededRandom } from "../../support/sim/index.ts";
 
 /** A fault that waits for its operation. */
 export interface ArmedFault {

@@ -1,5 +1,5 @@
 /** What a link between two machines does to what is sent on it (D4). */
-import type { SeededRandom } from "@quorate/platform/sim";
+import type { SeededRandom } from "../../support/sim/index.ts";
 
 /** Faults of one direction of a link. Probabilities are per frame, of states per piece. */
 export interface LinkFaults {

@@ -3,7 +3,7 @@ import type { RpcMethod, RpcStatus, UnaryCall } from "@quorate/grpc";
 import { LeaseRenewal } from "@quorate/member";
 import type { FileSystem } from "@quorate/platform";
 import type { MemberId, RaftStatus } from "@quorate/raft";
-import { SimCrashedError, type SeededRandom, type SimFileSystem } from "@quorate/platform/sim";
+import { SimCrashedError, type SeededRandom, type SimFileSystem } from "../../support/sim/index.ts";
 import {
   Access,
   AutoCompactor,

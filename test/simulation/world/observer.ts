@@ -1,7 +1,7 @@
 /** What can be seen of a simulated cluster from outside; checkers implement it. */
 import type { Entry, MemberId, RaftStatus } from "@quorate/raft";
 import type { AppliedEntry, StateMachine } from "@quorate/state-machine";
-import type { SimFileSystem } from "@quorate/platform/sim";
+import type { SimFileSystem } from "../../support/sim/index.ts";
 import type { CallFrame } from "./client-connection.ts";
 
 /** One life of a member's process, from its start to its end. */

@@ -8,7 +8,7 @@
 import type { MemberId } from "@quorate/raft";
 import { FrameKind } from "@quorate/server/member";
 import type { PeerAddress, PeerHandler, PeerTransport } from "@quorate/server/member";
-import type { SeededRandom, SimScheduler } from "@quorate/platform/sim";
+import type { SeededRandom, SimScheduler } from "../../support/sim/index.ts";
 import type { Coverage } from "../coverage.ts";
 import { calmFaults, type LinkFaults } from "./link-faults.ts";
 import { PeerLink } from "./peer-link.ts";

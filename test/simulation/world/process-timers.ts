@@ -1,5 +1,5 @@
 import type { Timer, Timers } from "@quorate/platform";
-import type { SimClock, SimScheduler } from "@quorate/platform/sim";
+import type { SimClock, SimScheduler } from "../../support/sim/index.ts";
 
 /** What a process tells its world. */
 export interface ProcessTimersHooks {

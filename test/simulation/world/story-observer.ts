@@ -1,5 +1,5 @@
 import type { Entry, MemberId } from "@quorate/raft";
-import type { SimFileSystem } from "@quorate/platform/sim";
+import type { SimFileSystem } from "../../support/sim/index.ts";
 import { readWrite } from "../checkers/durability-records.ts";
 import type { ObservedProcess, WorldObserver } from "./observer.ts";
 import type { Story } from "./story.ts";

@@ -1,4 +1,4 @@
-import type { SimFileSystem, SimScheduler } from "@quorate/platform/sim";
+import type { SimFileSystem, SimScheduler } from "../../support/sim/index.ts";
 import type { Entry, MemberId } from "@quorate/raft";
 import type { CallFrame } from "./client-connection.ts";
 import type { ObservedProcess, WorldObserver } from "./observer.ts";

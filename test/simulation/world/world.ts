@@ -3,7 +3,12 @@
  * everybody who watches. Nothing in it is random but what the plan's streams draw.
  */
 import { encodeDeleteRangeRequest, encodeRangeRequest, services } from "@quorate/api";
-import { SeededRandom, SimScheduler, SimTimers, type SimDiskImage } from "@quorate/platform/sim";
+import {
+  SeededRandom,
+  SimScheduler,
+  SimTimers,
+  type SimDiskImage,
+} from "../../support/sim/index.ts";
 import type { MemberId } from "@quorate/raft";
 import { parseInitialCluster, type InitialCluster } from "@quorate/state-machine";
 import { CheckFailure } from "../checkers/check-failure.ts";

@@ -2,7 +2,7 @@
  * What a sender still has to deliver to one receiver. Some requests overtake others, as with
  * vmagent's parallel queues, and some are sent twice because the response was lost.
  */
-import type { SeededRandom } from "@quorate/platform/sim";
+import type { SeededRandom } from "../sim/index.ts";
 import type { ScrapedSample } from "./scraper.ts";
 
 /** What was scraped in some time, oldest sample first. */

@@ -1,5 +1,5 @@
 /** A pod, and what its `/metrics` shows. Values are multiples of 1/8, so that any sum is exact. */
-import type { SeededRandom } from "@quorate/platform/sim";
+import type { SeededRandom } from "../sim/index.ts";
 import type { Labels } from "./write-request.ts";
 
 /** The metrics of each pod. Three of them have names that suggest another type. */

@@ -7,7 +7,7 @@
  * All timestamps are even. A query at an odd time therefore has no sample on the edge of a range or
  * of the lookback, which Prometheus 2 includes and Prometheus 3 does not.
  */
-import type { SeededRandom } from "@quorate/platform/sim";
+import type { SeededRandom } from "../sim/index.ts";
 import { type MetricName, Pod } from "./pod.ts";
 import type { Labels, Sample } from "./write-request.ts";
 

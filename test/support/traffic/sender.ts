@@ -1,7 +1,7 @@
 /** A scraper that writes to an aggregator and to a Prometheus, over HTTP. */
 import assert from "node:assert/strict";
 import { setTimeout as pause } from "node:timers/promises";
-import type { SeededRandom } from "@quorate/platform/sim";
+import type { SeededRandom } from "../sim/index.ts";
 import { until } from "../deadline.ts";
 import { remoteWrite } from "../prometheus.ts";
 import { Outbox } from "./outbox.ts";

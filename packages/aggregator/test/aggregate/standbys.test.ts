@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SeededRandom } from "@quorate/platform/sim";
+import { SeededRandom } from "../../../../test/support/sim/index.ts";
 import { type NativeHistogram, noBuckets } from "@quorate/samples";
 import { SeriesState } from "../../src/series/series-state.ts";
 import { Restorer } from "../../src/storage/restorer.ts";

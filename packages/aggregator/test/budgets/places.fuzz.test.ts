@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SeededRandom } from "@quorate/platform/sim";
+import { SeededRandom } from "../../../../test/support/sim/index.ts";
 import { place, Places } from "../../src/budgets/places.ts";
 
 test("Places finds exactly the series of a Set, through growth, removal and shrinking", () => {

@@ -1,7 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { sleep } from "@quorate/platform";
-import { SeededRandom, SimClock, SimScheduler, SimTimers } from "@quorate/platform/sim";
+import {
+  SeededRandom,
+  SimClock,
+  SimScheduler,
+  SimTimers,
+} from "../../../../test/support/sim/index.ts";
 import { Entrance } from "../../src/entrance/entrance.ts";
 import type { SlowSender } from "../../src/model/backoff.ts";
 import { NotReadyError } from "../../src/model/not-ready-error.ts";

@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { connect } from "@quorate/client";
 import { shardSetWriter } from "@quorate/placement";
-import { SimClock, SimScheduler } from "@quorate/platform/sim";
-import { RecordingLogger } from "@quorate/platform/testing";
+import { SimClock, SimScheduler } from "../../../../test/support/sim/index.ts";
+import { RecordingLogger } from "../../../../test/support/platform/index.ts";
 import { startMemberInProcess } from "../../../../test/support/member-in-process.ts";
 import { SenderCredentials, trustedWriter } from "../../src/input/sender-credentials.ts";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SimClock, SimScheduler } from "@quorate/platform/sim";
+import { SimClock, SimScheduler } from "../../../../test/support/sim/index.ts";
 import { SenderLimit } from "../../src/input/sender-limit.ts";
 
 test("a sender over its rate must wait until it is back within it, and others are not affected", async () => {

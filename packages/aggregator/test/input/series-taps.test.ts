@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { anyone, createRouter, guardOf, HttpListener } from "@quorate/http";
-import { SimScheduler, SimTimers } from "@quorate/platform/sim";
+import { SimScheduler, SimTimers } from "../../../../test/support/sim/index.ts";
 import { readBatch } from "@quorate/samples";
 import { encodeMetadata, encodeSamples } from "../../../../test/support/traffic/write-request.ts";
 import { SeriesTaps, type TapLimits } from "../../src/input/series-taps.ts";

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import { NodeClock, NodeTimers } from "@quorate/platform";
-import { RecordingLogger } from "@quorate/platform/testing";
+import { RecordingLogger } from "../../../../test/support/platform/index.ts";
 import { until } from "../../../../test/support/deadline.ts";
 import { StatsdListener } from "../../src/input/statsd-listener.ts";
 import { StatsdMappingFile } from "../../src/input/statsd-mapping-file.ts";

@@ -6,7 +6,7 @@
  * samples' timestamps, so the results do not depend on that speed.
  */
 import { test } from "node:test";
-import { SeededRandom } from "@quorate/platform/sim";
+import { SeededRandom } from "../../../../test/support/sim/index.ts";
 import { write } from "../../../../test/compatibility/scrapes.ts";
 import { AggregatorProgram } from "../../../../test/support/aggregator-program.ts";
 import { seed } from "../../../../test/support/fuzz.ts";

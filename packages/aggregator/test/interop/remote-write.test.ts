@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { NodeClock, NodeRandom, NodeTimers } from "@quorate/platform";
-import { RecordingLogger } from "@quorate/platform/testing";
+import { RecordingLogger } from "../../../../test/support/platform/index.ts";
 import { ChildProgram } from "../../../../test/support/child-program.ts";
 import { within } from "../../../../test/support/deadline.ts";
 import { freePorts } from "../../../../test/support/free-port.ts";

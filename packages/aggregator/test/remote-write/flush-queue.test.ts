@@ -6,8 +6,8 @@ import {
   SimCrashedError,
   SimFileSystem,
   SimScheduler,
-} from "@quorate/platform/sim";
-import { RecordingLogger } from "@quorate/platform/testing";
+} from "../../../../test/support/sim/index.ts";
+import { RecordingLogger } from "../../../../test/support/platform/index.ts";
 import type { Flush } from "../../src/index.ts";
 import { writeFlush } from "../../src/storage/flush-file.ts";
 import { FlushQueue, type FlushQueueOptions } from "../../src/storage/flush-queue.ts";

@@ -1,8 +1,8 @@
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { NodeClock, NodeTimers } from "@quorate/platform";
-import { SeededRandom } from "@quorate/platform/sim";
-import { RecordingLogger } from "@quorate/platform/testing";
+import { SeededRandom } from "../../../../test/support/sim/index.ts";
+import { RecordingLogger } from "../../../../test/support/platform/index.ts";
 import protobuf from "protobufjs";
 import { uncompressSync } from "snappy";
 import { encodeLabels, type Flush, type SeriesKey } from "../../src/index.ts";

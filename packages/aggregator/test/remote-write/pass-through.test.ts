@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { noopLogger } from "@quorate/platform";
-import { SimClock, SimFileSystem, SimScheduler } from "@quorate/platform/sim";
+import { SimClock, SimFileSystem, SimScheduler } from "../../../../test/support/sim/index.ts";
 import { rereadBatch, type SeriesBatch } from "@quorate/samples";
 import * as fc from "fast-check";
 import { compressSync } from "snappy";

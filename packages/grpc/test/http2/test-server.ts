@@ -6,7 +6,7 @@ import {
   StatusCode,
   type UnaryCall,
 } from "@quorate/grpc";
-import { type Harness, startHarness } from "@quorate/grpc/testing";
+import { type Harness, startHarness } from "../../../../test/support/rpc/index.ts";
 import { RawClient, type RawClientOptions } from "./raw-client.ts";
 
 /** The methods of {@link TestServer}. */

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { encodePutRequest } from "@quorate/api";
 import { decodeStored } from "@quorate/mvcc";
-import { SeededRandom, SimScheduler } from "@quorate/platform/sim";
+import { SeededRandom, SimScheduler } from "../../../../test/support/sim/index.ts";
 import { computeClusterId, encodeMemberAttributes, PutCommand } from "@quorate/state-machine";
 import type { Member } from "../../src/member.ts";
 import { toProposal, type SettleListener } from "../../src/proposals/member-proposal.ts";

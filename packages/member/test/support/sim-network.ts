@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import type { MemberId } from "@quorate/raft";
-import type { SeededRandom, SimScheduler } from "@quorate/platform/sim";
+import type { SeededRandom, SimScheduler } from "../../../../test/support/sim/index.ts";
 import type { PeerHandler, PeerTransport } from "../../src/peer-transport.ts";
 import type { OutgoingSnapshot, PeerAddress } from "../../src/peer-transport.ts";
 

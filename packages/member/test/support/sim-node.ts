@@ -1,7 +1,7 @@
 import { noopLogger } from "@quorate/platform";
 import type { Timer, Timers } from "@quorate/platform";
-import { SimClock, SimFileSystem, SimTimers } from "@quorate/platform/sim";
-import type { SeededRandom, SimScheduler } from "@quorate/platform/sim";
+import { SimClock, SimFileSystem, SimTimers } from "../../../../test/support/sim/index.ts";
+import type { SeededRandom, SimScheduler } from "../../../../test/support/sim/index.ts";
 import { toMemberId, type MemberId } from "@quorate/raft";
 import type { InitialCluster } from "@quorate/state-machine";
 import { noopMemberMeter } from "../../../../test/support/noop-member-meter.ts";

@@ -6,7 +6,10 @@ import {
   type ConfigurationChange,
   type Message,
 } from "@quorate/raft";
-import type { DataDrivenCommand, DataDrivenHandler } from "@quorate/platform/testing";
+import type {
+  DataDrivenCommand,
+  DataDrivenHandler,
+} from "../../../../test/support/platform/index.ts";
 import {
   describeConfiguration,
   describeEntry,

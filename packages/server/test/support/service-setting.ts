@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { RpcMethod } from "@quorate/grpc";
 import { noopLogger } from "@quorate/platform";
-import { SimClock, SimTimers } from "@quorate/platform/sim";
+import { SimClock, SimTimers } from "../../../../test/support/sim/index.ts";
 import type { Member } from "../../../member/src/member.ts";
 import { Access, type AccessOptions } from "../../src/services/auth/access.ts";
 import { createMethods } from "../../src/services/methods.ts";

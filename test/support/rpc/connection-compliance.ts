@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { constants } from "node:http2";
 import { describe, it } from "node:test";
-import type { RpcMethod } from "../rpc-server.ts";
+import type { RpcMethod } from "../../../packages/grpc/src/rpc-server.ts";
 import type { Run } from "./harness.ts";
 import { connectRaw, frame, openRaw, rawOutcome } from "./raw-call.ts";
 

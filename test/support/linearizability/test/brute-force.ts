@@ -1,4 +1,4 @@
-import { isCompleted, type Model, type Operation } from "@quorate/linearizability";
+import { isCompleted, type Model, type Operation } from "../index.ts";
 
 /**
  * Whether any order explains a history. Tries every subset of the operations that need not have

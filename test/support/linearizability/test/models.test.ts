@@ -10,7 +10,7 @@ import {
   type Operation,
   type VersionedInput,
   type VersionedOutput,
-} from "@quorate/linearizability";
+} from "../index.ts";
 
 /** Operations one after another, each with its result; undefined if it never returned. */
 function sequence<Input, Output>(

@@ -1,5 +1,5 @@
 import { posix } from "node:path";
-import type { Timers } from "../clock.ts";
+import type { Timers } from "../../../packages/platform/src/clock.ts";
 import {
   FileSystemError,
   type FileHandle,
@@ -7,7 +7,7 @@ import {
   type FileStat,
   type FileSystem,
   type OpenMode,
-} from "../file-system.ts";
+} from "../../../packages/platform/src/file-system.ts";
 import { pageBytes } from "./paged-bytes.ts";
 import { SeededRandom } from "./seeded-random.ts";
 import { SimFileHandle } from "./sim-file-handle.ts";

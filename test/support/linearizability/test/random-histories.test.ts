@@ -1,12 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fc } from "../../../test/support/property.ts";
-import {
-  checkLinearizability,
-  isCompleted,
-  registerModel,
-  type RegisterInput,
-} from "@quorate/linearizability";
+import { fc } from "../../property.ts";
+import { checkLinearizability, isCompleted, registerModel, type RegisterInput } from "../index.ts";
 import { isLinearizableByBruteForce } from "./brute-force.ts";
 import { historyOf, type Draw } from "./random-history.ts";
 import type { RegisterOperation } from "./timeline.ts";

@@ -1,4 +1,4 @@
-import type { Clock, Timer, Timers } from "../clock.ts";
+import type { Clock, Timer, Timers } from "../../../packages/platform/src/clock.ts";
 
 /**
  * The one queue of a simulation, ordered by (virtual time, order of scheduling) (D2).

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { SeededRandom } from "@quorate/platform/sim";
+import { SeededRandom } from "../../sim/index.ts";
 import {
   checkLinearizability,
   formatCounterexample,
   InvalidHistoryError,
   registerModel,
   type RegisterInput,
-} from "@quorate/linearizability";
+} from "../index.ts";
 import { historyOf, type Draw } from "./random-history.ts";
 import { timeline, type RegisterOperation } from "./timeline.ts";
 

@@ -1,4 +1,4 @@
-import type { Operation, RegisterInput, RegisterOutput } from "@quorate/linearizability";
+import type { Operation, RegisterInput, RegisterOutput } from "../index.ts";
 
 /** An operation on registers. */
 export type RegisterOperation = Operation<RegisterInput, RegisterOutput>;

@@ -1,7 +1,7 @@
 import { createServer, type Server as HttpServer } from "node:http";
 import { connect, type Socket } from "node:net";
-import { PortServer, type PortServerOptions } from "../port-server.ts";
-import type { RpcMethod, RpcObserver, RpcServer } from "../rpc-server.ts";
+import { PortServer, type PortServerOptions } from "../../../packages/grpc/src/port-server.ts";
+import type { RpcMethod, RpcObserver, RpcServer } from "../../../packages/grpc/src/rpc-server.ts";
 import { RpcClient } from "./rpc-client.ts";
 
 /** Settings that the suite changes. Each implementation maps them to its own. */

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import type { Clock, Timers } from "../clock.ts";
+import type { Clock, Timers } from "../../../packages/platform/src/clock.ts";
 
 /** Timers with the clock they follow and a way to let time pass. */
 export interface TimersFixture {

@@ -65,7 +65,7 @@ export interface Counterexample<State, Input, Output> {
  *   operations overlap, but exponential in the worst case: the problem is NP-complete.
  * @example
  * ```ts
- * import { checkLinearizability, registerModel } from "@quorate/linearizability";
+ * import { checkLinearizability, registerModel } from "./index.ts";
  *
  * const write = { key: "x", kind: "write", value: "1" } as const;
  * const read = { key: "x", kind: "read" } as const;

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { FileSystemError, type FileSystem } from "../file-system.ts";
+import { FileSystemError, type FileSystem } from "../../../packages/platform/src/file-system.ts";
 
 /** A file system and an empty directory on it that one test may use. */
 export interface FileSystemFixture {

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { gzipSync } from "node:zlib";
 import { deferred } from "@quorate/platform";
-import type { RpcMethod, UnaryCall, UnaryHandler } from "../rpc-server.ts";
-import { StatusCode } from "../status-code.ts";
+import type { RpcMethod, UnaryCall, UnaryHandler } from "../../../packages/grpc/src/rpc-server.ts";
+import { StatusCode } from "../../../packages/grpc/src/status-code.ts";
 import type { Run } from "./harness.ts";
 import { connectRaw, frame, openRaw, rawOutcome } from "./raw-call.ts";
 

@@ -1,4 +1,4 @@
-import { FileSystemError, type FileHandle } from "../file-system.ts";
+import { FileSystemError, type FileHandle } from "../../../packages/platform/src/file-system.ts";
 import type { SimDeception } from "./sim-file-observer.ts";
 import type { SimFile } from "./sim-inode.ts";
 import type { SimFault, SimOperationKind } from "./sim-operation.ts";

@@ -1,4 +1,4 @@
-import type { Random } from "../random.ts";
+import type { Random } from "../../../packages/platform/src/random.ts";
 
 /**
  * Randomness that repeats: the same seed gives the same numbers on every machine.

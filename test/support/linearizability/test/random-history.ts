@@ -4,7 +4,7 @@ import {
   type RegisterInput,
   type RegisterOutput,
   type RegisterState,
-} from "@quorate/linearizability";
+} from "../index.ts";
 import type { RegisterOperation } from "./timeline.ts";
 
 /** The next operation of one client. */

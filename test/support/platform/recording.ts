@@ -1,5 +1,5 @@
-import type { LogField, Logger, LogLevel } from "../logger.ts";
-import type { Counter, Gauge, Histogram } from "../meter.ts";
+import type { LogField, Logger, LogLevel } from "../../../packages/platform/src/logger.ts";
+import type { Counter, Gauge, Histogram } from "../../../packages/platform/src/meter.ts";
 
 /** One line that a {@link RecordingLogger} kept. */
 export interface LogRecord {

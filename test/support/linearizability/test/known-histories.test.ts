@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { checkLinearizability, registerModel, type RegisterInput } from "@quorate/linearizability";
+import { checkLinearizability, registerModel, type RegisterInput } from "../index.ts";
 import { timeline, type RegisterOperation } from "./timeline.ts";
 
 const histories: readonly {
